@@ -54,20 +54,17 @@ describe.skipIf(!hasWeir || whyNoAzure() !== undefined)("brokers on Azurite", ()
     expect(weir.log()).not.toContain("a-mistyped-value");
   });
 
-  test.each(["secret", "managed"] as const)(
-    "cloud way 4: the library does not retry a request for a token of the kind %s",
-    async (kind) => {
-      await using failing = new EntraStandIn(azure);
-      failing.beforeToken = () => Promise.reject(new Error("the service fails"));
-      const file = JSON.stringify(join(repositoryRoot, "src/objectstore/azure/azure-tokens.ts"));
-      const login = JSON.stringify(chooseIdentity(failing.environmentOf(kind)));
-      const program = `await (await import(${file})).fetchToken(${login})`;
-      expect((await runTool([process.execPath, "-e", program], { environment: failing.environmentOf(kind) })).exitCode).toBe(1);
-      expect(failing.asked).toEqual([kind]);
-    },
-  );
+  test.each(["secret", "managed"] as const)("the library does not retry a request for a token of the kind %s", async (kind) => {
+    await using failing = new EntraStandIn(azure);
+    failing.beforeToken = () => Promise.reject(new Error("the service fails"));
+    const file = JSON.stringify(join(repositoryRoot, "src/objectstore/azure/azure-tokens.ts"));
+    const login = JSON.stringify(chooseIdentity(failing.environmentOf(kind)));
+    const program = `await (await import(${file})).fetchToken(${login})`;
+    expect((await runTool([process.execPath, "-e", program], { environment: failing.environmentOf(kind) })).exitCode).toBe(1);
+    expect(failing.asked).toEqual([kind]);
+  });
 
-  test("cloud way 16: doctor shows when a SAS from a connection string ends", async () => {
+  test("doctor shows when a SAS from a connection string ends", async () => {
     const end = new Date(Math.floor(Date.now() / 1_000) * 1_000 + 3_600_000);
     const sas = azure.makeSas("rcwdl", end);
     const connection = `AccountName=${azure.account};BlobEndpoint=${azure.endpoint}/${azure.account};SharedAccessSignature=${sas}`;
@@ -78,7 +75,7 @@ describe.skipIf(!hasWeir || whyNoAzure() !== undefined)("brokers on Azurite", ()
     expect(output).not.toContain(sas.split("sig=")[1]!);
   });
 
-  test("cloud way 15: no produce fails while tokens last 10 s and their service hangs for 5 s, and an evacuation gets its own", async () => {
+  test("no produce fails while tokens last 10 s and their service hangs for 5 s, and an evacuation gets its own", async () => {
     await using brokers = new LocalBrokers();
     const settings = { "object.store": below(entra.setting, "renewed"), wal: "bucket:" };
     const add = (id: number) => brokers.add(id, settings, weirExecutable, entra.environmentOf("workload"));

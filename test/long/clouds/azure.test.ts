@@ -59,14 +59,14 @@ describe.skipIf(whyNoAzure() !== undefined)("Azurite", () => {
     }
   }, 300_000);
 
-  test.each(["dropResponseRate", "apply5xxRate"])("cloud way 4: a create that was applied is unknown after %s", async (fault) => {
+  test.each(["dropResponseRate", "apply5xxRate"])("a create that was applied is unknown after %s", async (fault) => {
     await proxy.configure({ [fault]: 1 });
     const store = new RetryingStore(open("unknown", { endpoint: proxy.endpoint }), clock, new SystemRandom());
     await expect(store.createOnce(fault, Buffer.from("mine"))).rejects.toMatchObject({ code: "store-outcome-unknown" });
     expect(Buffer.from((await open("unknown").get(fault))!).toString()).toBe("mine");
   });
 
-  test("cloud way 9: a missing container is no missing object", async () => {
+  test("a missing container is no missing object", async () => {
     const store = open("", { container: "no-such-container" });
     for (const call of [() => store.get("a"), () => store.head("a"), () => store.getTail("a", 1), () => store.delete(["a"])]) {
       await expect(call()).rejects.toMatchObject({
@@ -111,7 +111,7 @@ describe.skipIf(whyNoAzure() !== undefined)("Azurite", () => {
     await expect(store.get("archived")).rejects.toMatchObject({ code: "store-refused", remedy: expect.stringContaining("Rehydrate") });
   });
 
-  test("cloud way 16: a wrong key, a SAS that only reads and one that has ended are told apart", async () => {
+  test("a wrong key, a SAS that only reads and one that has ended are told apart", async () => {
     const write = (login: { key: string } | { sas: string }) => open("refused", login).createOnce("a", Buffer.from("a"));
     await expect(write({ key: "d3Jvbmc=" })).rejects.toMatchObject({ code: "store-access-denied" });
     const readOnly = server.makeSas("rl", new Date(Date.now() + HOUR_MS));

@@ -56,7 +56,7 @@ for (const name of ["gke", "aks", "ack"]) {
   });
 }
 
-helmTest("cloud way 22: on GKE, the linger leaves most of a preempted pod's 15 s to the handover", async () => {
+helmTest("on GKE, the linger leaves most of a preempted pod's 15 s to the handover", async () => {
   expect((await render(readExample("gke"))).config.getNumber("drain.linger.ms")).toBe(3000);
 });
 

@@ -35,7 +35,7 @@ function startGate({ endpoint, bucket, tokens }: GcsServer) {
 }
 
 brokerTest(
-  "cloud way 15: with tokens of 10 s and a service that hangs for 5 s, no produce fails and no secret is logged",
+  "with tokens of 10 s and a service that hangs for 5 s, no produce fails and no secret is logged",
   async () => {
     await using gcs = await startGcs();
     await using gate = startGate(gcs);

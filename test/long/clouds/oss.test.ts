@@ -44,7 +44,7 @@ describe("behind the fault proxy", () => {
 
   describeStore(() => open("odd.prefix/a=b+c@d"), TIMEOUT_MS);
 
-  test.each(["dropResponseRate", "apply5xxRate"])("cloud way 4: a create that was applied is unknown after %s", async (fault) => {
+  test.each(["dropResponseRate", "apply5xxRate"])("a create that was applied is unknown after %s", async (fault) => {
     await proxy.configure({ [fault]: 1 });
     await expect(open("weir").createOnce(fault, Buffer.from("mine"))).rejects.toMatchObject({ code: "store-outcome-unknown" });
     expect(oss.objects.has(`weir/${fault}`)).toBe(true);
@@ -52,7 +52,7 @@ describe("behind the fault proxy", () => {
 });
 
 withBrokers(
-  "cloud way 15: with RRSA no produce fails while STS hangs, an evacuation logs in too, and no log has a secret",
+  "with RRSA no produce fails while STS hangs, an evacuation logs in too, and no log has a secret",
   async () => {
     using folder = new TemporaryFolder("oss");
     await using oss = await startOss();
@@ -91,7 +91,7 @@ withBrokers(
 );
 
 withBrokers(
-  "cloud way 1: after versioning is switched on, nothing is acknowledged, and a start and doctor name the cause",
+  "after versioning is switched on, nothing is acknowledged, and a start and doctor name the cause",
   async () => {
     await using oss = await startOss();
     await using metadata = new MetadataService();

@@ -84,7 +84,7 @@ async function startLoad(weir: WeirProcess): Promise<Load> {
   return load;
 }
 
-diskTest("cloud way 20: after a forced attach under load, the former broker ends and its successor has every record", async () => {
+diskTest("after a forced attach under load, the former broker ends and its successor has every record", async () => {
   using folder = new TemporaryFolder("regional-disk");
   await using disk = await FaultyDisk.create(folder.path, DISK_BYTES);
   using here = LoopDevice.attach(disk.path);
@@ -108,7 +108,7 @@ diskTest("cloud way 20: after a forced attach under load, the former broker ends
   await load.expectAllIn(successor);
 });
 
-diskTest("cloud way 20: a disk that another machine writes to is refused, and that machine's broker goes on", async () => {
+diskTest("a disk that another machine writes to is refused, and that machine's broker goes on", async () => {
   using folder = new TemporaryFolder("regional-disk");
   using here = LoopDevice.tryCreate(folder.path, DISK_BYTES, "shared") as LoopDevice;
   using there = LoopDevice.attach(join(folder.path, "shared"));
@@ -127,7 +127,7 @@ diskTest("cloud way 20: a disk that another machine writes to is refused, and th
   await load.expectAllIn(successor);
 });
 
-diskTest("cloud way 21: a copy from before the broker's last start is refused at every attempt", async () => {
+diskTest("a copy from before the broker's last start is refused at every attempt", async () => {
   using folder = new TemporaryFolder("regional-disk");
   using disk = LoopDevice.tryCreate(folder.path, DISK_BYTES, "disk") as LoopDevice;
   await mustRunTool([weirExecutable, "wal", "format", disk.path]);

@@ -34,7 +34,7 @@ function listThreads({ pid }: WeirProcess) {
   });
 }
 
-testIf(hasWeir, weirMissing)("ways 4 and 10: uploads keep a share of the core, everything is read back, and memory suffices", async () => {
+testIf(hasWeir, weirMissing)("uploads keep a share of the core, everything is read back, and memory suffices", async () => {
   using folder = new TemporaryFolder("small-machine");
   await using bucket = await startSlowBucket("instant");
   const wrapper = ["taskset", "-c", String(readStatus("self", "Cpus_allowed_list"))];

@@ -18,7 +18,7 @@ async function waitUntil(isDone: () => Promise<boolean>): Promise<void> {
 }
 
 testIf(hasWeir && hasKafkaTools, hasWeir ? noKafkaTools : weirMissing)(
-  "ways 25 and 26: rejected records reach a topic on another broker, and Kafka's formatter reads their state",
+  "rejected records reach a topic on another broker, and Kafka's formatter reads their state",
   async () => {
     using folder = new TemporaryFolder("dead-letters");
     const start = (id: number) => {

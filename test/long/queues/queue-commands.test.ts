@@ -115,7 +115,7 @@ run(
 );
 
 testIf(hasServer && !isExternal, serverMissing)(
-  "way 22: a fork gets only the start offset of a share group, and at most its own end",
+  "a fork gets only the start offset of a share group, and at most its own end",
   async () => {
     using talk = await open();
     const { name, topicId } = await makeQueue(talk, ["a"]);

@@ -60,7 +60,7 @@ testWithReader("a confined worker reads every codec and format, scans for replac
   expect(listWarnings(rig)).toEqual([]);
 });
 
-testWithReader("way 12: records that loop, hoard memory or open a file become error rows", async () => {
+testWithReader("records that loop, hoard memory or open a file become error rows", async () => {
   using rig = openRig(STAND_IN, "append", 700);
   await rig.produce(["a", "spin", "b", "hoard", "open", "c"]);
   await rig.catchUp();

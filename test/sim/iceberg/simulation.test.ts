@@ -11,7 +11,7 @@ const TIMEOUT_MS = 300_000;
 const MAX_SEEDS = 8;
 
 test(
-  "ways 1, 2, 7 and 8: the tables have what a read_committed consumer gets, with two committers, unknown outcomes and swept files",
+  "the tables have what a read_committed consumer gets, with two committers, unknown outcomes and swept files",
   () => {
     const missing = new Set<string>(ICEBERG_HAZARDS);
     for (let seed = 1; seed <= MAX_SEEDS && missing.size > 0; seed++) {

@@ -50,7 +50,7 @@ function openTransaction(region: Region) {
   });
 }
 
-test("way 20: a transaction that the failover has aborted is aborted after the resync, although the former source has committed it", () => {
+test("a transaction that the failover has aborted is aborted after the resync, although the former source has committed it", () => {
   const regions = start();
   const { east, west } = regions;
   const producer = openTransaction(east);
@@ -112,7 +112,7 @@ function failOverSchemas(): TwoRegions {
   return regions;
 }
 
-test("way 18: the registry goes to the second region and back, and no id gets a second schema", () => {
+test("the registry goes to the second region and back, and no id gets a second schema", () => {
   const { east, west } = failOverSchemas();
   expect(resync(east, west)).toMatchObject({ topic: "_schemas", commonEnds: [1] });
   expect(askRegistry(east, "GET", "/schemas/ids/10002")).toMatchObject({ schema: '"long"' });
@@ -134,7 +134,7 @@ test("the registry takes schemas again after a resync that has failed in its las
   expect(register(east, "string")).toMatchObject({ id: 3 });
 });
 
-test("way 12: a resync inside a transaction that the source has committed does not abort it", () => {
+test("a resync inside a transaction that the source has committed does not abort it", () => {
   const regions = start();
   const { east, west } = regions;
   const producer = openTransaction(east);
@@ -143,7 +143,7 @@ test("way 12: a resync inside a transaction that the source has committed does n
   expect(readCommitted(west)).toEqual(["first", "in doubt"]);
 });
 
-test("way 6: a topic that the source has created again stops alone, and a resync copies the new one", () => {
+test("a topic that the source has created again stops alone, and a resync copies the new one", () => {
   const { east, west } = start();
   east.command({ verb: "delete", name: "west", deletesTopics: false });
   east.createTopic(1, "other", 1);

@@ -81,7 +81,7 @@ test("a topic that the source has deleted holds up no group, adds no lag, and ca
   expect(listCodes()).toEqual(["source-recreated", undefined]);
 });
 
-test("way 22: a client cannot create a topic that the source has, and can create any other, also while the source is away", () => {
+test("a client cannot create a topic that the source has, and can create any other, also while the source is away", () => {
   const regions = new TwoRegions({ brokers: 2 });
   const { east, west } = regions;
   west.linkFrom(east);

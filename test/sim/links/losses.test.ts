@@ -75,7 +75,7 @@ const listMarkers = (region: Region): number[] =>
 test.each([
   ["commit", "abort"],
   ["abort", "commit"],
-] as const)("way 10: after a removed %s marker and a later %s the copy reads as the source does, also after a crash", (first, second) => {
+] as const)("after a removed %s marker and a later %s the copy reads as the source does, also after a crash", (first, second) => {
   const { regions, producer } = startCompacted();
   const { east, west } = regions;
   end(east, producer, first);
@@ -94,7 +94,7 @@ test.each([
   expect(west.history.findings).toEqual([]);
 });
 
-test("way 8: records whose abort marker the source has deleted never read as committed", () => {
+test("records whose abort marker the source has deleted never read as committed", () => {
   const regions = start();
   const { east, west } = regions;
   const producer = open(east);
@@ -145,7 +145,7 @@ test("a WAL that is lost after a failover still aborts the transactions that had
   expect(getView(west).committedEndOffset).toBe(2 * SKIPPED_OFFSETS);
 });
 
-test("way 11: after a lost WAL the lag covers what it held, and the records are fetched again at their offsets", () => {
+test("after a lost WAL the lag covers what it held, and the records are fetched again at their offsets", () => {
   // The time of following is renewed after a quarter of `delete.retention.ms`.
   const { regions } = startWithoutUploads({ "cleanup.policy": "compact", "delete.retention.ms": "20000" });
   const { east, west } = regions;

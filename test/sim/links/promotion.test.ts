@@ -102,7 +102,7 @@ test("--force does not promote without the source", () => {
   expect([promote(regions.west, true), getState(regions.west)]).toEqual(["source-slow", "copying"]);
 });
 
-test.each(["promote", "failover"] as const)("way 15: a write at the source after `%s` is reported until the link is deleted", (verb) => {
+test.each(["promote", "failover"] as const)("a write at the source after `%s` is reported until the link is deleted", (verb) => {
   const { east, west } = start();
   const listWarnings = () => west.readStatus(east).warnings.map(({ code, topic }) => `${code} ${topic}`);
   west.command(verb === "promote" ? toQuestion(false) : { verb, name: "east", topics: ["t"], acceptsLoss: true });
@@ -115,7 +115,7 @@ test.each(["promote", "failover"] as const)("way 15: a write at the source after
   expect(west.fetch("t")[0]).toEqual(["first", "here"]);
 });
 
-test("way 14: a move repeats no batch of a producer without idempotence, and delays no promotion", () => {
+test("a move repeats no batch of a producer without idempotence, and delays no promotion", () => {
   const { east, west } = start(2);
   const acknowledged = ["first"];
   const codes = new Set<number>();
@@ -147,7 +147,7 @@ test("way 14: a move repeats no batch of a producer without idempotence, and del
   expect(west.fetch("t")[0]).toEqual(acknowledged);
 });
 
-test.each(["moved", "was lost", "restarted"])("way 14: a promotion waits for a batch that was on its way when its owner %s", (event) => {
+test.each(["moved", "was lost", "restarted"])("a promotion waits for a batch that was on its way when its owner %s", (event) => {
   const regions = start(event === "restarted" ? 1 : 2);
   const { east, west } = regions;
   const owner = forwardSlowly(regions, event !== "moved");

@@ -21,7 +21,7 @@ function loseOwnerAndCrashHolder(zones: string) {
 test.each([
   ["its former settings", {}],
   ["a bucket as its side", { kind: "mirror-s3" }],
-])("way 13: a holder that restarts with %s formats only its own region, and takes over its lost owner", (_, change) => {
+])("a holder that restarts with %s formats only its own region, and takes over its lost owner", (_, change) => {
   const { cluster, holder } = loseOwnerAndCrashHolder("ab");
   const before = readOwnHeader(holder.disk)!;
   cluster.brokers.boot(Object.assign(holder, change));
@@ -34,7 +34,7 @@ test.each([
   expect(cluster.history.findings).toEqual([]);
 });
 
-test("way 12: a header that has outlived its copy on a formatted volume does not make the lost owner's WAL empty", () => {
+test("a header that has outlived its copy on a formatted volume does not make the lost owner's WAL empty", () => {
   const { cluster, holder, walId } = loseOwnerAndCrashHolder("abc");
   const regionBytes = readOwnHeader(holder.disk)!.regionBlocks! * WAL_BLOCK_BYTES;
   // The volume was formatted and used for something else, which has spared only the headers of the copies.

@@ -64,7 +64,7 @@ async function fetchOffset(connection: KafkaConnection): Promise<bigint | number
 }
 
 describe.each(["s3", "peer"] as const)("a zombie of kind %s", (kind) => {
-  test("way 18: tells neither a committed offset nor the end of a log", () => {
+  test("tells neither a committed offset nor the end of a log", () => {
     const { cluster, host, partition } = startCluster(kind);
     expect([cluster.ask(host, commit(400n)), cluster.ask(host, fetchOffset)]).toEqual([NONE, 400n]);
     makeZombie(cluster, host, () => {
@@ -74,13 +74,13 @@ describe.each(["s3", "peer"] as const)("a zombie of kind %s", (kind) => {
     expect(cluster.ask(host, (connection) => listOffset(connection, "t", partition, -1n)).errorCode).toBe(NOT_LEADER_OR_FOLLOWER);
   });
 
-  test("way 19: does not call an offset of the new owner out of range", () => {
+  test("does not call an offset of the new owner out of range", () => {
     const { cluster, host, partition } = startCluster(kind);
     makeZombie(cluster, host, () => cluster.produce("t", "after"));
     expect(cluster.ask(host, (connection) => fetchRecords(connection, "t", partition, 2)).errorCode).toBe(NOT_LEADER_OR_FOLLOWER);
   });
 
-  test("way 21: sends its clients away when its lease ends, and still serves its records", () => {
+  test("sends its clients away when its lease ends, and still serves its records", () => {
     const { cluster, host, partition } = startCluster(kind);
     const { broker } = host.current!;
     const fetch = (offset: number) => cluster.ask(host, (connection) => fetchRecords(connection, "t", partition, offset));
@@ -104,7 +104,7 @@ test.each(["seal", "fence"])("a zombie that sees its %s acknowledges nothing, an
   expect(cluster.fetch("t")[partition]).toEqual(["before"]);
 });
 
-test("way 20: a coordinator that may have been taken over admits no batch behind the marker of a successor", () => {
+test("a coordinator that may have been taken over admits no batch behind the marker of a successor", () => {
   const { cluster, host, partition } = startCluster("s3", "transaction");
   const [ended, open] = [(partition + 1) % 3, (partition + 2) % 3];
   const owners = cluster.listOwners("t");
@@ -134,7 +134,7 @@ test("way 20: a coordinator that may have been taken over admits no batch behind
   expect([send(open), send(ended)]).toEqual([NONE, ErrorCodes.NOT_ENOUGH_REPLICAS]);
 });
 
-test("way 23: an owner that cannot read the log begins no object after its lease, and goes on when it can", () => {
+test("an owner that cannot read the log begins no object after its lease, and goes on when it can", () => {
   const cluster = new ScriptedHosts({ hosts: [{ kind: "s3" }], settings: ["wal.s3.interval.ms=1000"] });
   const [host] = cluster.hosts as [SimHost];
   cluster.createTopic(1, "t", 1);

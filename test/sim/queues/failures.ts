@@ -14,30 +14,30 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "It is answered when its write is durable. Until then its records are not acquired and do not expire.",
     bugs: ["share-answered-before-stored"],
     tests: [
-      [LOCKS, "way 1: an acknowledgement is answered when it is durable"],
-      [SHARD, "way 1: a write is answered when it is durable"],
+      [LOCKS, "an acknowledgement is answered when it is durable"],
+      [SHARD, "a write is answered when it is durable"],
     ],
   },
   {
     failure: "Two members finish one record.",
     closedBy: "Only the lock's holder acknowledges. All ranges of a partition are checked before one changes.",
     bugs: ["share-holder-unchecked"],
-    tests: [[LOCKS, "way 2: only the holder acknowledges"]],
+    tests: [[LOCKS, "only the holder acknowledges"]],
   },
   {
     failure: "A write times out, is rolled back, and lands later.",
     closedBy: "Nothing is rolled back. The member gets an error, and the write is repeated.",
     bugs: [],
     tests: [
-      [LOCKS, "way 3: a write that fails"],
-      [SHARD, "way 3: a write that has timed out is not rolled back"],
+      [LOCKS, "a write that fails"],
+      [SHARD, "a write that has timed out is not rolled back"],
     ],
   },
   {
     failure: "Writes arrive twice or out of order.",
     closedBy: "The higher delivery count wins, then the higher state. The start offset only rises.",
     bugs: [],
-    tests: [["test/unit/share/state/stored-ranges.test.ts", "way 4: any order and repetition of changes"]],
+    tests: [["test/unit/share/state/stored-ranges.test.ts", "any order and repetition of changes"]],
   },
   {
     failure: "The former owner writes after a move or a restart.",
@@ -49,54 +49,54 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     failure: "A member counts on its locks after a move.",
     closedBy: "A frozen partition acquires nothing, and takes acknowledgements until its log closes. Waiting members learn the new leader.",
     bugs: [],
-    tests: [[LOCKS, "way 6: a frozen partition takes acknowledgements"]],
+    tests: [[LOCKS, "a frozen partition takes acknowledgements"]],
   },
   {
     failure: "A poison record returns for ever.",
     closedBy: "A release, an expired lock and the end of a share session store the count. At the limit they archive the record.",
     bugs: ["share-limit-one-early"],
-    tests: [[LOCKS, "way 7: a release, an expired lock and a closed session store the count"]],
+    tests: [[LOCKS, "a release, an expired lock and a closed session store the count"]],
   },
   {
     failure: "A poison record takes its neighbours along.",
     closedBy: "From half the limit on, each attempt has half as many records. The last attempt has one.",
     bugs: [],
-    tests: [[LOCKS, "way 8: a poison record does not take its neighbours"]],
+    tests: [[LOCKS, "a poison record does not take its neighbours"]],
   },
   {
     failure: "An old timer or connection ends a new lock.",
     closedBy: "A deadline belongs to one acquisition. Only the end of the present connection releases records.",
     bugs: ["share-renewal-ignored"],
     tests: [
-      [LOCKS, "way 9: a deadline belongs to one acquisition"],
-      [LOCKS, "way 9: epoch 0 keeps the locks"],
+      [LOCKS, "a deadline belongs to one acquisition"],
+      [LOCKS, "epoch 0 keeps the locks"],
     ],
   },
   {
     failure: "Acquired offsets are missing from the answer.",
     closedBy: "Reading and acquiring are one step, and limits apply before it.",
     bugs: [],
-    tests: [[READING, "way 10: limits apply before acquiring"]],
+    tests: [[READING, "limits apply before acquiring"]],
   },
   {
     failure: "An outage of the bucket uses up delivery counts.",
     closedBy: "Bytes are loaded before their records are acquired.",
     bugs: [],
-    tests: [[READING, "way 11: a bucket that fails uses up no delivery count"]],
+    tests: [[READING, "a bucket that fails uses up no delivery count"]],
   },
   {
     failure: "Partly acquired batches overlap.",
     closedBy: "The window has disjoint ranges of offsets, and knows nothing of batches.",
     bugs: [],
-    tests: [[READING, "way 12: record_limit cuts the range"]],
+    tests: [[READING, "record_limit cuts the range"]],
   },
   {
     failure: "Gaps stop the start offset, or unread records are taken for gaps.",
     closedBy: "The broker finishes only what a read proves absent. Offsets that the stored state lacks are read again.",
     bugs: ["share-gaps-taken-for-finished"],
     tests: [
-      [READING, "way 13: a released batch that compaction has removed"],
-      [READING, "way 13: offsets that the stored state lacks"],
+      [READING, "a released batch that compaction has removed"],
+      [READING, "offsets that the stored state lacks"],
     ],
   },
   {
@@ -104,7 +104,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "Empty batches are passed as one range, and never acquired. The stored count is clamped.",
     bugs: [],
     tests: [
-      [READING, "way 14: the empty offsets of a lost WAL"],
+      [READING, "the empty offsets of a lost WAL"],
       ["test/unit/share/state/state-requests.test.ts", "the count of a lost WAL's gap is clamped"],
     ],
   },
@@ -113,37 +113,37 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "With read_committed the broker stops at the last stable offset, and archives aborted batches.",
     bugs: ["share-aborted-delivered"],
     tests: [
-      [READING, "way 15: read_committed stops at the last stable offset"],
-      [READING, "way 15: records are read again if compaction has purged"],
+      [READING, "read_committed stops at the last stable offset"],
+      [READING, "records are read again if compaction has purged"],
     ],
   },
   {
     failure: "Retention passes the start offset.",
     closedBy: "The start offset rises to the log's start. The records are counted.",
     bugs: [],
-    tests: [[READING, "way 16: retention raises the start"]],
+    tests: [[READING, "retention raises the start"]],
   },
   {
     failure: "Members wait although there is work.",
     closedBy: "An append, a release, an expiry and a moved start wake the waiting members in turn.",
     bugs: [],
     tests: [
-      [READING, "way 17: waiting members are served in turn"],
-      [READING, "way 17: a session's partitions take turns"],
+      [READING, "waiting members are served in turn"],
+      [READING, "a session's partitions take turns"],
     ],
   },
   {
     failure: "`latest` is resolved twice, and a move skips records.",
     closedBy: "The start offset is stored before the first fetch is answered.",
     bugs: [],
-    tests: [[READING, "way 18: the end is stored as the start"]],
+    tests: [[READING, "the end is stored as the start"]],
   },
   {
     failure: "An initialisation or a deletion stops halfway, or repeats.",
     closedBy: "The group's record says what has begun, and a load resumes it. A repetition changes nothing.",
     bugs: [],
     tests: [
-      [GROUPS, "way 19: initialization and deletion that stop halfway or repeat"],
+      [GROUPS, "initialization and deletion that stop halfway or repeat"],
       [SHARD, "an initialisation changes nothing when it is repeated"],
     ],
   },
@@ -152,8 +152,8 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "A reset raises the state epoch. A write must match the epoch and the creation time.",
     bugs: [],
     tests: [
-      [GROUPS, "way 20: altered offsets"],
-      [LOCKS, "way 20: after a reset the old window cannot write"],
+      [GROUPS, "altered offsets"],
+      [LOCKS, "after a reset the old window cannot write"],
     ],
   },
   {
@@ -161,8 +161,8 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "A rewrite has a snapshot of each key. Neither retention nor log compaction touches the topic.",
     bugs: [],
     tests: [
-      ["test/unit/share/state/state-rewrite.test.ts", "way 21: the log has the whole state after every step of its rewrites"],
-      ["test/unit/share/state/lost-state.test.ts", "way 21: retention leaves the topic alone"],
+      ["test/unit/share/state/state-rewrite.test.ts", "the log has the whole state after every step of its rewrites"],
+      ["test/unit/share/state/lost-state.test.ts", "retention leaves the topic alone"],
     ],
   },
   {
@@ -170,9 +170,9 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "State is kept by topic id, and removed with its topic.",
     bugs: [],
     tests: [
-      [SHARD, "way 22: the state of a deleted topic is removed"],
-      [GROUPS, "way 22: topics"],
-      ["test/long/queues/queue-commands.test.ts", "way 22: a fork gets only the start offset"],
+      [SHARD, "the state of a deleted topic is removed"],
+      [GROUPS, "topics"],
+      ["test/long/queues/queue-commands.test.ts", "a fork gets only the start offset"],
     ],
   },
   {
@@ -180,8 +180,8 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "No record of the new groups is written below format 9.",
     bugs: [],
     tests: [
-      ["test/unit/api/features.test.ts", "way 23: the levels of share groups and streams groups"],
-      [SHARD, "way 23: only an initialisation creates the topic"],
+      ["test/unit/api/features.test.ts", "the levels of share groups and streams groups"],
+      [SHARD, "only an initialisation creates the topic"],
     ],
   },
   {
@@ -189,9 +189,9 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "The window also limits redeliveries. Ranges are checked before they are expanded. An unused window is unloaded.",
     bugs: [],
     tests: [
-      [READING, "way 24: the window limits new records"],
-      [LOCKS, "way 24: an acknowledgement is checked before it is expanded"],
-      [LOCKS, "way 24: a window is unloaded"],
+      [READING, "the window limits new records"],
+      [LOCKS, "an acknowledgement is checked before it is expanded"],
+      [LOCKS, "a window is unloaded"],
     ],
   },
   {
@@ -199,7 +199,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "The state says archiving until the letter is durable. A load sends it again.",
     bugs: ["share-letter-forgotten-at-load"],
     tests: [
-      [LOCKS, "way 25: a dead letter is sent between the states 3 and 4"],
+      [LOCKS, "a dead letter is sent between the states 3 and 4"],
       [LETTERS, "are sent only when they are durable"],
     ],
   },
@@ -208,7 +208,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "Passing troubles are retried without limit. With a wrong setting, letters are dropped, counted and logged.",
     bugs: [],
     tests: [
-      [LETTERS, "way 26: a target without an owner or out of reach"],
+      [LETTERS, "a target without an owner or out of reach"],
       [LETTERS, "letters are dropped, counted and logged"],
     ],
   },
@@ -217,24 +217,24 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "Batches are split, and decompression is bounded. The letter then has its headers alone.",
     bugs: [],
     tests: [
-      [LETTERS, "way 27: copies are split by the target's limit"],
-      [LETTERS, "way 27: decompression is bounded"],
+      [LETTERS, "copies are split by the target's limit"],
+      [LETTERS, "decompression is bounded"],
     ],
   },
   {
     failure: "Dead letters bypass ACLs.",
     closedBy: "The target's prefix and consent are checked at every write.",
     bugs: [],
-    tests: [[LETTERS, "way 28: the topic's consent is checked at every write"]],
+    tests: [[LETTERS, "the topic's consent is checked at every write"]],
   },
   {
     failure: "Permissions and quotas are checked too late.",
     closedBy: "Both are checked in the step that acquires. A share session belongs to its principal.",
     bugs: [],
     tests: [
-      [READING, "way 29: a throttled fetch acquires nothing"],
-      [READING, "way 29: a right that is taken away during the wait"],
-      [LOCKS, "way 29: a share session belongs to its principal"],
+      [READING, "a throttled fetch acquires nothing"],
+      [READING, "a right that is taken away during the wait"],
+      [LOCKS, "a share session belongs to its principal"],
     ],
   },
   {
@@ -242,7 +242,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "An active task stays with its owner until that reports it gone. A process has a task in one role.",
     bugs: [],
     tests: [
-      [STREAMS, "way 30: an active task"],
+      [STREAMS, "an active task"],
       ["test/unit/group/streams/streams-group-model.test.ts", "a task has one active owner and one thread in a process"],
     ],
   },
@@ -250,27 +250,27 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     failure: "A zombie commits offsets, or a live member is refused.",
     closedBy: "An older member epoch counts only from the epoch at which the task was assigned.",
     bugs: [],
-    tests: [[STREAMS, "way 31: a commit with an older member epoch"]],
+    tests: [[STREAMS, "a commit with an older member epoch"]],
   },
   {
     failure: "A topology changes under its group.",
     closedBy: "The first topology stays. A member with another one is told so, or refused.",
     bugs: [],
-    tests: [[STREAMS, "way 32: the topology"]],
+    tests: [[STREAMS, "the topology"]],
   },
   {
     failure: "Internal topics are wrong, or created without permissions.",
     closedBy: "Partition counts are derived and bounded first. Topics are created with the caller's permissions.",
     bugs: [],
     tests: [
-      ["test/unit/group/streams/configured-topology.test.ts", "way 33: internal topics"],
-      ["test/unit/group/streams/streams-apis.test.ts", "way 33: internal topics"],
+      ["test/unit/group/streams/configured-topology.test.ts", "internal topics"],
+      ["test/unit/group/streams/streams-apis.test.ts", "internal topics"],
     ],
   },
   {
     failure: "A load changes a streams group.",
     closedBy: "Streams records replace the classic group that replayed offsets have made. A tombstone removes only its own type.",
     bugs: [],
-    tests: [[STREAMS, "way 34: a load"]],
+    tests: [[STREAMS, "a load"]],
   },
 ];

@@ -86,7 +86,7 @@ test("a dry run of the raise is refused too while a broker of an earlier release
   expect(answer.errorMessage).toEndWith("Not upgraded: broker 1.");
 });
 
-test("way 23: the levels of share groups and streams groups are stored at any format, and count from format 9 on", async () => {
+test("the levels of share groups and streams groups are stored at any format, and count from format 9 on", async () => {
   const api = new ApiHarness();
   api.metadata.formatLevel = FORMAT_LEVELS.queues - 1;
   api.metadata.features.delete("share.version");

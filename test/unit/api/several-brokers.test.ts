@@ -153,7 +153,7 @@ describe("a new producer at the new owner", () => {
     expect(codeOf(await produce(api, { producerId: 7, baseSequence: 5 }))).toBe(ErrorCodes.NONE);
   });
 
-  test("way 22: is guarded for 120 s after a takeover, also if the partition is moved again, and for 30 s after later moves", async () => {
+  test("is guarded for 120 s after a takeover, also if the partition is moved again, and for 30 s after later moves", async () => {
     const { api, topicId } = harness();
     const sendLater = async (producerId: number) => codeOf(await produce(api, { producerId, baseSequence: 1 }));
     await api.clock.advance(200_000);
@@ -173,7 +173,7 @@ describe("a new producer at the new owner", () => {
     );
   });
 
-  test("way 22: is guarded for 120 s by a broker that has started after the takeover", async () => {
+  test("is guarded for 120 s by a broker that has started after the takeover", async () => {
     const metadata = new FakeMetadata();
     metadata.remoteWals = [TAKEN_OVER];
     metadata.setPartition(metadata.addTopic("t").topicId, 0, { leaderEpoch: 1 });

@@ -53,14 +53,14 @@ test("a machine outside all zones has no rack", async () => {
   expect([config.rack, warnings]).toMatchObject([undefined, [{ names: ["broker.rack"] }]]);
 });
 
-test("cloud way 23: the brokers of one machine inherit the zone from one request", async () => {
+test("the brokers of one machine inherit the zone from one request", async () => {
   const { config } = await resolve("azure", "brokers=2");
   const children = listBrokers(config).map(({ overrides }) => buildConfig(config.values, overrides));
   expect(children.map(({ rack }) => rack)).toEqual(["westeurope-2", "westeurope-2"]);
   expect(service.requests).toHaveLength(1);
 });
 
-test("cloud way 23: a throttled request is repeated", async () => {
+test("a throttled request is repeated", async () => {
   service.intercept = (_, answer) => (service.requests.length < 3 ? new Response("", { status: 429 }) : answer());
   expect(await findWithoutPauses("azure")).toEqual({ rack: "westeurope-2" });
 });

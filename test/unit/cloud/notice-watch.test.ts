@@ -80,7 +80,7 @@ test("maintenance is due a minute before its time and wins over a pause, and a r
   expect([seen, watch.recommendation?.kind]).toEqual([[undefined, "pause", "maintenance"], "rebalance"]);
 });
 
-test("cloud way 22: a path that the service does not have is reported once, and read ever more rarely", async () => {
+test("a path that the service does not have is reported once, and read ever more rarely", async () => {
   const { watch, service, logger, metrics, pass } = begin(new Trouble({ code: "cloud-no-notices", message: "404", retryable: false }));
   await pass(100);
   await watch.whenRead;

@@ -256,7 +256,7 @@ test("alibaba: a refused token is renewed, and a time that is long over is no no
   expect(service.requests.filter((request) => request.startsWith("PUT"))).toHaveLength(2);
 });
 
-test("cloud way 22: GKE's 404 means that there are no notices, and doctor only warns", async () => {
+test("GKE's 404 means that there are no notices, and doctor only warns", async () => {
   service.intercept = () => new Response("", { status: 404 });
   await expect(read(open("gcp"))).rejects.toMatchObject({ code: "cloud-no-notices" });
   const rows = await checkCloud({ get: () => "gcp" }, { clock, findCloud: () => open("gcp") });

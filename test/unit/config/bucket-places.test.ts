@@ -21,7 +21,7 @@ test.each([
   "s3://fast?endpoint=https://host/?sig=SWORDFISH",
   "s3://fast?endpoint=https%3A%2F%2Fhost%2F%3Fsig%3DSWORDFISH",
   "s3://fast?endpoint=https://user:SWORDFISH@host&endpoint=https://host",
-])("cloud way 17: %s is not recorded, and its secret is not shown", (store) => {
+])("%s is not recorded, and its secret is not shown", (store) => {
   const parsers = [
     () => parseWalSides(store, "test"),
     () => parseWalSides(`mirror:block:/dev/a,${store}`, "test"),
@@ -33,12 +33,12 @@ test.each([
   }
 });
 
-test("cloud way 18: the metadata log names a bucket that an earlier release cannot open only from format 15 on", () => {
+test("the metadata log names a bucket that an earlier release cannot open only from format 15 on", () => {
   for (const store of NEW_BUCKETS) expect([allowsBucket(BEFORE, store), allowsBucket(SINCE, store)]).toEqual([false, true]);
   for (const store of ["", "s3://fast/weir?region=r&endpoint=http://host&pathStyle=true"]) expect(allowsBucket(BEFORE, store)).toBe(true);
 });
 
-test.each(NEW_BUCKETS)("cloud way 18: a start with %s is refused below format 15, with the setting and the remedy", (store) => {
+test.each(NEW_BUCKETS)("a start with %s is refused below format 15, with the setting and the remedy", (store) => {
   const configs = {
     wal: { walRemote: parseWalSides(store, "test").remote, zoneBuckets: [], rack: undefined },
     "zone.buckets": { walRemote: undefined, zoneBuckets: parseZoneBuckets(`a=${store}`, "test", "s3://cluster"), rack: "a" },

@@ -28,7 +28,7 @@ function setUp(versioned = 0) {
   return { world, checks, pass };
 }
 
-test("cloud way 1: a store that has had versions from the start is probed each minute, and a failure stops writes", async () => {
+test("a store that has had versions from the start is probed each minute, and a failure stops writes", async () => {
   const { world, checks, pass } = setUp(1);
   await pass(100);
   expect(checks.distrust).toBeUndefined();
@@ -37,7 +37,7 @@ test("cloud way 1: a store that has had versions from the start is probed each m
   expect([world.probedMs, checks.distrust?.code]).toEqual([[60_000, 120_000], "store-no-conditional-writes"]);
 });
 
-test("cloud way 1: the first version id makes the probe due, each time that versioning is switched on", async () => {
+test("the first version id makes the probe due, each time that versioning is switched on", async () => {
   const { world, checks, pass } = setUp();
   for (const versioned of [1, 0]) {
     world.versioned = versioned;
@@ -48,7 +48,7 @@ test("cloud way 1: the first version id makes the probe due, each time that vers
   expect([world.probedMs, checks.distrust?.code]).toEqual([[2_000, 22_000], "store-no-conditional-writes"]);
 });
 
-test("cloud way 1: that probe stays due until the store answers it", async () => {
+test("that probe stays due until the store answers it", async () => {
   const { world, pass } = setUp();
   Object.assign(world, { versioned: 1, store: "away" });
   await pass(14);

@@ -36,7 +36,7 @@ const CASES: readonly [string, string, Create][] = [
   ],
 ];
 
-test.each(CASES)("cloud way 2: a store that %s: %s, and nothing is left", async (_, expected, create) => {
+test.each(CASES)("a store that %s: %s, and nothing is left", async (_, expected, create) => {
   const store = new MemoryStore(new ManualClock());
   store.createOnce = (key, bytes) => create(store, key, bytes);
   const outcome = await raceCreates(store, new SeededRandom(1)).then(

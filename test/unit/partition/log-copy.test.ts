@@ -161,7 +161,7 @@ test("a failover adds one gap and the aborts, also to a partition that is opened
   expect((await cluster.drive(again.open(topicId, 1))).logEndOffset).toBe(SKIPPED_OFFSETS);
 });
 
-test.each([1, 2, 3])("way 19: the next owner completes a failover of which %d of 4 batches were written", async (written) => {
+test.each([1, 2, 3])("the next owner completes a failover of which %d of 4 batches were written", async (written) => {
   const { cluster, broker, topicId, log: first, copy, setState, restart } = await startCopy();
   for (const producerId of [7, 8]) await copy(batchAt(producerId, 3, producerId));
   const { storage } = broker;

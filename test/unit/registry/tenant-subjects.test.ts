@@ -76,40 +76,37 @@ async function startTwoClusters() {
   return { alone, shared, guids: [...new Set(guids)] };
 }
 
-test.each(Object.keys(ALL_ROUTES))(
-  "way 4: %s answers a member as if nobody else had subjects, and changes nothing outside",
-  async (route) => {
-    const { alone, shared, guids } = await startTwoClusters();
-    const [method, pattern = ""] = route.split(" ");
-    const values = { subject: SUBJECTS, id: ["1", "2", "3", "4", "5"], guid: guids, version: ["1"], context: [".", ".bank", ".other"] };
-    let paths = [pattern];
-    for (const [name, all] of Object.entries(values))
-      paths = paths.flatMap((path) => (path.includes(`/:${name}`) ? all.map((value) => path.replace(`/:${name}`, `/${value}`)) : path));
-    expect(paths.filter((path) => /\/:[a-z]/.test(path))).toEqual([]);
-    const queries = pattern.includes(":subject") ? QUERIES.slice(0, 1) : ["", ...QUERIES];
-    const targets = [
-      ...paths.flatMap((path) => queries.map((query) => path + query)),
-      ...["/contexts/.bank", "/contexts/:.:"].map((start) => start + paths[0]),
-    ];
-    const readOutside = async () => {
-      const schemas = await shared.get(OPERATOR, "GET /schemas?deleted=true");
-      const lines = ["config", "mode"].flatMap((kind) => [...FOREIGN_SUBJECTS, ...FOREIGN_SCOPES].map((scope) => `GET /${kind}/${scope}`));
-      const settings: string[] = [];
-      for (const line of lines) settings.push((await shared.ask(OPERATOR, line)).text);
-      return [schemas.filter(({ subject }: { subject: string }) => !subject.startsWith(":.shop:")), settings];
-    };
-    const before = await readOutside();
-    const body = { ...SECRET, compatibility: "FULL", mode: "READWRITE" };
-    for (const target of targets) {
-      const answers = [];
-      // The ids of new schemas are the one thing that depends on others.
-      for (const { ask } of [alone, shared])
-        answers.push((await ask("shop.boss", `${method} ${target}`, body)).text.replace(method === "POST" ? /"id":\d+/ : /^$/, ""));
-      expect([target, answers[1]]).toEqual([target, answers[0]]);
-    }
-    expect(await readOutside()).toEqual(before);
-  },
-);
+test.each(Object.keys(ALL_ROUTES))("%s answers a member as if nobody else had subjects, and changes nothing outside", async (route) => {
+  const { alone, shared, guids } = await startTwoClusters();
+  const [method, pattern = ""] = route.split(" ");
+  const values = { subject: SUBJECTS, id: ["1", "2", "3", "4", "5"], guid: guids, version: ["1"], context: [".", ".bank", ".other"] };
+  let paths = [pattern];
+  for (const [name, all] of Object.entries(values))
+    paths = paths.flatMap((path) => (path.includes(`/:${name}`) ? all.map((value) => path.replace(`/:${name}`, `/${value}`)) : path));
+  expect(paths.filter((path) => /\/:[a-z]/.test(path))).toEqual([]);
+  const queries = pattern.includes(":subject") ? QUERIES.slice(0, 1) : ["", ...QUERIES];
+  const targets = [
+    ...paths.flatMap((path) => queries.map((query) => path + query)),
+    ...["/contexts/.bank", "/contexts/:.:"].map((start) => start + paths[0]),
+  ];
+  const readOutside = async () => {
+    const schemas = await shared.get(OPERATOR, "GET /schemas?deleted=true");
+    const lines = ["config", "mode"].flatMap((kind) => [...FOREIGN_SUBJECTS, ...FOREIGN_SCOPES].map((scope) => `GET /${kind}/${scope}`));
+    const settings: string[] = [];
+    for (const line of lines) settings.push((await shared.ask(OPERATOR, line)).text);
+    return [schemas.filter(({ subject }: { subject: string }) => !subject.startsWith(":.shop:")), settings];
+  };
+  const before = await readOutside();
+  const body = { ...SECRET, compatibility: "FULL", mode: "READWRITE" };
+  for (const target of targets) {
+    const answers = [];
+    // The ids of new schemas are the one thing that depends on others.
+    for (const { ask } of [alone, shared])
+      answers.push((await ask("shop.boss", `${method} ${target}`, body)).text.replace(method === "POST" ? /"id":\d+/ : /^$/, ""));
+    expect([target, answers[1]]).toEqual([target, answers[0]]);
+  }
+  expect(await readOutside()).toEqual(before);
+});
 
 test("a member uses short names in subjects, references and lists, and operators see the context", async () => {
   const { get } = await start();
@@ -128,7 +125,7 @@ test("a member uses short names in subjects, references and lists, and operators
   expect((await get(OPERATOR, `GET /schemas/ids/${id}?subject=shop.orders-value`)).references).toMatchObject([{ subject: ":.shop:part" }]);
 });
 
-test("way 4: neither a reference nor an alias leaves the tenant, even with ACLs, super.users and authorizer.log.only", async () => {
+test("neither a reference nor an alias leaves the tenant, even with ACLs, super.users and authorizer.log.only", async () => {
   const { api, ask, get } = await start(undefined, { "super.users": "User:ANONYMOUS;User:shop.boss", "authorizer.log.only": "true" });
   for (const subject of ["part", ":.bank:part"]) await api.register(subject, PART);
   for (const target of [":.:part", ":.bank:part", ":.bank:none", ":.shop::.bank:part"]) {

@@ -26,7 +26,7 @@ test("each type of acknowledgement has its effect, and is counted", async () => 
   expect([await a.ack([4, 4, ACCEPT]), await b.ack([3, 3, ACCEPT]), await world.readStart()]).toEqual([0, 0, 5]);
 });
 
-test("way 1: an acknowledgement is answered when it is durable, and until then its records are not acquired and do not expire", async () => {
+test("an acknowledgement is answered when it is durable, and until then its records are not acquired and do not expire", async () => {
   const { world, a, b } = await start(2);
   await world.advance(LOCK_MS - 1);
   world.api.storage.isDurableAtOnce = false;
@@ -37,7 +37,7 @@ test("way 1: an acknowledgement is answered when it is durable, and until then i
   expect([await world.run(answer), await b.take()]).toEqual([0, ["1-1x2"]]);
 });
 
-test("way 1: the window after a dropped one reads the state only after that one's last write", async () => {
+test("the window after a dropped one reads the state only after that one's last write", async () => {
   const { world, a, b } = await start(2);
   const delay = Promise.withResolvers<void>();
   world.writeDelay = delay.promise;
@@ -49,7 +49,7 @@ test("way 1: the window after a dropped one reads the state only after that one'
   expect([await world.run(answer), (await world.run(fetched)).acquired]).toEqual([0, ["1-1x1"]]);
 });
 
-test("way 2: only the holder acknowledges, all ranges or none, and offsets below the start have no effect", async () => {
+test("only the holder acknowledges, all ranges or none, and offsets below the start have no effect", async () => {
   const { world, a, b } = await start(4);
   expect([await b.ack([0, 0, ACCEPT]), await a.ack([2, 2, ACCEPT])]).toEqual([INVALID_RECORD_STATE, 0]);
   expect(await a.ack([0, 0, REJECT], [2, 3, ACCEPT])).toBe(INVALID_RECORD_STATE);
@@ -59,7 +59,7 @@ test("way 2: only the holder acknowledges, all ranges or none, and offsets below
 });
 
 test.each(["not-now", "lost"] as const)(
-  "way 3: a write that fails (%s) is answered with an error, repeated, and never rolled back",
+  "a write that fails (%s) is answered with an error, repeated, and never rolled back",
   async (fault) => {
     const { world, a, b } = await start(2);
     world.writeFault = fault;
@@ -72,7 +72,7 @@ test.each(["not-now", "lost"] as const)(
   },
 );
 
-test("way 6: a frozen partition takes acknowledgements and acquires nothing, and waiting members learn the new leader", async () => {
+test("a frozen partition takes acknowledgements and acquires nothing, and waiting members learn the new leader", async () => {
   const { world, a, b } = await start(2);
   const frozen = world.api.partitions.freeze([world.key()]);
   const waiting = b.beginFetch({ maxWaitMs: 10_000 });
@@ -105,7 +105,7 @@ test("a freeze that ends without a move keeps the locks, and waiting members are
   expect([(await world.run(waiting)).acquired, await a.ack([1, 1, ACCEPT])]).toEqual([["0-0x2"], 0]);
 });
 
-test("way 7: a release, an expired lock and a closed session store the count, and the limit archives the record", async () => {
+test("a release, an expired lock and a closed session store the count, and the limit archives the record", async () => {
   const { world, a, b } = await start(1, { group: { "share.delivery.count.limit": "4" } });
   await a.ack([0, 0, RELEASE]);
   await world.reopen();
@@ -120,7 +120,7 @@ test("way 7: a release, an expired lock and a closed session store the count, an
   expect(world.scrape("weir_share_unprocessed_records_total")).toEqual({ delivery_limit: 1, retention: 0 });
 });
 
-test("way 8: a poison record does not take its neighbours to the limit", async () => {
+test("a poison record does not take its neighbours to the limit", async () => {
   const { world, a } = await start(8);
   const rounds: string[] = [];
   for (let acquired = ["0-7x1"]; acquired.length > 0; acquired = await a.take()) {
@@ -132,7 +132,7 @@ test("way 8: a poison record does not take its neighbours to the limit", async (
   expect(world.scrape("weir_share_deliveries_total").accepted).toBe(7);
 });
 
-test("way 9: a deadline belongs to one acquisition, and a renewal replaces it", async () => {
+test("a deadline belongs to one acquisition, and a renewal replaces it", async () => {
   const { world, a, b } = await start(3);
   await world.advance(LOCK_MS - 1_000);
   expect([await a.ack([0, 0, RELEASE], [1, 1, RENEW]), await a.take()]).toEqual([0, ["0-0x2"]]);
@@ -142,7 +142,7 @@ test("way 9: a deadline belongs to one acquisition, and a renewal replaces it", 
   expect(await b.take()).toEqual(["0-0x3", "1-1x2"]);
 });
 
-test("way 9: epoch 0 keeps the locks, and only the end of the present connection releases them", async () => {
+test("epoch 0 keeps the locks, and only the end of the present connection releases them", async () => {
   const { world, a, b } = await start(1);
   const old = a.connection;
   const waiting = a.beginFetch({ maxWaitMs: 10_000 });
@@ -157,20 +157,20 @@ test("way 9: epoch 0 keeps the locks, and only the end of the present connection
   expect(await b.take()).toEqual(["0-0x2"]);
 });
 
-test("way 20: after a reset the old window cannot write, and the next one has the new start", async () => {
+test("after a reset the old window cannot write, and the next one has the new start", async () => {
   const { world, a } = await start(4);
   await world.run(world.api.services.shareState.initialize(world.key(), 2, 1));
   expect([await a.ack([0, 3, ACCEPT]), await world.readStart(), await a.take()]).toEqual([NOT_LEADER_OR_FOLLOWER, 1, ["1-3x1"]]);
 });
 
-test("way 24: an acknowledgement is checked before it is expanded", async () => {
+test("an acknowledgement is checked before it is expanded", async () => {
   const { a } = await start(2);
   expect([await a.ack([0, 2 ** 62, ACCEPT]), await a.ack([0, 2 ** 62, ACCEPT, ACCEPT]), await a.ack([0, 0, 5])]).toEqual(
     Array(3).fill(INVALID_REQUEST),
   );
 });
 
-test("way 24: a window is unloaded when its last session has gone and its writes are done, and its lag and age are still exposed", async () => {
+test("a window is unloaded when its last session has gone and its writes are done, and its lag and age are still exposed", async () => {
   const { world, a, b } = await start(2);
   const { shares } = world.api.services;
   world.writeFault = "not-now";
@@ -186,7 +186,7 @@ test("way 24: a window is unloaded when its last session has gone and its writes
   expect([world.scrape("weir_share_lag"), await world.member("c").take()]).toEqual([{ 0: 5 }, ["0-1x2", "2-4x1"]]);
 });
 
-test("way 25: a dead letter is sent between the states 3 and 4, and again after a move", async () => {
+test("a dead letter is sent between the states 3 and 4, and again after a move", async () => {
   const sent: string[] = [];
   const answers: ((result: "sent") => void)[] = [];
   const deadLetters: DeadLetterPort = {
@@ -229,7 +229,7 @@ test("a fetch for a group that does not exist makes no series, which would displ
   expect(world.scrape("weir_share_deliveries_total").accepted).toBe(0);
 });
 
-test("way 29: a share session belongs to its principal", async () => {
+test("a share session belongs to its principal", async () => {
   const { world, a } = await start(1);
   const stranger = Object.assign(world.member("a"), { principal: "User:other" });
   expect([(await stranger.fetch()).error, await stranger.ack([0, 0, REJECT])]).toEqual([SHARE_SESSION_NOT_FOUND, SHARE_SESSION_NOT_FOUND]);

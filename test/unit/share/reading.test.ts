@@ -27,7 +27,7 @@ function place(world: QueueWorld, where: (typeof PLACES)[number]): void {
   world.stream.coldBelow = where === "ring" ? 0 : world.stream.nextOffset;
 }
 
-test.each([...PLACES])("way 10: limits apply before acquiring, and every batch that was touched is sent (%s)", async (where) => {
+test.each([...PLACES])("limits apply before acquiring, and every batch that was touched is sent (%s)", async (where) => {
   const { world, a, b } = await start([3, 3, 3, 3, 3]);
   place(world, where);
   expect(await a.fetch({ maxBytes: 1 })).toMatchObject({ acquired: ["0-2x1"], batches: [0] });
@@ -36,7 +36,7 @@ test.each([...PLACES])("way 10: limits apply before acquiring, and every batch t
   expect(world.stream.slices.filter(({ releases }) => releases !== 1)).toEqual([]);
 });
 
-test("way 11: a bucket that fails uses up no delivery count", async () => {
+test("a bucket that fails uses up no delivery count", async () => {
   const { world, a } = await start([2]);
   place(world, "bucket");
   world.stream.readFailure = new Error("the bucket is away");
@@ -45,14 +45,14 @@ test("way 11: a bucket that fails uses up no delivery count", async () => {
   expect(await a.take()).toEqual(["0-1x1"]);
 });
 
-test("way 12: record_limit cuts the range and sends the whole batch, and offsets below the start are skipped", async () => {
+test("record_limit cuts the range and sends the whole batch, and offsets below the start are skipped", async () => {
   const { a, b } = await start([6, 2], { startOffset: 1 });
   expect(await a.fetch({ ...RECORD_LIMIT, maxRecords: 2 })).toMatchObject({ acquired: ["1-2x1"], batches: [0] });
   expect(await b.fetch({ ...RECORD_LIMIT, maxRecords: 1 })).toMatchObject({ acquired: ["3-3x1"], batches: [0] });
   expect(await a.fetch({ maxRecords: 1 }, [[2, 2, RELEASE]])).toMatchObject({ acquired: ["2-2x2", "4-5x1"], batches: [0] });
 });
 
-test("way 13: a released batch that compaction has removed is finished, and an empty read proves nothing", async () => {
+test("a released batch that compaction has removed is finished, and an empty read proves nothing", async () => {
   const { world, a } = await start([2, 2]);
   await a.take();
   await a.ack([0, 3, RELEASE]);
@@ -63,7 +63,7 @@ test("way 13: a released batch that compaction has removed is finished, and an e
   expect([await a.take(), await world.readStart()]).toEqual([["2-3x2"], 2]);
 });
 
-test("way 13: offsets that the stored state lacks are delivered by the next owner", async () => {
+test("offsets that the stored state lacks are delivered by the next owner", async () => {
   const { world, a } = await start([5]);
   await a.take();
   await a.ack([1, 1, ACCEPT], [3, 3, RELEASE]);
@@ -71,7 +71,7 @@ test("way 13: offsets that the stored state lacks are delivered by the next owne
   expect(await a.take()).toEqual(["0-0x1", "2-2x1", "3-3x2", "4-4x1"]);
 });
 
-test("way 14: the empty offsets of a lost WAL are passed and never acquired", async () => {
+test("the empty offsets of a lost WAL are passed and never acquired", async () => {
   const { world, a } = await start([1]);
   const { stream } = world;
   for (const baseOffset of [1, 1 + MAX_EMPTY_OFFSETS]) {
@@ -85,24 +85,21 @@ test("way 14: the empty offsets of a lost WAL are passed and never acquired", as
   expect(await a.fetch(WAIT, [[0, 0, ACCEPT]])).toMatchObject({ acquired: [`${next}-${next}x1`], batches: [next] });
 });
 
-test.each([...PLACES])(
-  "way 15: read_committed stops at the last stable offset, and archives aborted batches and markers (%s)",
-  async (where) => {
-    const deadLetters = { isEnabled: () => true, send: () => Promise.reject(new Error("these are no dead letters")) };
-    const { world, a } = await start([1], { deadLetters, group: { "share.isolation.level": "read_committed" } });
-    const end = (producerId: number, isCommit: boolean) => endTransaction(world.api, world.log, { producerId, producerEpoch: 1, isCommit });
-    await produce(world.api, { producerId: 7, sequence: 0, records: 2 });
-    await produce(world.api, { producerId: 8, sequence: 0 });
-    expect([await a.take(), await a.take({}, [[0, 0, ACCEPT]])]).toEqual([["0-0x1"], []]);
-    const waiting = a.beginFetch(WAIT);
-    await world.advance(0);
-    end(8, true);
-    end(7, false);
-    place(world, where);
-    expect(await world.run(waiting)).toMatchObject({ acquired: ["3-3x1"], batches: [3] });
-    expect([await a.ack([3, 3, ACCEPT]), await world.readStart()]).toEqual([0, 6]);
-  },
-);
+test.each([...PLACES])("read_committed stops at the last stable offset, and archives aborted batches and markers (%s)", async (where) => {
+  const deadLetters = { isEnabled: () => true, send: () => Promise.reject(new Error("these are no dead letters")) };
+  const { world, a } = await start([1], { deadLetters, group: { "share.isolation.level": "read_committed" } });
+  const end = (producerId: number, isCommit: boolean) => endTransaction(world.api, world.log, { producerId, producerEpoch: 1, isCommit });
+  await produce(world.api, { producerId: 7, sequence: 0, records: 2 });
+  await produce(world.api, { producerId: 8, sequence: 0 });
+  expect([await a.take(), await a.take({}, [[0, 0, ACCEPT]])]).toEqual([["0-0x1"], []]);
+  const waiting = a.beginFetch(WAIT);
+  await world.advance(0);
+  end(8, true);
+  end(7, false);
+  place(world, where);
+  expect(await world.run(waiting)).toMatchObject({ acquired: ["3-3x1"], batches: [3] });
+  expect([await a.ack([3, 3, ACCEPT]), await world.readStart()]).toEqual([0, 6]);
+});
 
 test("read_uncommitted delivers open and aborted transactions, but no marker", async () => {
   const { world, a } = await start([]);
@@ -112,7 +109,7 @@ test("read_uncommitted delivers open and aborted transactions, but no marker", a
   expect(await a.take()).toEqual(["0-0x1", "2-2x1"]);
 });
 
-test("way 15: records are read again if compaction has purged aborted ones during the read", async () => {
+test("records are read again if compaction has purged aborted ones during the read", async () => {
   const { world, a } = await start([], { group: { "share.isolation.level": "read_committed" } });
   await produce(world.api, { producerId: 7, sequence: 0 });
   endTransaction(world.api, world.log, { producerId: 7, producerEpoch: 1, isCommit: false });
@@ -129,7 +126,7 @@ test("way 15: records are read again if compaction has purged aborted ones durin
   expect(await a.take()).toEqual(["2-2x1"]);
 });
 
-test("way 16: retention raises the start, a late acknowledgement changes nothing, and the records are counted", async () => {
+test("retention raises the start, a late acknowledgement changes nothing, and the records are counted", async () => {
   const { world, a, b } = await start([2, 3]);
   await a.take({ maxRecords: 1 });
   world.api.metadata.setPartition(world.topicId, 0, { logStartOffset: 3 });
@@ -137,7 +134,7 @@ test("way 16: retention raises the start, a late acknowledgement changes nothing
   expect(world.scrape("weir_share_unprocessed_records_total").retention).toBe(3);
 });
 
-test("way 17: waiting members are served in turn, by an append, a release, an expiry and a start that moves", async () => {
+test("waiting members are served in turn, by an append, a release, an expiry and a start that moves", async () => {
   const { world, a } = await start([], { group: { "share.partition.max.record.locks": "100" } });
   const members = [a, ...["b", "c", "d"].map((id) => world.member(id))];
   const waiting = members.map((member) => member.beginFetch({ maxWaitMs: 100_000 }));
@@ -158,7 +155,7 @@ test("way 17: waiting members are served in turn, by an append, a release, an ex
   expect(await served(3)).toEqual(["100-100x1"]);
 });
 
-test("way 17: a member that fetches ahead of its acknowledgements does not hold up a full window for its whole wait", async () => {
+test("a member that fetches ahead of its acknowledgements does not hold up a full window for its whole wait", async () => {
   const { world, a, b } = await start([100], { group: { "share.partition.max.record.locks": "100" } });
   await a.take();
   const [ahead, other] = [a.beginFetch(WAIT), b.beginFetch(WAIT)];
@@ -180,14 +177,14 @@ test("way 17: a member that fetches ahead of its acknowledgements does not hold 
   ]);
 });
 
-test("way 17: many waiting members cause one read of the bucket", async () => {
+test("many waiting members cause one read of the bucket", async () => {
   const { world } = await start([1, 1, 1, 1]);
   place(world, "bucket");
   const answers = await world.run(Promise.all(["a", "b", "c", "d"].map((id) => world.member(id).beginFetch({ maxRecords: 1 }))));
   expect([answers.flatMap(({ acquired }) => acquired), world.stream.slices.length]).toEqual([["0-0x1", "1-1x1", "2-2x1", "3-3x1"], 1]);
 });
 
-test("way 17: a session's partitions take turns", async () => {
+test("a session's partitions take turns", async () => {
   const { world } = await start([], { partitions: 2 });
   const member = world.member("a", [0, 1]);
   await member.take();
@@ -209,7 +206,7 @@ test("a fetch waits for its minimum of bytes without holding records, and at the
   expect((await world.run(patient)).acquired).toEqual(["102-102x1"]);
 });
 
-test("way 18: the end is stored as the start before the first fetch is answered, so a move skips nothing", async () => {
+test("the end is stored as the start before the first fetch is answered, so a move skips nothing", async () => {
   const { world, a } = await start([2], { startOffset: NO_START });
   world.writeFault = "not-now";
   const first = a.beginFetch();
@@ -237,19 +234,19 @@ test.each([
   expect(await a.take()).toEqual(acquired);
 });
 
-test("way 24: the window limits new records, also after a redelivery", async () => {
+test("the window limits new records, also after a redelivery", async () => {
   const { a, b } = await start([60, 60, 60], { group: { "share.partition.max.record.locks": "100" } });
   expect([await a.take(RECORD_LIMIT), await b.take(), await a.take({}, [[99, 99, RELEASE]])]).toEqual([["0-99x1"], [], ["99-99x2"]]);
   expect(await a.take({}, [[0, 0, ACCEPT]])).toEqual(["100-119x1"]);
 });
 
-test("way 24: a session cannot collect partitions that do not exist", async () => {
+test("a session cannot collect partitions that do not exist", async () => {
   const { world } = await start([]);
   const { error } = await world.member("a", [...Array(1_002).keys()]).fetch();
   expect([error, world.api.services.shares.sessions.size]).toEqual([ErrorCodes.INVALID_REQUEST, 0]);
 });
 
-test("way 29: a throttled fetch acquires nothing, but applies its acknowledgements and advances its epoch", async () => {
+test("a throttled fetch acquires nothing, but applies its acknowledgements and advances its epoch", async () => {
   const { world, a, b } = await start([500, 1]);
   const resource = { kind: "other", type: OwnResourceType.CLIENT_QUOTA, name: nameQuotaEntity(new Map([["client-id", "test"]])) } as const;
   await world.api.metadata.alterConfigs([{ resource, sets: [{ name: QuotaKey.CONSUMER_BYTE_RATE, expected: undefined, value: "100" }] }]);
@@ -261,7 +258,7 @@ test("way 29: a throttled fetch acquires nothing, but applies its acknowledgemen
   expect((await world.run(waiting)).acquired).toEqual([]);
 });
 
-test("way 29: a right that is taken away during the wait is missed before anything is acquired", async () => {
+test("a right that is taken away during the wait is missed before anything is acquired", async () => {
   const { world, a } = await start([]);
   let mayRead = true;
   const isAllowed = (_who: unknown, operation: number, _type: number, name: string) =>

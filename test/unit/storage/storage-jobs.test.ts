@@ -52,7 +52,7 @@ async function expectInObjects(reader: World, model: readonly ModelBatch[]): Pro
     offset += await expectBatches(await drive(reader.clock, stream.read(offset, NO_LIMIT)), model, offset);
 }
 
-test("way 1: batches that the ring overwrites while a job copies them are read from the device", async () => {
+test("batches that the ring overwrites while a job copies them are read from the device", async () => {
   const world = await openWorld({ deviceBlocks: 2_048, ringBlocks: 64, streams: [STREAM_A], storage: WHEN_ASKED });
   const stream = openStream(world, STREAM_A);
   const model = await append(world, stream, 10);
@@ -71,7 +71,7 @@ test("way 1: batches that the ring overwrites while a job copies them are read f
   await expectInObjects(await openReader(world), model);
 });
 
-test("way 5: an upload, a hand-over's flush and a cold read end while a merge does not", async () => {
+test("an upload, a hand-over's flush and a cold read end while a merge does not", async () => {
   const world = await openWorld({ deviceBlocks: 2_048, streams: [STREAM_A], storage: WHEN_ASKED });
   const stream = openStream(world, STREAM_A);
   const model: ModelBatch[] = [];

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { begin, end, rounds, start } from "../support/transaction-world.ts";
 
-test("way 17: markers are appended when the decision is released, and the completion when the markers are", async () => {
+test("markers are appended when the decision is released, and the completion when the markers are", async () => {
   const broker = start();
   const { who } = await begin(broker);
   const listUnreleased = async () => {
@@ -19,7 +19,7 @@ test("way 17: markers are appended when the decision is released, and the comple
   expect(await listUnreleased()).toEqual(["__transaction_state"]);
 });
 
-test("way 17: a partition is admitted to a transaction when the coordinator's record of it is released", async () => {
+test("a partition is admitted to a transaction when the coordinator's record of it is released", async () => {
   const broker = start();
   const { who } = await begin(broker);
   const partitions = [{ topicName: "other", topicId: broker.metadata.addTopic("other").topicId, partition: 0 }];

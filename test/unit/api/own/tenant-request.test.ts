@@ -48,7 +48,7 @@ test("a change keeps what it does not name, and is in the audit log", async () =
   ]);
 });
 
-test("way 6: subjects with the tenant's names need --adopt, and the table of another topic refuses the creation", async () => {
+test("subjects with the tenant's names need --adopt, and the table of another topic refuses the creation", async () => {
   const { api, create } = start();
   for (const subject of [":.shop:orders-value", "bank.pay-key", "free.Order"]) {
     const request = { method: "POST", target: `/subjects/${subject}/versions`, body: Buffer.from(JSON.stringify({ schema: '"int"' })) };

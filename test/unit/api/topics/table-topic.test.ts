@@ -28,7 +28,7 @@ async function replaceSettings(api: GuardedApi, resourceName: string, settings: 
   return (await api.callOverWire(alterConfigsApi, 2, newAlterConfigsRequest({ resources }))).responses[0]!;
 }
 
-test("way 23: every request that sets a table's setting needs READ on the topic", async () => {
+test("every request that sets a table's setting needs READ on the topic", async () => {
   const api = new GuardedApi(SECURED);
   api.metadata.addTopic("plain");
   api.metadata.addTopic("source");
@@ -51,12 +51,12 @@ test("way 23: every request that sets a table's setting needs READ on the topic"
   for (const attempt of attempts) expect(await attempt()).toMatchObject(DONE);
 });
 
-test("way 23: a topic that the broker creates in nobody's name has no table", () => {
+test("a topic that the broker creates in nobody's name has no table", () => {
   const wanted = { name: "t", partitionCount: 1, replicationFactor: 1, assignments: [], configs: toList(APPEND) };
   expect(planTopic(new GuardedApi().services, wanted)).toMatchObject({ code: TOPIC_AUTHORIZATION_FAILED });
 });
 
-test("way 20: a fork inherits no setting of the table, and its answer says so", async () => {
+test("a fork inherits no setting of the table, and its answer says so", async () => {
   const api = new GuardedApi();
   api.metadata.addTopic("source", 1, { "weir.table": "upsert", "weir.table.name": "chosen", "retention.ms": "60000" });
   const fork = async (name: string, settings = {}) => {
@@ -70,7 +70,7 @@ test("way 20: a fork inherits no setting of the table, and its answer says so", 
   expect(await fork("with", APPEND)).toEqual([undefined, { "retention.ms": "60000", ...APPEND }]);
 });
 
-test("way 18: the name of another topic's table is refused at once", async () => {
+test("the name of another topic's table is refused at once", async () => {
   const api = new GuardedApi(SECURED);
   api.metadata.addTopic("Shop-orders", 1, APPEND);
   const { topicId } = api.metadata.addTopic("paused", 1, { "weir.table": "off", "weir.table.name": "kept" });

@@ -26,7 +26,7 @@ async function makeDisk() {
   return { wal, losses, checkAt };
 }
 
-test("cloud way 20: a broker that writes nothing ends when its disk stays unreadable", async () => {
+test("a broker that writes nothing ends when its disk stays unreadable", async () => {
   const { losses, checkAt } = await makeDisk();
   await checkAt(0, "detached");
   await checkAt(UNREADABLE_LIMIT_MS - 1, "detached");

@@ -116,7 +116,7 @@ describe("writes", () => {
 });
 
 describe("the exact fence", () => {
-  test("way 11: a write that is in flight at the seal is never answered, and the seal waits for it", () => {
+  test("a write that is in flight at the seal is never answered, and the seal waits for it", () => {
     const world = new CopyWorld();
     const owner = world.addListedOwner();
     world.device.holds = true;
@@ -132,7 +132,7 @@ describe("the exact fence", () => {
     expect([sealed.state, write.state, confirmed.state]).toEqual(["done", closed, closed]);
   });
 
-  test("way 11: a restarted holder takes no write for an old copy, and does not begin it again", () => {
+  test("a restarted holder takes no write for an old copy, and does not begin it again", () => {
     const world = new CopyWorld();
     const owner = world.addListedOwner();
     const end = owner.chain.head;
@@ -154,7 +154,7 @@ describe("the exact fence", () => {
     expect(world.held).toEqual(["1:2"]);
   });
 
-  test("way 12: a holder with a blank volume has no copy to offer, and a blank region is unreachable, never empty", () => {
+  test("a holder with a blank volume has no copy to offer, and a blank region is unreachable, never empty", () => {
     const world = new CopyWorld();
     const owner = world.addListedOwner();
     const copy = world.seal(owner);

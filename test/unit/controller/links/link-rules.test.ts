@@ -91,7 +91,7 @@ test("a link is deleted only without copies, and leaves only the entries of fail
   expect(broker.image.getTopic("a")?.topicId).toBe(a);
 });
 
-test("way 20: after a resync the copy has the table's settings, and the fork with the former records has none", async () => {
+test("after a resync the copy has the table's settings, and the fork with the former records has none", async () => {
   const { clock, broker, edit, create } = await setUp();
   await create();
   const configs = new Map(Object.entries({ "weir.table": "append", "weir.table.name": "chosen", "retention.ms": "1000" }));

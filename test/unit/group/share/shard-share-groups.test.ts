@@ -45,7 +45,7 @@ describe("members", () => {
     expect(world.harness.log.stream.batches.length).toBe(written);
   });
 
-  test("way 24: an empty group does not expire", async () => {
+  test("an empty group does not expire", async () => {
     const world = await ShareWorld.start();
     await world.useAndLeave();
     await world.pass(120_000);
@@ -54,7 +54,7 @@ describe("members", () => {
   });
 });
 
-describe("way 19: initialization and deletion that stop halfway or repeat", () => {
+describe("initialization and deletion that stop halfway or repeat", () => {
   test("no state is made before the group's record is durable, and no partition is assigned before it has state", async () => {
     const world = await ShareWorld.start();
     void world.send("a");
@@ -163,7 +163,7 @@ describe("way 19: initialization and deletion that stop halfway or repeat", () =
   });
 });
 
-describe("way 20: altered offsets", () => {
+describe("altered offsets", () => {
   test("replace the state under a new, durable group epoch each time, and the owner drops its window", async () => {
     const world = await ShareWorld.start();
     await world.useAndLeave();
@@ -213,7 +213,7 @@ describe("way 20: altered offsets", () => {
   });
 });
 
-describe("way 22: topics", () => {
+describe("topics", () => {
   for (const when of ["while the group is served", "while nobody serves the group"]) {
     test(`one that is deleted and created again ${when} inherits nothing`, async () => {
       const world = await ShareWorld.start();
@@ -227,7 +227,7 @@ describe("way 22: topics", () => {
     });
   }
 
-  test("way 18: the partitions that one grows by start at 0", async () => {
+  test("the partitions that one grows by start at 0", async () => {
     const world = await ShareWorld.start();
     await world.beat("a");
     await world.beat("a");

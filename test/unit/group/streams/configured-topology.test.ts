@@ -20,7 +20,7 @@ const joined = (sourceTopics: number[], repartitionSourceTopics: number[]) => [
   { sourceTopics, sourceTopicRegex: [], repartitionSourceTopics },
 ];
 
-describe("way 33: internal topics", () => {
+describe("internal topics", () => {
   const chain = topologyOf(
     { repartitionSourceTopics: [internal("r2")], stateChangelogTopics: [internal("log")] },
     { repartitionSourceTopics: [internal("r1")], repartitionSinkTopics: ["r2"] },
@@ -86,12 +86,12 @@ describe("way 33: internal topics", () => {
   });
 });
 
-test("way 33: joined sources must have the same partitions", () => {
+test("joined sources must have the same partitions", () => {
   const { status } = configure(topologyOf({ sourceTopics: ["b", "a"], copartitionGroups: joined([0, 1], []) }), { a: 1, b: 2 });
   expect(status).toBe("2 Following topics do not have the same number of partitions: [{a=1, b=2}]");
 });
 
-test("way 33: topics that make too many tasks make none", () => {
+test("topics that make too many tasks make none", () => {
   const { status, tasks } = configure(topologyOf({ sourceTopics: ["a"] }, { sourceTopics: ["b"] }), { a: 25_000, b: 25_001 });
   expect([status, tasks]).toEqual(["2 The topology has 50001 tasks. A streams group can have at most 50000.", []]);
 });
@@ -109,7 +109,7 @@ test.each<[string, Topology]>([
   ["non-negative", { ...topologyOf({ sourceTopics: ["a"] }), epoch: -1 }],
   ["at most 1000 subtopologies", topologyOf(...Array.from({ length: 1001 }, () => ({ sourceTopics: ["a"] })))],
   ["at most 20000 topics", topologyOf({ sourceTopics: Array(20_001).fill("a") })],
-])("way 33: a topology is refused with '%s'", (words, topology) => {
+])("a topology is refused with '%s'", (words, topology) => {
   expect(findTopologyError(topology)).toContain(words);
 });
 

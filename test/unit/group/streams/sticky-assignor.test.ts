@@ -13,7 +13,7 @@ function member(memberId: string, active: string[] = [], standby: string[] = [],
 const stateful = (taskCount: number, subtopologyId = "0") => ({ subtopologyId, taskCount, isStateful: true });
 const activeOf = (targets: Map<string, Tasks>) => Object.fromEntries([...targets].map(([id, { active }]) => [id, [...active].sort()]));
 
-test("way 30: over random histories each task is active once, a process has it once, and no more tasks move than must", () => {
+test("over random histories each task is active once, a process has it once, and no more tasks move than must", () => {
   for (let seed = 1; seed <= 150; seed++) {
     const random = new SeededRandom(seed);
     const parts = Array.from({ length: 1 + random.nextInt(4) }, (_, id) => ({
@@ -65,7 +65,7 @@ test("a task whose standby is on a full thread goes to another thread of that pr
   expect(activeOf(targets)).toEqual({ a1: ["0_2"], b1: ["0_1"], b2: ["0_0"] });
 });
 
-test("way 34: after a restart of all instances, each task goes to the one that reports its most recent state", () => {
+test("after a restart of all instances, each task goes to the one that reports its most recent state", () => {
   const members = [member("a", [], [], { "0_0": 5n, "0_1": 90n }), member("b", [], [], { "0_0": 70n, "0_1": 8n })];
   expect(activeOf(assignSticky(members, [stateful(2)], 0))).toEqual({ a: ["0_1"], b: ["0_0"] });
 });

@@ -22,7 +22,7 @@ const grouping = (changelog = compacted, partitions = 2) =>
 const MISSING = "Internal topics are missing:";
 const detailOf = ({ status }: { status: { statusDetail: string }[] | null }) => status?.map(({ statusDetail }) => statusDetail).join();
 
-describe("way 33: internal topics", () => {
+describe("internal topics", () => {
   test("are created with their settings, and the next heartbeat has tasks and an empty list of statuses", async () => {
     const world = await StreamsWorld.start();
     const a = world.member("a", { topology: grouping() });
@@ -136,7 +136,7 @@ describe("the description of a topology", () => {
   });
 });
 
-test("way 23: streams groups need the protocol's name, the feature and the cluster format", async () => {
+test("streams groups need the protocol's name, the feature and the cluster format", async () => {
   const unnamed = await StreamsWorld.start({ "group.coordinator.rebalance.protocols": "classic,consumer" });
   const [off, old] = [await StreamsWorld.start(), await StreamsWorld.start()];
   off.api.metadata.features.delete("streams.version");
@@ -148,7 +148,7 @@ test("way 23: streams groups need the protocol's name, the feature and the clust
   expect((await old.member("a").beat()).errorMessage).toContain("cluster format 9");
 });
 
-test("way 33: a member's lists of tasks are bounded, also while the topology is not ready", async () => {
+test("a member's lists of tasks are bounded, also while the topology is not ready", async () => {
   const world = await StreamsWorld.start();
   const a = world.member("a", { topology: topologyOf({ sourceTopics: ["absent"] }) });
   await a.beat();

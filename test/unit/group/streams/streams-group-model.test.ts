@@ -53,6 +53,6 @@ async function live(seed: number): Promise<void> {
   expect([seed, count("active"), count("standby"), findConflict(threads)]).toEqual([seed, TASKS, hasOneProcess ? 0 : 4, undefined]);
 }
 
-test("ways 30 and 34: a task has one active owner and one thread in a process, over lost answers, returning static members and loads", async () => {
+test("a task has one active owner and one thread in a process, over lost answers, returning static members and loads", async () => {
   for (let seed = 1; seed <= Number(process.env.WEIR_STREAMS_SEEDS ?? 25); seed++) await live(seed);
 }, 300_000);

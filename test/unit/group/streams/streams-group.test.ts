@@ -25,7 +25,7 @@ async function handingOver(settings: Record<string, string> = {}) {
   return { world, a, b };
 }
 
-describe("way 30: an active task", () => {
+describe("an active task", () => {
   test("stays with its owner until that reports it gone", async () => {
     const { world, a, b } = await handingOver();
     for (const thread of [a, b]) await thread.beat();
@@ -59,7 +59,7 @@ describe("way 30: an active task", () => {
   });
 });
 
-describe("way 31: a commit with an older member epoch", () => {
+describe("a commit with an older member epoch", () => {
   /** Ordinary, and within a transaction. */
   async function commitBoth({ api }: StreamsWorld, memberId: string, generationIdOrMemberEpoch: number, partitions: number[], name = "t") {
     const offsets = partitions.map((partitionIndex) => ({
@@ -122,7 +122,7 @@ test("offsets: a tool commits only to an empty group, old versions are refused, 
   expect(await commit(api, 5n)).toBe(0);
 });
 
-describe("way 32: the topology", () => {
+describe("the topology", () => {
   test("of the first member stays, and a member with a lower epoch is told so", async () => {
     const world = await StreamsWorld.start();
     await world.member("a").beat();
@@ -168,7 +168,7 @@ describe("way 32: the topology", () => {
   });
 });
 
-describe("way 34: a load", () => {
+describe("a load", () => {
   test("finds the streams group that replaced a classic one, with the offsets, and the other way round", async () => {
     const world = await StreamsWorld.start();
     const classic = await joinAndSync(world.api);

@@ -155,7 +155,7 @@ describe("a forwarded batch", () => {
   });
 });
 
-describe("way 13: no batch overtakes a failed one of its connection", () => {
+describe("no batch overtakes a failed one of its connection", () => {
   test.each([
     ["with", numbered(0), numbered(1)],
     ["without", plain(), plain()],
@@ -284,7 +284,7 @@ describe("a switch", () => {
   });
 });
 
-describe("way 14: a move", () => {
+describe("a move", () => {
   test("waits for forwarded batches, and holds new ones", async () => {
     const broker = await ForwardingBroker.start();
     const first = await broker.produce({ t: plain() });
@@ -320,7 +320,7 @@ describe("way 14: a move", () => {
   });
 });
 
-describe("way 1: a producer id that both clusters have assigned", () => {
+describe("a producer id that both clusters have assigned", () => {
   test("is replaced in forwarded batches, and other ids pass", async () => {
     const broker = await ForwardingBroker.start();
     await broker.produce({ t: numbered(0, 7) });

@@ -83,13 +83,13 @@ async function start() {
   };
 }
 
-test("way 17: an offset is lowered only if the link controller saw the source lower it", async () => {
+test("an offset is lowered only if the link controller saw the source lower it", async () => {
   const { copy } = await start();
   expect(await copy(3)).toEqual([undefined, 5n]);
   expect(await copy(3, { mayLower: true })).toEqual([undefined, 3n]);
 });
 
-test("way 17: late offsets are refused during the group's move, and after it", async () => {
+test("late offsets are refused during the group's move, and after it", async () => {
   const { writer, topicId, copy, finish, endWriting } = await start();
   const moving = writer.move(LINK, "g", { revision: 0, topics: [{ name: "t", topicId }], isShare: false, offsets: [], cause: "test" });
   await settle();
@@ -99,7 +99,7 @@ test("way 17: late offsets are refused during the group's move, and after it", a
   expect(await copy(3, { mayLower: true })).toEqual(["moved", 5n]);
 });
 
-test("way 17: offsets from before a resync or a return are refused", async () => {
+test("offsets from before a resync or a return are refused", async () => {
   const { copy, setEntry } = await start();
   await setEntry({ revision: 1 });
   expect(await copy(9)).toEqual(["moved", 5n]);

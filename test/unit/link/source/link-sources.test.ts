@@ -9,7 +9,7 @@ function plainFile(host: string, password: string): string {
   return `bootstrap.servers=${host}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=link\nsasl.password=${password}\n`;
 }
 
-test("way 23: only the broker's file pairs a login with an address", async () => {
+test("only the broker's file pairs a login with an address", async () => {
   const rig = new SourceRig();
   rig.files.set(PATH, plainFile("kafka", "one"));
   expect((await troubleOf(() => rig.sources.open({ name: "old", from: "other" }))).code).toBe("link-from-beside-file");
@@ -31,7 +31,7 @@ test("the next connection of an open client uses a rotated password", async () =
   expect((await client.metadata([])).clusterId).toBe("source");
 });
 
-test("way 23: the login beside a new address never goes to the brokers of the former one", async () => {
+test("the login beside a new address never goes to the brokers of the former one", async () => {
   const rig = new SourceRig();
   rig.at("kafka").advertised = "kafka-1";
   rig.files.set(PATH, plainFile("kafka", "one"));
@@ -44,7 +44,7 @@ test("way 23: the login beside a new address never goes to the brokers of the fo
   expect(["kafka", "kafka-1", "moved"].map((host) => rig.at(host).logins.join())).toEqual(["\0link\0one", "\0link\0one", "\0link\0two"]);
 });
 
-test("way 7: each connection checks the cluster id", async () => {
+test("each connection checks the cluster id", async () => {
   const rig = new SourceRig();
   rig.at("kafka").advertised = "kafka-1";
   const client = rig.sources.open({ ...OF_FILE, from: "kafka" });

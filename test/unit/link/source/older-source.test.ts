@@ -21,7 +21,7 @@ const RELEASES = [
   { release: "2.4", find: 3, list: 3, describe: 5, fetch: 6, commit: 8 },
 ];
 
-test.each(RELEASES)("way 25: the groups of Kafka $release are read, and their offsets can return", async (versions) => {
+test.each(RELEASES)("the groups of Kafka $release are read, and their offsets can return", async (versions) => {
   const rig = new SourceRig();
   const broker = rig.at("kafka");
   const committed = new Map(Object.entries({ billing: 7n, idle: 9n }));

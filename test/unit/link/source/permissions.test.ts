@@ -89,7 +89,7 @@ test("follow changes and removes only what the link has added", async () => {
   expect([listUsers(), [...listLinkedPermissions(metadata.image, "old")]]).toEqual([["b", "own"], []]);
 });
 
-test("way 16: follow ends at the first switch until it is renewed, and once copies once", async () => {
+test("follow ends at the first switch until it is renewed, and once copies once", async () => {
   const { source, poll, update, listUsers } = await setUp("follow");
   source.acls = [reads("a")];
   await poll();
@@ -104,7 +104,7 @@ test("way 16: follow ends at the first switch until it is renewed, and once copi
   expect(listUsers()).toEqual(["b"]);
 });
 
-test("way 24: no topic of a protected source is linked without an authorizer, or while its ACLs cannot be read", async () => {
+test("no topic of a protected source is linked without an authorizer, or while its ACLs cannot be read", async () => {
   const { metadata, source, poll, pollTopics, update, getLink, listUsers } = await setUp("once", false);
   const topics = [newMetadataResponseTopic({ name: "t", partitions: [newMetadataResponsePartition()] })];
   source.serve(metadataApi, 12, () => newMetadataResponse({ clusterId: "source", topics }));

@@ -35,7 +35,7 @@ test("lent memory that the caller has dropped is not collected", async () => {
   expect((await Promise.all(steps)).map(({ part }) => part[0])).toEqual(steps.map((_, value) => value));
 });
 
-test("way 2: an aborted step ends after the job's last write, with the caller's reason", async () => {
+test("an aborted step ends after the job's last write, with the caller's reason", async () => {
   const [abort, memory, reason] = [new AbortController(), new Uint8Array(2), new Error("left")];
   const step = shared.job.step("fillAfterAbort", memory, abort.signal);
   abort.abort(reason);
@@ -43,7 +43,7 @@ test("way 2: an aborted step ends after the job's last write, with the caller's 
   expect(shared.thread.openSteps).toBe(0);
 });
 
-test("way 5: a long step lets the steps of other jobs pass", async () => {
+test("a long step lets the steps of other jobs pass", async () => {
   const long = shared.start().step("computeUntilReleased", undefined);
   await shared.job.step("fill", { into: new Uint8Array(4), value: 1 });
   expect(shared.thread.openSteps).toBe(1);
@@ -82,13 +82,13 @@ test.each([
   ["failAssertion", "the trial holds"],
   ["throwLater", "outside of a step"],
   ["end", "the job thread has ended"],
-] as const)("way 6: %s is a bug of the process", async (name, text) => {
+] as const)("%s is a bug of the process", async (name, text) => {
   const { job, bug } = open();
   job.step(name, undefined).catch(() => {});
   expect(String(await bug)).toContain(text);
 });
 
-test("way 7: closing a job waits for its steps, refuses later ones, and leaves the thread alone", async () => {
+test("closing a job waits for its steps, refuses later ones, and leaves the thread alone", async () => {
   using terminate = spyOn(Worker.prototype, "terminate");
   const { job, start } = open();
   const [closing, abort] = [start(), new AbortController()];

@@ -177,7 +177,7 @@ async function runHeld(compactedEnd: number, limit: number | undefined, coversLa
   return run;
 }
 
-test("way 11: a run ends below the table's offset, and there is none while that is below the compacted end", async () => {
+test("a run ends below the table's offset, and there is none while that is below the compacted end", async () => {
   expect(await runHeld(25, undefined)).toEqual([100, true]);
   expect(await runHeld(25, 100)).toEqual([100, true]);
   expect(await runHeld(25, 99)).toEqual([75, true]);
@@ -189,6 +189,6 @@ test("what lies below the table's offset must be worth a run by itself", async (
   expect([await runHeld(50, 75), await runHeld(50, 100)]).toEqual([undefined, [100, true]]);
 });
 
-test("way 11: a run that began without a table ends when one is turned on", async () => {
+test("a run that began without a table ends when one is turned on", async () => {
   expect(await runHeld(25, undefined, true)).toEqual([100, false]);
 });

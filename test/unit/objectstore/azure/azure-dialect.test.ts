@@ -63,7 +63,7 @@ describe("a create", () => {
   test.each([
     [409, "BlobAlreadyExists"],
     [412, "ConditionNotMet"],
-  ])("cloud way 3: %d %s means that it exists, and is not retried", async (status, code) => {
+  ])("%d %s means that it exists, and is not retried", async (status, code) => {
     script = [refusal(status, code)];
     expect(await openRetrying().createOnce("a", BYTES)).toEqual({ outcome: "exists" });
     expect(seen).toMatchObject([{ headers: { "if-none-match": "*", "x-ms-content-crc64": CRC } }]);
@@ -75,13 +75,13 @@ describe("a create", () => {
     [409, "SomethingNew", "store-refused", "response"],
     [412, "", "store-refused", "response"],
     [403, "AuthorizationFailure", "store-access-denied", "firewall"],
-  ])("cloud way 3: %d %s does not mean that it exists", async (status, said, code, remedy) => {
+  ])("%d %s does not mean that it exists", async (status, said, code, remedy) => {
     script = [refusal(status, said)];
     await expect(openRetrying().createOnce("a", BYTES)).rejects.toMatchObject({ code, remedy: expect.stringContaining(remedy) });
     expect(seen).toHaveLength(1);
   });
 
-  test("cloud way 4: it is repeated after ServerBusy, and unknown after OperationTimedOut or a proxy's 200", async () => {
+  test("it is repeated after ServerBusy, and unknown after OperationTimedOut or a proxy's 200", async () => {
     script = [refusal(503, "ServerBusy"), refusal(500, "OperationTimedOut"), new Response("welcome")];
     for (const requests of [2, 3]) {
       await expect(openRetrying().createOnce("a", BYTES)).rejects.toMatchObject({ code: "store-outcome-unknown" });
@@ -103,13 +103,13 @@ describe("a create", () => {
 });
 
 describe("a listing", () => {
-  test("cloud way 5: goes on after empty pages", async () => {
+  test("goes on after empty pages", async () => {
     script = [page([], "2!a+b="), page([], "m2"), page(["a/1"], "m3")];
     expect(await open().list("a/")).toEqual({ objects: [{ key: "a/1", sizeBytes: 3, lastModifiedMs: Date.parse(MODIFIED) }], next: "a/1" });
     expect(seen.map(({ query }) => query.marker)).toEqual([undefined, "2!a+b=", "m2"]);
   });
 
-  test("cloud way 6: drops the key that it starts from, and refuses a server that ignores startFrom", async () => {
+  test("drops the key that it starts from, and refuses a server that ignores startFrom", async () => {
     script = [page(["b", "c"]), page(["a", "b", "c"])];
     expect((await open().list("", "b")).objects).toMatchObject([{ key: "c" }]);
     expect(seen[0]?.query.startFrom).toBe("b");
@@ -146,7 +146,7 @@ describe("a listing", () => {
 });
 
 describe("a read", () => {
-  test("cloud way 7: of a tail has no suffix range, and asks for the size only if the caller lacks it", async () => {
+  test("of a tail has no suffix range, and asks for the size only if the caller lacks it", async () => {
     const tail = () => blob("789", { "content-range": "bytes 6-8/9" }, 206);
     script = [tail(), blob("123456789"), tail()];
     for (const objectBytes of [9, undefined]) expect(await open().getTail("a", 3, { objectBytes })).toMatchObject({ sizeBytes: 9 });
@@ -162,7 +162,7 @@ describe("a read", () => {
     await expect(open().get("a")).rejects.toMatchObject({ code: "store-checksum-mismatch" });
   });
 
-  test("cloud way 9: finds nothing only after BlobNotFound", async () => {
+  test("finds nothing only after BlobNotFound", async () => {
     script = [refusal(404, "BlobNotFound"), refusal(404, "ResourceNotFound"), new Response("", { status: 404 }), new Response("welcome")];
     expect(await open().get("a")).toBeUndefined();
     for (const code of ["store-refused", "store-refused", "store-unavailable"])
@@ -177,7 +177,7 @@ describe("a read", () => {
     }
   });
 
-  test("cloud way 17: that is refused names neither the SAS nor the signed text", async () => {
+  test("that is refused names neither the SAS nor the signed text", async () => {
     script = [
       ({ url }) => refusal(403, "AuthenticationFailed", `No access to ${url.replaceAll("&", "&amp;")}. String to sign used was rl`),
     ];
@@ -191,12 +191,12 @@ describe("a read", () => {
   });
 });
 
-test("cloud way 10: a missing blob counts as deleted", async () => {
+test("a missing blob counts as deleted", async () => {
   script = [refusal(404, "BlobNotFound")];
   expect(await open().delete(["a"])).toEqual([]);
 });
 
-test("cloud way 16: a key that has worked and is refused has expired", async () => {
+test("a key that has worked and is refused has expired", async () => {
   const store = open();
   script = [answer(201), refusal(403, "AuthenticationFailed")];
   await store.put("a", BYTES);
@@ -216,13 +216,13 @@ describe("a hierarchical namespace", () => {
     answer(200, {}, toListing(entry("a", "<ResourceType>directory</ResourceType>") + entry("a/1", "<ResourceType>file</ResourceType>")));
   const refused = { code: "store-unordered-listing", exitCode: 2, message: expect.stringContaining("hierarchical namespace") };
 
-  test("cloud way 14: fails the probe of a start, and each listing", async () => {
+  test("fails the probe of a start, and each listing", async () => {
     script = [answer(201), refusal(409, "BlobAlreadyExists"), blob("", { "x-ms-resource-type": "file" }), answer(202), listing()];
     await expect(probeConditionalWrites(open(), new SeededRandom(1))).rejects.toMatchObject(refused);
     await expect(open().list("")).rejects.toMatchObject(refused);
   });
 
-  test("cloud way 14: may hold tables, whose listings have no folders", async () => {
+  test("may hold tables, whose listings have no folders", async () => {
     script = [listing(), blob("123", { "x-ms-resource-type": "file" })];
     expect((await open(KEY, true).list("")).objects).toMatchObject([{ key: "a/1" }]);
     expect(await open(KEY, true).get("a/1")).toHaveLength(3);
@@ -237,7 +237,7 @@ describe("doctor", () => {
   }
   const keeping = (written: Fields = {}) => [answer(201, written), answer(202, { "x-ms-delete-type-permanent": "false" })];
 
-  test("cloud way 13: warns about soft delete and versioning where WAL objects go", async () => {
+  test("warns about soft delete and versioning where WAL objects go", async () => {
     const account = () => answer(200, { "x-ms-sku-name": "Standard_ZRS" });
     const fine = { "storage account": "ok", "soft delete": "ok", versioning: "ok" };
     expect(await inspect(KEY, true, account(), ...keeping())).toMatchObject({ "soft delete": "warning", versioning: "ok" });
@@ -254,7 +254,7 @@ describe("doctor", () => {
     expect(await inspect(KEY, true, answer(200, headers), ...keeping())).toMatchObject({ "storage account": verdict });
   });
 
-  test("cloud way 16: judges the end of a SAS, also if nothing can be read", async () => {
+  test("judges the end of a SAS, also if nothing can be read", async () => {
     const inDays = (days: number) => toSas(new Date(Date.now() + days * 86_400_000).toISOString());
     for (const [days, verdict] of [
       [-1, "failed"],

@@ -78,7 +78,7 @@ describe("the syntax", () => {
     "az://acme:c2VjcmV0@box",
     "az://box?account=acme&endpoint=https://acme:c2VjcmV0@example.org",
     "az://box?account=acme&endpoint=https://example.org?sig=c2VjcmV0",
-  ])("cloud way 17: %s is refused without its secret", (text) => {
+  ])("%s is refused without its secret", (text) => {
     const refusal = readRefusal(() => toPlace(text));
     expect(refusal).toContain("AZURE_STORAGE_SAS_TOKEN");
     expect(refusal).not.toContain("c2VjcmV0");
@@ -89,7 +89,7 @@ describe("the syntax", () => {
     ["box?account=acme&endpoint=https://ACME-Secondary.blob.core.windows.net", {}],
     ["box?account=acme&endpoint=http://127.0.0.1:1/acme-secondary", {}],
     ["box", { AZURE_STORAGE_CONNECTION_STRING: "AccountName=acme;BlobEndpoint=https://acme-secondary.blob.core.windows.net" }],
-  ])("cloud way 19: %s with %j is refused", (rest, environment) => expect(() => parse(rest, environment)).toThrow("primary endpoint"));
+  ])("%s with %j is refused", (rest, environment) => expect(() => parse(rest, environment)).toThrow("primary endpoint"));
 });
 
 describe("the credentials", () => {

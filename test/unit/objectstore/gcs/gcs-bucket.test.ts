@@ -48,7 +48,7 @@ test.each([
   "gs://lake?X-Goog-Signature=hush",
   "gs://lake?endpoint=https://user:hush@example.com",
   "gs://lake?endpoint=https://example.com?token=hush",
-])("cloud way 17: %s is refused, and its secret is not repeated", (text) => {
+])("%s is refused, and its secret is not repeated", (text) => {
   expect(describeRefusal(() => parse(text))).toMatch(/^(?!.*hush).*(?:without credentials|no parameters)/s);
 });
 

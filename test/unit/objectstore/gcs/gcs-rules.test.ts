@@ -34,11 +34,11 @@ test.each([
   [{ retentionPolicy: { retentionPeriod: "60", isLocked: true } }, /^retention policy failed: .*another bucket/],
   [{ defaultEventBasedHold: true }, /^retention policy failed: .*hold$/],
   [{ storageClass: "NEARLINE" }, /^storage class warning: /],
-])("cloud way 13: doctor judges %j", async (settings, faults) => {
+])("doctor judges %j", async (settings, faults) => {
   expect(await listFaults(open(settings))).toMatch(faults);
 });
 
-test("cloud way 12: doctor warns above 20 brokers, also when it cannot read the bucket", async () => {
+test("doctor warns above 20 brokers, also when it cannot read the bucket", async () => {
   expect(await listFaults(open({}), 20)).toBe("");
   expect(await listFaults(open({}, "other"), 21)).toMatch(/^bucket settings unknown: .*HTTP 404.*\nwrite rate warning: /);
 });

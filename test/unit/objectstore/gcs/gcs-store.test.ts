@@ -33,7 +33,7 @@ function open(options: Partial<GcsStoreOptions> = {}, { bucket = server.bucket, 
 
 const retrying = () => new RetryingStore(open(), clock, new SeededRandom(1), { ...DEFAULT_RETRY_POLICY, firstPauseMs: 1 });
 
-test("cloud way 3: only a condition that was not met means that the key exists, and it is not retried", async () => {
+test("only a condition that was not met means that the key exists, and it is not retried", async () => {
   const store = retrying();
   expect([await store.createOnce("a", BYTES), await store.createOnce("a", BYTES)]).toEqual([{ outcome: "created" }, { outcome: "exists" }]);
   expect(server.requests).toEqual(["POST a", "POST a"]);
@@ -44,7 +44,7 @@ test("cloud way 3: only a condition that was not met means that the key exists, 
   await expect(store.createOnce("b", BYTES)).rejects.toMatchObject({ code: "store-refused" });
 });
 
-test.each([200, 408, 410, 499, 500, 502, 503, 504])("cloud way 4: a create with a bare %d is unknown, and is sent once", async (status) => {
+test.each([200, 408, 410, 499, 500, 502, 503, 504])("a create with a bare %d is unknown, and is sent once", async (status) => {
   server.intercept = (_, apply) => apply() && new Response("<html>", { status });
   await expect(retrying().createOnce("a", BYTES)).rejects.toMatchObject({ code: "store-outcome-unknown" });
   expect(server.requests).toEqual(["POST a"]);
@@ -69,7 +69,7 @@ test("an object that Cloud Storage would decompress is refused with the cause", 
   }
 });
 
-test("cloud way 6: a listing drops the key that it starts from, and refuses smaller ones", async () => {
+test("a listing drops the key that it starts from, and refuses smaller ones", async () => {
   for (const key of ["a/", "a/1", "a/2", "a/3"]) server.objects.set(key, BYTES);
   const store = open();
   const object = { key: "a/3", sizeBytes: BYTES.length, lastModifiedMs: Date.UTC(2026, 0, 2, 3, 4, 5, 678) };
@@ -79,7 +79,7 @@ test("cloud way 6: a listing drops the key that it starts from, and refuses smal
   await expect(store.list("a/", "a/2")).rejects.toMatchObject({ code: "store-unordered-listing" });
 });
 
-test("cloud way 5: an empty page with a token does not end a listing", async () => {
+test("an empty page with a token does not end a listing", async () => {
   server.objects.set("a", BYTES);
   server.intercept = (url) =>
     url.searchParams.has("pageToken") ? undefined : Response.json({ kind: "storage#objects", nextPageToken: "+/=" });
@@ -96,7 +96,7 @@ test("a listing that is cut off or damaged is never a shorter one", async () => 
   }
 });
 
-test("cloud way 9: an object is absent only if the answer or a listing says so", async () => {
+test("an object is absent only if the answer or a listing says so", async () => {
   expect([await open().get("a"), await open().head("a"), server.requests]).toEqual([undefined, undefined, ["GET a", "GET a"]]);
   await expect(open({}, { bucket: "other" }).get("a")).rejects.toMatchObject({ code: "store-no-bucket" });
   server.intercept = (url) => (url.pathname.endsWith("/o") ? undefined : new Response("Not Found", { status: 404 }));
@@ -105,12 +105,12 @@ test("cloud way 9: an object is absent only if the answer or a listing says so",
   await expect(open().get("a")).rejects.toMatchObject({ code: "store-unavailable" });
 });
 
-test("cloud way 10: a missing object counts as deleted", async () => {
+test("a missing object counts as deleted", async () => {
   server.objects.set("a", BYTES);
   expect([await open().delete(["a", "b"]), server.objects.size]).toEqual([[], 0]);
 });
 
-test("cloud way 11: after a 429 the key is read, and the store asks for no hedges", async () => {
+test("after a 429 the key is read, and the store asks for no hedges", async () => {
   const store = open();
   server.hotKeys.add("a");
   await expect(store.createOnce("a", BYTES)).rejects.toMatchObject({ code: "store-unavailable" });
@@ -119,7 +119,7 @@ test("cloud way 11: after a 429 the key is read, and the store asks for no hedge
   expect([server.requests, store.limitsKeyWrites]).toEqual([["POST a", "GET a", "POST a", "GET a"], true]);
 });
 
-test("cloud way 12: after a refusal for the rate, deletions wait and creates do not", async () => {
+test("after a refusal for the rate, deletions wait and creates do not", async () => {
   const manual = new ManualClock();
   const store = open({ clock: manual });
   server.hotKeys.add("hot");
@@ -131,7 +131,7 @@ test("cloud way 12: after a refusal for the rate, deletions wait and creates do 
   expect([await deleted, server.requests.at(-1)]).toEqual([[], "DELETE old"]);
 });
 
-test("cloud way 12: deletions slow down in steps, never stop, and recover", async () => {
+test("deletions slow down in steps, never stop, and recover", async () => {
   const manual = new ManualClock();
   const pace = new DeletePace(manual);
   const gaps: number[] = [];
@@ -152,7 +152,7 @@ test("cloud way 12: deletions slow down in steps, never stop, and recover", asyn
   expect(gaps).toEqual([0, 10, 20, 40, 40, 20, 10, 0]);
 });
 
-test("cloud way 15: requests use the valid token while its renewal hangs", async () => {
+test("requests use the valid token while its renewal hangs", async () => {
   const manual = new ManualClock();
   tokens.lifetimeSeconds = 60;
   const store = open({ clock: manual });
@@ -171,7 +171,7 @@ test("cloud way 15: requests use the valid token while its renewal hangs", async
   expect([server.objects.size, tokens.issued.size, tokens.requests.length]).toEqual([3, 1, 2]);
 });
 
-test("cloud way 16: a refused token is renewed once, and then reported as expired", async () => {
+test("a refused token is renewed once, and then reported as expired", async () => {
   const store = open();
   await store.put("a", BYTES);
   tokens.issued.clear();

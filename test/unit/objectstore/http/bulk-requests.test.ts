@@ -96,7 +96,7 @@ describe.each([
     expect([jobs.sends, summedBytes, fetches.mock.calls.length + connections.mock.calls.length]).toEqual([3, 1, 1]);
   });
 
-  test("way 2: a read that was given up ends only when the job has stopped writing to its memory", async () => {
+  test("a read that was given up ends only when the job has stopped writing to its memory", async () => {
     s3.objects.set("a", LARGE);
     jobs.hold();
     const [abort, into] = [new AbortController(), new Uint8Array(LARGE.length)];
@@ -110,7 +110,7 @@ describe.each([
     expect(into).toEqual(LARGE);
   });
 
-  test("way 3: a write that is past its deadline ends only when it can leave no more, and its outcome is unknown", async () => {
+  test("a write that is past its deadline ends only when it can leave no more, and its outcome is unknown", async () => {
     jobs.hold();
     const write = watch(open().createOnce("a", LARGE, { deadlineMs: 1_000 }));
     await jobs.ordered.promise;
@@ -121,7 +121,7 @@ describe.each([
     expect(s3.objects.get("a")).toEqual(LARGE);
   });
 
-  test("way 6: an upload that the job thread does not answer counts as stalled", async () => {
+  test("an upload that the job thread does not answer counts as stalled", async () => {
     jobs.hold();
     const work = new StoreWork({ clock, bandwidth: new Bandwidth(clock) });
     const write = watch(work.watch(open()).createOnce(`cluster/${DATA_PREFIX}a`, LARGE));
@@ -132,7 +132,7 @@ describe.each([
     await write.outcome;
   });
 
-  test("way 8: both threads use credentials that were asked for once, and renewed once", async () => {
+  test("both threads use credentials that were asked for once, and renewed once", async () => {
     const signers = (): string[] => s3.requests.splice(0).map(({ headers }) => /Credential=(\w+)/.exec(headers.get("authorization")!)![1]!);
     let asked = 0;
     using source = Bun.serve({
@@ -159,7 +159,7 @@ describe.each([
     expect([signers(), asked, jobs.sends]).toEqual([["key2", "key2"], 2, 2]);
   });
 
-  test("way 9: the metadata log, parcels and a WAL's side wait for no job", async () => {
+  test("the metadata log, parcels and a WAL's side wait for no job", async () => {
     jobs.hold();
     const [store, side] = [open(), open({ isForSides: true })];
     const upload = watch(store.createOnce("object", LARGE));

@@ -104,7 +104,7 @@ function toPage(keys: readonly string[], token?: string): Response {
 
 describe("without suffix ranges", () => describeStore(() => store));
 
-test("cloud way 3: a 409 is neither 'exists' nor repeated unless the dialect says what it means", async () => {
+test("a 409 is neither 'exists' nor repeated unless the dialect says what it means", async () => {
   answerWith(refusal(409, "Leased"), refusal(409, "PreconditionFailed"));
   expect(await troubleOf(store.createOnce("a", BYTES))).toMatchObject({ code: "store-refused", retryable: false });
   expect(await store.createOnce("a", BYTES)).toEqual({ outcome: "exists" });
@@ -118,12 +118,12 @@ test.each([
   [503, "Other", "store-unavailable"],
   [403, "Other", "store-access-denied"],
   [307, "Other", "store-redirected"],
-])("cloud way 4: a create that gets %d %s is %s, and is sent once", async (status, said, code) => {
+])("a create that gets %d %s is %s, and is sent once", async (status, said, code) => {
   answerWith(refusal(status, said, "", { location: `${server.endpoint}/bucket/p/b` }));
   expect([await codeOf(store.createOnce("a", BYTES)), listMethods()]).toEqual([code, ["PUT"]]);
 });
 
-test("cloud way 4: a create without an answer is unknown only if it was sent", async () => {
+test("a create without an answer is unknown only if it was sent", async () => {
   const giveUp = new AbortController();
   server.intercept = () => void giveUp.abort();
   expect(await codeOf(store.createOnce("a", BYTES, { signal: giveUp.signal }))).toBe("store-outcome-unknown");
@@ -133,21 +133,21 @@ test("cloud way 4: a create without an answer is unknown only if it was sent", a
   expect(await codeOf(without.createOnce("a", BYTES))).toBe("store-no-credentials");
 });
 
-test("cloud way 5: empty pages do not end a listing, and one that makes no progress is an error", async () => {
+test("empty pages do not end a listing, and one that makes no progress is an error", async () => {
   answerWith(toPage([], "1"), toPage([], "2"), toPage(["c"]));
   expect(await store.list("", "a")).toMatchObject({ objects: [{ key: "c" }], next: undefined });
   server.intercept = () => toPage([], "same");
   expect(await codeOf(store.list(""))).toBe("store-refused");
 });
 
-test("cloud way 6: the key `after` is dropped, also when it is a whole page, and smaller keys are refused", async () => {
+test("the key `after` is dropped, also when it is a whole page, and smaller keys are refused", async () => {
   answerWith(toPage(["b", "c"]), toPage(["b"], "1"), toPage(["c"], "2"), toPage(["a", "b", "c"]));
   expect(await store.list("", "b")).toMatchObject({ objects: [{ key: "c" }], next: undefined });
   expect(await store.list("", "b")).toMatchObject({ objects: [{ key: "c" }], next: "c" });
   expect(await codeOf(store.list("", "b"))).toBe("store-unordered-listing");
 });
 
-test("cloud way 7: a tail costs one request when its size is known, and is right whatever size is expected", async () => {
+test("a tail costs one request when its size is known, and is right whatever size is expected", async () => {
   server.objects.set("p/a", BYTES);
   for (const [objectBytes, methods] of [
     [10, ["GET"]],
@@ -167,12 +167,12 @@ test("cloud way 7: a tail costs one request when its size is known, and is right
   }
 });
 
-test("cloud way 8: other bytes of the right length are not taken for a range", async () => {
+test("other bytes of the right length are not taken for a range", async () => {
   answerWith(new Response(BYTES), new Response(BYTES, { status: 206, headers: { "content-range": "bytes 0-9/99" } }));
   for (let left = 2; left > 0; left--) expect(await codeOf(store.get("a", { start: 20, end: 30 }))).toBe("store-object-short");
 });
 
-test("cloud way 9: a 404 that may be the bucket's is absent only if a listing agrees", async () => {
+test("a 404 that may be the bucket's is absent only if a listing agrees", async () => {
   answerWith(refusal(404, "NotFound"), toPage(["ab"]));
   expect(await store.get("a")).toBeUndefined();
   answerWith(refusal(404, "NotFound"), toPage(["a"]));
@@ -181,13 +181,13 @@ test("cloud way 9: a 404 that may be the bucket's is absent only if a listing ag
   expect(await codeOf(store.get("a"))).toBe("store-no-bucket");
 });
 
-test("cloud way 10: a missing object counts as deleted, and a refused one is kept", async () => {
+test("a missing object counts as deleted, and a refused one is kept", async () => {
   server.intercept = ({ key }) => ({ "p/gone": refusal(404, "NoSuchKey"), "p/held": refusal(403, "Denied") })[key];
   const kept = await store.delete(["gone", "held", "there"]);
   expect(kept.map(({ key, trouble }) => [key, trouble.remedy])).toEqual([["held", "Ask for a toy role."]]);
 });
 
-test("cloud way 11: after a 429 a create reads its key, but the probe waits for the store's own answer", async () => {
+test("after a 429 a create reads its key, but the probe waits for the store's own answer", async () => {
   answerWith(refusal(429, "Slow"));
   expect(await codeOf(store.createOnce("a", BYTES))).toBe("store-unavailable");
   const throttle = ({ method, key }: SeenRequest) =>
@@ -200,7 +200,7 @@ test("cloud way 11: after a 429 a create reads its key, but the probe waits for 
   expect(await codeOf(probeConditionalWrites(store, new SeededRandom(1)))).toBe("store-no-conditional-writes");
 });
 
-test("cloud way 15: no call waits for a renewal while the token is valid", async () => {
+test("no call waits for a renewal while the token is valid", async () => {
   let [questions, aheadMs] = [0, 0];
   const later = Object.assign(new SystemClock(), { monotonicMs: () => clock.monotonicMs() + aheadMs });
   const token = { token: "first", expiration: new Date(Date.now() + 200_000) };
@@ -210,7 +210,7 @@ test("cloud way 15: no call waits for a renewal while the token is valid", async
   expect([await store.createOnce("b", BYTES), questions]).toEqual([{ outcome: "created" }, 2]);
 });
 
-test("cloud way 15: a store that is kept warm renews its token while it is idle, until it is closed", async () => {
+test("a store that is kept warm renews its token while it is idle, until it is closed", async () => {
   const idle = new ManualClock();
   const askedMs: number[] = [];
   const askCredentials = async () => ({ token: `${askedMs.push(idle.monotonicMs())}`, expiration: new Date(idle.wallMs() + 312_000) });
@@ -229,7 +229,7 @@ test("a private certificate authority is trusted only when it is named", async (
   expect(await open({}, { ca: authority.cert }, secure.endpoint).createOnce("a", BYTES)).toEqual({ outcome: "created" });
 });
 
-test("cloud way 16: refused credentials are renewed once, and then have expired", async () => {
+test("refused credentials are renewed once, and then have expired", async () => {
   await store.put("a", BYTES);
   server.intercept = ({ query }) => (query.get("sig") === "secret-token-1" ? refusal(401, "BadToken") : undefined);
   expect(await store.createOnce("b", BYTES)).toEqual({ outcome: "created" });
@@ -242,7 +242,7 @@ test("cloud way 16: refused credentials are renewed once, and then have expired"
   expect(await codeOf(neverWorked.get("a"))).toBe("store-access-denied");
 });
 
-test("cloud way 17: no trouble has a query or a credential", async () => {
+test("no trouble has a query or a credential", async () => {
   const location = `${server.endpoint}/b?sig=other-signature`;
   answerWith(
     refusal(403, "Denied", "token secret-token-1 at /a?sv=1&sig=other-signature"),

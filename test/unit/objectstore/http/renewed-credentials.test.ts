@@ -107,7 +107,7 @@ async function holdFor(lifetimeMs: number, skewMs = 0) {
   return { clock, questions, credentials, provideWithin };
 }
 
-test("cloud way 15: a renewal that hangs holds up no request while the held credentials are valid, and the chain is asked again", async () => {
+test("a renewal that hangs holds up no request while the held credentials are valid, and the chain is asked again", async () => {
   const { clock, questions, provideWithin } = await holdFor(600_000);
   await clock.advance(301_000);
   expect(await provideWithin(1)).toBe("a");

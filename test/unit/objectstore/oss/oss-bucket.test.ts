@@ -46,7 +46,7 @@ test.each([
   "bucket?region=cn-hangzhou&security-token=hunter2",
   "bucket?region=cn-hangzhou&endpoint=https://id:hunter2@oss.example",
   "bucket?region=cn-hangzhou&endpoint=https://oss.example?Signature=hunter2",
-])("cloud way 17: the secret in %s is refused, and not repeated", (rest) => {
+])("the secret in %s is refused, and not repeated", (rest) => {
   const read = () => parseObjectStore(`oss://${rest}`, "a test");
   expect(() => parse(rest)).toThrow(/without (credentials|a password)/);
   expect(read).toThrow("object.store");

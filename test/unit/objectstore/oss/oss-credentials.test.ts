@@ -68,7 +68,7 @@ test("the machine's RAM role is read with a token", async () => {
   await expect(open({ ALIBABA_CLOUD_ECS_METADATA: "other" }).get("a")).rejects.toThrow("attached");
 });
 
-test("cloud way 16: refused keys are renewed once, with the pod's present token", async () => {
+test("refused keys are renewed once, with the pod's present token", async () => {
   const store = open(sts.environment);
   await store.put("a", BYTES);
   oss.accounts.clear();

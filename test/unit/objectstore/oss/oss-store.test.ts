@@ -42,18 +42,15 @@ describe("ways to fail", () => {
     }
   });
 
-  test.each(["Enabled", "Suspended"] as const)(
-    "cloud way 1: with versioning %s, no create succeeds and only one is sent",
-    async (state) => {
-      await store.createOnce("slot", bytesOf("first"));
-      oss.versioning = state;
-      await expect(store.createOnce("slot", bytesOf("second"))).rejects.toMatchObject(code("store-no-conditional-writes"));
-      await expect(store.createOnce("next", bytesOf("third"))).rejects.toMatchObject({ remedy: expect.stringContaining("never had") });
-      expect(oss.requests).toHaveLength(2);
-      await store.put("file", bytesOf("of a table"));
-      expect(await store.get("file")).toEqual(bytesOf("of a table"));
-    },
-  );
+  test.each(["Enabled", "Suspended"] as const)("with versioning %s, no create succeeds and only one is sent", async (state) => {
+    await store.createOnce("slot", bytesOf("first"));
+    oss.versioning = state;
+    await expect(store.createOnce("slot", bytesOf("second"))).rejects.toMatchObject(code("store-no-conditional-writes"));
+    await expect(store.createOnce("next", bytesOf("third"))).rejects.toMatchObject({ remedy: expect.stringContaining("never had") });
+    expect(oss.requests).toHaveLength(2);
+    await store.put("file", bytesOf("of a table"));
+    expect(await store.get("file")).toEqual(bytesOf("of a table"));
+  });
 
   test.each([
     [409, "FileImmutable", "store-refused"],
@@ -61,21 +58,21 @@ describe("ways to fail", () => {
     [409, "Unheard", "store-refused"],
     [412, "PreconditionFailed", "store-refused"],
     [400, "FileAlreadyExists", "store-refused"],
-  ])('cloud way 3: %d %s does not mean "exists"', async (status, name, expected) => {
+  ])('%d %s does not mean "exists"', async (status, name, expected) => {
     oss.intercept = () => refusal(status, name);
     await expect(store.createOnce("a", bytesOf("a"))).rejects.toMatchObject(code(expected));
     expect(oss.requests).toHaveLength(1);
   });
 
   test.each([() => refusal(500, "InternalError"), () => refusal(500, "FileAlreadyExists"), () => new Response("a proxy's page")])(
-    "cloud way 4: the outcome of a create is unknown after answer %#",
+    "the outcome of a create is unknown after answer %#",
     async (answer) => {
       oss.intercept = answer;
       await expect(store.createOnce("a", bytesOf("a"))).rejects.toMatchObject(code("store-outcome-unknown"));
     },
   );
 
-  test("cloud way 5: an empty page does not end a listing, and half a document is none", async () => {
+  test("an empty page does not end a listing, and half a document is none", async () => {
     await store.put("a", bytesOf("a"));
     const empty = `<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>${btoa("weir/")}</NextContinuationToken>`;
     oss.intercept = ({ query }) => (query.has("continuation-token") ? undefined : xml(200, `${empty}</ListBucketResult>`));
@@ -84,7 +81,7 @@ describe("ways to fail", () => {
     await expect(store.list("")).rejects.toMatchObject(code("store-unavailable"));
   });
 
-  test("cloud way 8: the whole object is not taken for a range beyond its end", async () => {
+  test("the whole object is not taken for a range beyond its end", async () => {
     oss.knowsStandardRanges = false;
     await store.put("a", bytesOf("0123456789"));
     await expect(store.get("a", { start: 5, end: 15 })).rejects.toMatchObject(code("store-object-short"));
@@ -92,7 +89,7 @@ describe("ways to fail", () => {
     expect(await store.getTail("a", 64)).toEqual({ bytes: bytesOf("0123456789"), sizeBytes: 10 });
   });
 
-  test("cloud way 9: a missing bucket is not a missing object", async () => {
+  test("a missing bucket is not a missing object", async () => {
     const other = open(oss.setting.replace("weir-test", "other"));
     for (const call of [() => other.get("a"), () => other.head("a"), () => other.list(""), () => other.delete(["a"])]) {
       await expect(call()).rejects.toMatchObject(code("store-no-bucket"));
@@ -104,19 +101,19 @@ describe("ways to fail", () => {
   test.each([
     [503, "TotalQpsLimitExceeded"],
     [429, "QpsLimitExceeded"],
-  ])("cloud way 12: after %d %s a create may be repeated", async (status, name) => {
+  ])("after %d %s a create may be repeated", async (status, name) => {
     oss.intercept = () => refusal(status, name);
     await expect(store.createOnce("a", bytesOf("a"))).rejects.toMatchObject({ code: "store-unavailable", retryable: true });
   });
 
-  test("cloud way 12: deletions wait after the bucket has throttled a request", () => {
+  test("deletions wait after the bucket has throttled a request", () => {
     const dialect = makeOssDialect(parseOssBucket("bucket?region=cn-hangzhou", Error, ""), OSS_KEYS, new ManualClock());
     expect(dialect.delayDeletion()).toBe(0);
     dialect.judge({ operation: "createOnce", status: 503, headers: new Headers(), text: "" });
     expect(dialect.delayDeletion()).toBe(1_000);
   });
 
-  test("cloud way 10: one request deletes many keys, and only those that its answer names count as gone", async () => {
+  test("one request deletes many keys, and only those that its answer names count as gone", async () => {
     for (const key of ["a", "b", "c"]) await store.put(key, bytesOf(key));
     oss.refuseDelete = (key) => (key === "weir/b" ? "FileImmutable" : undefined);
     expect(await store.delete(["a", "b", "missing"])).toMatchObject([{ key: "b", trouble: code("store-refused") }]);
@@ -166,7 +163,7 @@ describe("ways to fail", () => {
     expect(harmful).toEqual(["expires", "archives"].map((id) => ({ id, prefix: "w/", isEnabled: true, harms: true })));
   });
 
-  test("cloud way 12: doctor warns above 20 brokers, and judges versioning and redundancy", async () => {
+  test("doctor warns above 20 brokers, and judges versioning and redundancy", async () => {
     const inspect = async (brokers: number, isForTables = false) => {
       const findings = await new OssRules(toDialect(oss.setting), clock).inspect({ brokers, hasShortLivedObjects: false, isForTables });
       return findings.map(({ check, verdict }) => `${check}: ${verdict}`);

@@ -183,7 +183,7 @@ describe("a listing", () => {
   const emptyPage = (token: string): Response =>
     xml(200, `<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>${token}</NextContinuationToken></ListBucketResult>`);
 
-  test("cloud way 5: goes on after empty pages that are truncated", async () => {
+  test("goes on after empty pages that are truncated", async () => {
     await putAll(["a", "c", "d"]);
     const tokens = [btoa("p/b"), btoa("p/bb")];
     s3.intercept = () => (tokens.length > 0 ? emptyPage(tokens.shift()!) : undefined);

@@ -89,7 +89,7 @@ describe.each([
     expect(await read({ etag })).toBe("read");
   });
 
-  test("cloud way 1: notices when the answers to writes begin to carry a version id", async () => {
+  test("notices when the answers to writes begin to carry a version id", async () => {
     const store = await open("", purpose);
     await store.createOnce("a", BYTES);
     expect(store.isVersioned).toBe(false);
@@ -98,7 +98,7 @@ describe.each([
     expect(store.isVersioned).toBe(true);
   });
 
-  test("cloud way 8: takes no other bytes of the right length for a range or a tail", async () => {
+  test("takes no other bytes of the right length for a range or a tail", async () => {
     const store = await open("", purpose);
     await store.put("a", BYTES);
     await store.get("a");
@@ -109,7 +109,7 @@ describe.each([
     expect(await store.getTail("a", 10).catch(({ code }) => code)).toBe("store-object-short");
   });
 
-  test("cloud way 11: reads the key after a 429 to a create, but lets the probe wait for the store's own answer", async () => {
+  test("reads the key after a 429 to a create, but lets the probe wait for the store's own answer", async () => {
     const store = await open("", purpose);
     const throttle = ({ method, key }: SeenRequest) =>
       method !== "GET" && s3.objects.has(key) && pausesMs.splice(0).every((ms) => ms < 1_000) ? refusal(429, "TooManyRequests") : undefined;
@@ -125,7 +125,7 @@ describe.each([
   });
 });
 
-test("cloud way 11: Cloudflare's store is known by its host", async () => {
+test("Cloudflare's store is known by its host", async () => {
   const endpoint = "https://account.r2.cloudflarestorage.com";
   // Opening makes no request.
   expect([(await open("", {}, endpoint)).limitsKeyWrites, (await open("")).limitsKeyWrites]).toEqual([true, false]);

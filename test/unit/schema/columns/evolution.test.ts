@@ -140,7 +140,7 @@ test("hostile names converge and keep their columns, and no two fields share a c
 const makeWide = (prefix: string, count: number) =>
   jsonObject(Object.fromEntries(Array.from({ length: count }, (_, index) => [prefix + index, "integer"])));
 
-test("way 14: beyond 1,000 columns, records become error rows and keys stay untyped", () => {
+test("beyond 1,000 columns, records become error rows and keys stay untyped", () => {
   const rig = new RowRig();
   // A new table has eight.
   const [fitting, further] = [rig.register("JSON", makeWide("a", 992)), rig.register("JSON", makeWide("b", 1))];
@@ -180,7 +180,7 @@ const changing = (index: number, change: object) => toSchema(...OLD.with(index, 
 const nest = (depth: number): unknown => (depth === 0 ? "int" : list(10 + depth, nest(depth - 1)));
 const many = (count: number, make: (index: number) => unknown) => adding(...Array.from({ length: count }, (_, index) => make(index)));
 
-test("way 25: a wanted schema may add optional fields and widen types", () => {
+test("a wanted schema may add optional fields and widen types", () => {
   for (const after of [
     adding(optional(7, "größe", map(8, "string", list(10, struct(optional(11, "_pos", "date")))))),
     adding(optional(7, "deep", nest(16))),
@@ -222,7 +222,7 @@ const LIES: readonly (readonly [string, unknown])[] = [
   ["4000 fields", many(900, (index) => optional(5 * index + 7, `n${index}`, [1, 2, 3, 4].reduce<unknown>((type, at) => list(5 * index + 7 + at, type), "int")))],
 ];
 
-test("way 25: any other wanted schema is refused", () => {
+test("any other wanted schema is refused", () => {
   for (const [problem, after] of LIES)
     expect(findEvolutionError(BEFORE, after) ?? "", JSON.stringify(after).slice(0, 600)).toContain(problem);
 });

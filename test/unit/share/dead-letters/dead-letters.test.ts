@@ -109,7 +109,7 @@ test("a group has dead letters when it names a topic and share.version is 2", ()
   expect(port.isEnabled("g")).toBe(false);
 });
 
-test("way 25: letters have Kafka's headers, share a batch, and are sent only when they are durable", async () => {
+test("letters have Kafka's headers, share a batch, and are sent only when they are durable", async () => {
   const world = start();
   world.api.storage.isDurableAtOnce = false;
   const sent = Promise.all([
@@ -190,7 +190,7 @@ test("a range larger than a bundle has each letter once", async () => {
   expect(offsetsOf(world.listLetters())).toEqual(Array.from({ length: 1_201 }, (_, offset) => offset));
 });
 
-test("way 26: a target without an owner or out of reach is retried without limit, and a lost reply repeats the letter", async () => {
+test("a target without an owner or out of reach is retried without limit, and a lost reply repeats the letter", async () => {
   const world = start({ group: COPY });
   await world.produce(["a"]);
   world.moveTarget(-1);
@@ -231,7 +231,7 @@ test.each<[string, Setup]>([
   ["cannot be created: Topic name is invalid", { group: { [NAME]: "dlq.a b" }, broker: CREATE }],
   ["is compacted", { target: { ...CONSENT, "cleanup.policy": "compact" } }],
   ["is too small", { target: { ...CONSENT, "max.message.bytes": "100" } }],
-])("ways 26 and 28: letters are dropped, counted and logged if the topic %s", async (reason, setup) => {
+])("letters are dropped, counted and logged if the topic %s", async (reason, setup) => {
   const world = start(setup);
   expect(await world.send(0, 2)).toBe("dropped");
   expect(world.listLetters()).toEqual([]);
@@ -241,7 +241,7 @@ test.each<[string, Setup]>([
   ]);
 });
 
-test("way 28: the topic's consent is checked at every write", async () => {
+test("the topic's consent is checked at every write", async () => {
   const world = start();
   expect(await world.send(0)).toBe("sent");
   const { topicId } = world.metadata.image.getTopic("dlq.jobs")!;
@@ -276,7 +276,7 @@ test("a missing topic is created if the broker allows it, also after an outage o
   expect(world.listLetters(world.api, 0)).toHaveLength(1);
 });
 
-test("way 27: copies are split by the target's limit, and one that is too large or gone leaves its headers", async () => {
+test("copies are split by the target's limit, and one that is too large or gone leaves its headers", async () => {
   const world = start({ group: COPY, target: { ...CONSENT, "max.message.bytes": "2000" } });
   const log = await world.produce(["gone"]);
   const values = ["a".repeat(900), "b".repeat(3_000), "c".repeat(900), "d".repeat(900)];
@@ -298,7 +298,7 @@ test("way 27: copies are split by the target's limit, and one that is too large 
   expect([source.tryReads, source.slices.map(({ releases }) => releases)]).toEqual([1, [1]]);
 });
 
-test("way 27: decompression is bounded, and tried once for a batch", async () => {
+test("decompression is bounded, and tried once for a batch", async () => {
   const bounds: number[] = [];
   const decompress: DeadLettersOptions["decompress"] = (_codec, _bytes, _start, _end, maxBytes) => {
     bounds.push(maxBytes);
@@ -310,7 +310,7 @@ test("way 27: decompression is bounded, and tried once for a batch", async () =>
   expect([bounds, world.listLetters().map(({ value }) => value)]).toEqual([[MAX_CONTENT_BYTES], [null, null]]);
 });
 
-test("way 27: a copy waits for an unavailable bucket", async () => {
+test("a copy waits for an unavailable bucket", async () => {
   const world = start({ group: COPY });
   await world.produce(["a"]);
   const source = world.api.storage.stream(world.key.topicId, 3);

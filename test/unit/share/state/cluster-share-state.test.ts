@@ -37,7 +37,7 @@ test("the calls of one turn share a request and a batch, and each gets its own a
   expect([peers.requestCount, world.stream.batches.length - before]).toEqual([1, 1]);
 });
 
-test.each(["request", "reply"] as const)("way 4: after a lost %s the write is not-now, and can be repeated", async (loses) => {
+test.each(["request", "reply"] as const)("after a lost %s the write is not-now, and can be repeated", async (loses) => {
   const { world, version, peers, port, key, inTurn } = await start();
   const change = { startOffset: 0, ranges: [range(1, 1, 2, 1)] };
   peers.loses = loses;

@@ -40,7 +40,7 @@ test("a partition whose shard is on another broker gets NOT_COORDINATOR, and the
   expect(results[0]?.partitions.map(({ errorCode }) => errorCode)).toEqual([ErrorCodes.NONE, ErrorCodes.NOT_COORDINATOR]);
 });
 
-test("way 14: a range that no window can have is refused, and the count of a lost WAL's gap is clamped", async () => {
+test("a range that no window can have is refused, and the count of a lost WAL's gap is clamped", async () => {
   const { api, find, about } = start();
   await find();
   await api.callOverWire(initializeShareGroupStateApi, 0, about({ stateEpoch: 1, startOffset: 0n }));

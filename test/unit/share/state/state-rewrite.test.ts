@@ -19,7 +19,7 @@ function replay(records: Iterable<Pick<DecodedRecord, "key" | "value">>) {
   );
 }
 
-test.each([2, 3])("way 21: the log has the whole state after every step of its rewrites (seed %d)", async (seed) => {
+test.each([2, 3])("the log has the whole state after every step of its rewrites (seed %d)", async (seed) => {
   // A record takes 15 ranges, so snapshots are continued by updates, and over several slices.
   const world = new StateWorld({ "message.max.bytes": "600" }, 2_048);
   const random = new SeededRandom(seed);
@@ -57,7 +57,7 @@ test.each([2, 3])("way 21: the log has the whole state after every step of its r
   expect(world.stream.trimmedTo).toBeGreaterThan(0);
 });
 
-test("way 21: an update without a snapshot is ignored, and a record that cannot be changes nothing", () => {
+test("an update without a snapshot is ignored, and a record that cannot be changes nothing", () => {
   const state = new StoredState(new StateWorld().key, { stateEpoch: 1, createdMs: 5 });
   const update = encodeUpdate(state, [range(1, 1, 2, 1)], false);
   const snapshot = encodeSnapshot(state, [], 5);
@@ -71,7 +71,7 @@ test("way 21: an update without a snapshot is ignored, and a record that cannot 
   expect(states.get(nameState(state.key))?.ranges.length).toBe(0);
 });
 
-test("ways 20 and 21: a snapshot does not overtake a gathered update of the version before it", async () => {
+test("a snapshot does not overtake a gathered update of the version before it", async () => {
   const { key, api } = new StateWorld();
   const appended: CheckedBatch[] = [];
   const log = { pendingCount: 1, whenDurable: () => {}, append: (batches: CheckedBatch[]) => appended.push(...batches) };

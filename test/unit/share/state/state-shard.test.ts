@@ -5,7 +5,7 @@ import { HOLDER, range, StateWorld } from "./state-world.ts";
 
 const ACKED = { startOffset: 5, ranges: [range(7, 8, 2, 1)] };
 
-test("way 1: a write is answered when it is durable, and is there after a crash", async () => {
+test("a write is answered when it is durable, and is there after a crash", async () => {
   const world = new StateWorld();
   const version = await world.begin();
   expect(version).toMatchObject({ stateEpoch: 1, startOffset: -1, ranges: [] });
@@ -26,7 +26,7 @@ test("way 1: a write is answered when it is durable, and is there after a crash"
   expect(await world.read()).toEqual({ ...version, ...ACKED });
 });
 
-test("way 3: a write that has timed out is not rolled back, and can be repeated", async () => {
+test("a write that has timed out is not rolled back, and can be repeated", async () => {
   const world = new StateWorld();
   const version = await world.begin();
   world.storage.hasRoom = false;
@@ -69,7 +69,7 @@ test("the writes of one turn share a batch, and those of one share-partition a r
 test.each([
   ["a move", { leaderEpoch: 4, brokerEpoch: 2 }],
   ["a restart", { leaderEpoch: 3, brokerEpoch: 11 }],
-])("way 5: after %s the former owner is refused, also by the next load", async (_, next) => {
+])("after %s the former owner is refused, also by the next load", async (_, next) => {
   const world = new StateWorld();
   const version = await world.begin();
   await world.read(next);
@@ -80,7 +80,7 @@ test.each([
   expect(await world.port.write(world.key, next, version, ACKED)).toBe("done");
 });
 
-test("ways 19 and 20: an initialisation changes nothing when it is repeated, and no owner undoes a reset", async () => {
+test("an initialisation changes nothing when it is repeated, and no owner undoes a reset", async () => {
   const world = new StateWorld();
   const { key } = world;
   const first = await world.begin();
@@ -100,7 +100,7 @@ test("ways 19 and 20: an initialisation changes nothing when it is repeated, and
   expect(await world.port.write(key, HOLDER, second, ACKED)).toBe("version-fenced");
 });
 
-test("way 22: the state of a deleted topic is removed, at once or by the next load", async () => {
+test("the state of a deleted topic is removed, at once or by the next load", async () => {
   const world = new StateWorld();
   const keys = ["a", "b"].map((name) => ({ ...world.key, topicId: world.metadata.addTopic(name).topicId }));
   for (const key of [world.key, ...keys]) await world.begin(key);
@@ -129,7 +129,7 @@ test("a partition is not called gone before the image has read on", async () => 
   expect(await world.port.initialize(key, 1, 0)).toBe("done");
 });
 
-test("way 23: only an initialisation creates the topic, and only from format 9 on", async () => {
+test("only an initialisation creates the topic, and only from format 9 on", async () => {
   const world = new StateWorld();
   world.metadata.formatLevel = FORMAT_LEVELS.queues - 1;
   expect(await world.port.initialize(world.key, 1, 0)).toBe("not-now");

@@ -6,7 +6,7 @@ import { range } from "./state-world.ts";
 
 const STATES: readonly DeliveryState[] = [0, 2, 3, 4];
 
-test("way 4: any order and repetition of changes gives what a plain array of offsets gives", () => {
+test("any order and repetition of changes gives what a plain array of offsets gives", () => {
   const random = new SeededRandom(4);
   const below = (bound: number): number => random.nextInt(bound);
   for (let round = 0; round < 500; round++) {
@@ -34,7 +34,7 @@ test("way 4: any order and repetition of changes gives what a plain array of off
   }
 });
 
-test("way 24: behind a start offset that stays, finished ranges stop adding up", () => {
+test("behind a start offset that stays, finished ranges stop adding up", () => {
   const stored = new StoredRanges();
   stored.merge(0, []);
   const last = 3 * EXACT_RANGES;

@@ -56,7 +56,7 @@ describe("commits", () => {
     expect(rig.store.calls.filter(({ operation }) => operation === "get")).toHaveLength(1);
   });
 
-  test("way 1: of two commits on one version, one conflicts, also at the real controller", async () => {
+  test("of two commits on one version, one conflicts, also at the real controller", async () => {
     const rig = new CatalogRig();
     const { clock } = rig;
     const metadata = await drive(clock, startBroker({ store: new MemoryStore(clock), clock }));
@@ -74,7 +74,7 @@ describe("commits", () => {
     expect([...TABLE_POINTERS.resources(metadata.image)]).toEqual([]);
   });
 
-  test.each([true, false])("way 2: after an unknown outcome a load tells, and nothing is deleted (applied: %p)", async (isApplied) => {
+  test.each([true, false])("after an unknown outcome a load tells, and nothing is deleted (applied: %p)", async (isApplied) => {
     const { rig, catalog, table } = await withTable();
     loseChange(rig, 1, isApplied);
     await expect(catalog.commit(table, addSnapshot(table))).rejects.toBe(LOST);
@@ -83,7 +83,7 @@ describe("commits", () => {
     expect((await catalog.commit(table, addSnapshot(table))) === "conflict").toBe(isApplied);
   });
 
-  test("way 13: a store that refuses is a retryable trouble, and attempts to create share one folder", async () => {
+  test("a store that refuses is a retryable trouble, and attempts to create share one folder", async () => {
     const rig = new CatalogRig();
     const { catalog } = rig.start();
     const topicId = await rig.addTopic("orders");
@@ -222,7 +222,7 @@ describe("drops", () => {
     expect(await rig.listKeys()).toEqual([]);
   });
 
-  test("way 19: a topic that is created again begins a new table at once", async () => {
+  test("a topic that is created again begins a new table at once", async () => {
     const { rig, catalog, topicId, table } = await withTable();
     rig.metadata.isController = false;
     await rig.metadata.deleteTopics([topicId]);
@@ -301,7 +301,7 @@ describe("copies of a cluster", () => {
     ["the original's default table.store", at("one"), at("one", "lake/b", "lake/a/tables"), /undo that/],
     ["the same bucket name at another endpoint", at("one"), at("two", "lake/a", "lake/a/tables", "one"), /undo that/],
     ["a third endpoint for the tables", at("one", "lake/a", "shared", "three"), at("two", "lake/a", "shared", "three"), /undo that/],
-  ])("way 21: with %s, the table stops, and its files are never touched", async (_, original, copy, remedy) => {
+  ])("with %s, the table stops, and its files are never touched", async (_, original, copy, remedy) => {
     const { rig, close, getPointer } = await withTable(original);
     close();
     const { builtIn } = rig.start(copy);

@@ -69,7 +69,7 @@ describe("tables", () => {
     expect((await troubleOf(connect(server).load())).remedy).toContain("expire the table's old snapshots");
   });
 
-  test("way 1: a commit conflicts after another snapshot, another schema, a drop and a new table", async () => {
+  test("a commit conflicts after another snapshot, another schema, a drop and a new table", async () => {
     await using server = new StandInCatalog();
     const { catalog, create } = connect(server);
     const first = await create();
@@ -83,7 +83,7 @@ describe("tables", () => {
     expect(await catalog.commit(first, addSnapshot(first))).toBe("conflict");
   });
 
-  test.each([500, 502, 504, 200])("way 2: status %d without a table is no conflict, and the commit is not sent again", async (status) => {
+  test.each([500, 502, 504, 200])("status %d without a table is no conflict, and the commit is not sent again", async (status) => {
     await using server = new StandInCatalog();
     const { catalog, create, load } = connect(server);
     const table = await create();
@@ -103,7 +103,7 @@ describe("tables", () => {
     ["a refusal", () => fail(403, "ForbiddenException")],
     ["an overload", () => fail(429, "SlowDown")],
     ["an answer without an end", () => new Response(new Uint8Array(34 * 1024 ** 2))],
-  ])("way 13: %s is retryable, and is no missing table", async (_, respond) => {
+  ])("%s is retryable, and is no missing table", async (_, respond) => {
     await using server = new StandInCatalog();
     const { create, load } = connect(server);
     await create();
@@ -113,7 +113,7 @@ describe("tables", () => {
     mustBeTable(await load());
   });
 
-  test("way 13: a catalog that is down is retryable", async () => {
+  test("a catalog that is down is retryable", async () => {
     const server = new StandInCatalog();
     const { load } = connect(server);
     await server[Symbol.asyncDispose]();

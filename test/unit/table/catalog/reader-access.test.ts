@@ -39,7 +39,7 @@ test("without a role, readers get the way to the store and no credentials", asyn
   expect(server.calls).toEqual([]);
 });
 
-test("way 24: lent credentials only read the table's folder, and name the reader", async () => {
+test("lent credentials only read the table's folder, and name the reader", async () => {
   using _ = useAwsKeys();
   await using server = new StandInCatalog();
   const { builtIn } = start(server, ROLE);

@@ -36,7 +36,7 @@ function makeScene(mode: TableMode) {
   return { draft, old, makeFile, convert, merge };
 }
 
-test("way 1: by A1 a result must begin at the draft's offset, so a repeated one is dropped", () => {
+test("by A1 a result must begin at the draft's offset, so a repeated one is dropped", () => {
   const { draft, convert } = makeScene("append");
   const [first, second] = [convert(10, 20), convert(20, 30)];
   const offered = [second, convert(undefined, 20), convert(9, 20), first, first, second, second];
@@ -73,7 +73,7 @@ test("by A2 a file is replaced once", () => {
   expect([merge([old]), merge([old])].map((ended) => draft.offer(ended))).toEqual(["accepted", "files"]);
 });
 
-test("way 8: by A2 a merge and a conversion that have read the same files of an upsert table exclude each other", () => {
+test("by A2 a merge and a conversion that have read the same files of an upsert table exclude each other", () => {
   for (const isMergeFirst of [true, false]) {
     const { draft, old, convert, merge } = makeScene("upsert");
     const both = [convert(10, 20), merge([old])];
@@ -81,7 +81,7 @@ test("way 8: by A2 a merge and a conversion that have read the same files of an 
   }
 });
 
-test("way 7: by A3 a file below the floor is dropped", () => {
+test("by A3 a file below the floor is dropped", () => {
   const { draft, convert, makeFile } = makeScene("append");
   expect([4, 5].map((sequenceNumber) => draft.offer(convert(10, 20, { added: [makeFile(sequenceNumber)] })))).toEqual([
     "floor",

@@ -49,7 +49,7 @@ test("a name that has become a tenant's meanwhile stops a new table, and none th
   expect(["shop_early", "shop.own"].map((name) => rig.describe(name)?.problem)).toEqual([null, null]);
 });
 
-describe("way 18:", () => {
+describe("the name of a table", () => {
   test("of two topics that derive one name, the first keeps it, also while it is off", () => {
     const rig = startTable();
     rig.cluster.configure(TOPIC, { "weir.table": "off" });
@@ -133,7 +133,7 @@ describe("an undeleted topic", () => {
   });
 });
 
-describe("way 19: a topic that is created again", () => {
+describe("a topic that is created again", () => {
   function createAgain(options: RigOptions): CommitRig {
     const rig = startTable(options);
     rig.cluster.deleteTopic(TOPIC);
@@ -207,7 +207,7 @@ test("a broker that is not the controller removes the binding of a deleted topic
   expect(TABLE_BINDINGS.get(rig.cluster.image, TOPIC)).toBeUndefined();
 });
 
-describe("way 21: a cluster in another place", () => {
+describe("a cluster in another place", () => {
   function startElsewhere(): CommitRig {
     const rig = startTable({ isOutside: true });
     rig.start(1, undefined, "s3://second");

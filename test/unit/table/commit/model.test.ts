@@ -89,7 +89,7 @@ function runSeed(seed: number): CommitRig {
 
 const outcomes: string[] = [];
 
-test.each(Array.from({ length: SEEDS }, (_, seed) => seed))("ways 1, 2, 4, 7 and 8: each record is there exactly once, seed %d", (seed) => {
+test.each(Array.from({ length: SEEDS }, (_, seed) => seed))("each record is there exactly once, seed %d", (seed) => {
   const rig = runSeed(seed);
   outcomes.push(...rig.listLogged("table.result-dropped").map(({ fields }) => `dropped for ${fields.cause}`));
   outcomes.push(...rig.commits.map(({ change, outcome }) => `${change.offsets ? "rows" : "merge"} ${outcome}`));

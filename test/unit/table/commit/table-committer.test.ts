@@ -29,7 +29,7 @@ function pauseWithResult(rig: CommitRig, kind: "convert" | "merge"): void {
 }
 
 describe("two committers", () => {
-  test("way 1: both convert the same offsets, and the table has them once", () => {
+  test("both convert the same offsets, and the table has them once", () => {
     const rig = new CommitRig({ brokers: 3 });
     rig.createTopic([1, 3], EACH_SECOND);
     rig.upload(10, [1]);
@@ -56,7 +56,7 @@ describe("two committers", () => {
     expect(rig.readRows()).toEqual(rig.expectRows());
   });
 
-  test("way 7: a paused committer does not add a file that was swept meanwhile", () => {
+  test("a paused committer does not add a file that was swept meanwhile", () => {
     const rig = new CommitRig({ brokers: 3 });
     rig.createTopic([1, 3], { ...EACH_SECOND, "weir.table.history.ms": "0" });
     rig.upload(10, [1]);
@@ -78,7 +78,7 @@ describe("two committers", () => {
     expect(rig.readRows()).toEqual(rig.expectRows());
   });
 
-  test("way 8: a merge does not revive a row that was replaced while it ran", () => {
+  test("a merge does not revive a row that was replaced while it ran", () => {
     const rig = new CommitRig({ brokers: 3 });
     rig.jobs.getKey = (offset) => offset % 1_000;
     rig.jobs.isTombstone = () => false;
@@ -99,7 +99,7 @@ describe("two committers", () => {
   });
 });
 
-describe("way 2: a commit whose outcome is unknown", () => {
+describe("a commit whose outcome is unknown", () => {
   test.each(["has landed", "is lost", "lands after the reload"])("and that %s is in the table once, with the results after it", (fate) => {
     const rig = new CommitRig();
     rig.createTopic([1], EACH_SECOND);
@@ -124,7 +124,7 @@ describe("way 2: a commit whose outcome is unknown", () => {
   });
 });
 
-describe("way 4: committers that change faster than the interval", () => {
+describe("committers that change faster than the interval", () => {
   test("commit once an interval, and sweep once an hour", () => {
     const rig = new CommitRig({ brokers: 2 });
     rig.createTopic([1], { "weir.table.interval.ms": String(10 * MINUTE) });
@@ -203,7 +203,7 @@ describe("the end of a committer", () => {
   });
 });
 
-test("way 13: without its catalog a table waits, converts nothing more, and goes on by itself", () => {
+test("without its catalog a table waits, converts nothing more, and goes on by itself", () => {
   const rig = new CommitRig({ isOutside: true });
   rig.createTopic([1], EACH_SECOND);
   rig.upload(10);
@@ -248,7 +248,7 @@ test("a catalog that loads but refuses commits keeps the table stopped, and one 
   expect(rig.commits.length).toBeLessThan(100);
 });
 
-describe("way 10: offsets that the topic has deleted", () => {
+describe("offsets that the topic has deleted", () => {
   test("are recorded, logged and counted as a gap, also in a partition that has never been converted", () => {
     const rig = new CommitRig();
     rig.createTopic([1, 1]);

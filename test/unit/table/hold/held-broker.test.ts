@@ -11,7 +11,7 @@ const COMPACTED = { "cleanup.policy": "compact", "max.compaction.lag.ms": "10000
 
 const run = (work: (broker: TableBroker) => Promise<void>): Promise<void> => TableBroker.runTables(SETTINGS, work);
 
-test("way 10: records that arrive past their retention wait for a table that does not exist yet", () =>
+test("records that arrive past their retention wait for a table that does not exist yet", () =>
   run(async (broker) => {
     broker.isStoreAway = true;
     await broker.createTopic("t", { "weir.table": "append", "retention.ms": "1000" });
@@ -24,7 +24,7 @@ test("way 10: records that arrive past their retention wait for a table that doe
     expect([...TABLE_HOLDS.resources(broker.running.metadata.image)]).toEqual([]);
   }));
 
-test("way 10: retention stops inside a page, goes on after table.hold.ms in spite of restarts, and the table notes the gap", () =>
+test("retention stops inside a page, goes on after table.hold.ms in spite of restarts, and the table notes the gap", () =>
   run(async (broker) => {
     await broker.createTopic("t", { "weir.table": "append" });
     await fill(broker, "t", labelsOf("t", 0, 4));
@@ -52,7 +52,7 @@ test("way 10: retention stops inside a page, goes on after table.hold.ms in spit
     expect([...TABLE_HOLDS.resources(broker.running.metadata.image)]).toEqual([]);
   }));
 
-test("way 10: DeleteRecords does not wait, and becomes a gap", () =>
+test("DeleteRecords does not wait, and becomes a gap", () =>
   run(async (broker) => {
     await broker.createTopic("t", { "weir.table": "append" });
     await broker.put("a", "1");
@@ -68,7 +68,7 @@ test("way 10: DeleteRecords does not wait, and becomes a gap", () =>
 test.each([
   [6, { state: "current", rows: 1 }],
   [25, { state: "stopped", problem: { code: "table-changes-lost" } }],
-])("way 11: a tombstone that the table cannot read for %d of 16 minutes", (minutes, expected) =>
+])("a tombstone that the table cannot read for %d of 16 minutes", (minutes, expected) =>
   run(async (broker) => {
     await broker.createTopic("t", { ...COMPACTED, "weir.table": "upsert" });
     for (const key of "ab") await broker.put(key, "1");
@@ -84,7 +84,7 @@ test.each([
   }),
 );
 
-test("way 11: no tombstone expires while a new table is below the compacted end", () =>
+test("no tombstone expires while a new table is below the compacted end", () =>
   run(async (broker) => {
     await broker.createTopic("t", { ...COMPACTED, "delete.retention.ms": String(5 * MINUTE_MS) });
     await broker.put("a", "1");

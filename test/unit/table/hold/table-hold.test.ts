@@ -58,7 +58,7 @@ class Rig {
   }
 }
 
-test("way 10: everything is held while the table is missing, foreign, unavailable or silent", async () => {
+test("everything is held while the table is missing, foreign, unavailable or silent", async () => {
   const rig = new Rig();
   expect(await rig.ask(50)).toBe(0);
   rig.setOffset(100, "another topic");
@@ -91,7 +91,7 @@ test("a table that keeps up leaves no note and no log line", async () => {
   expect([rig.stored, rig.logger.names()]).toEqual([undefined, []]);
 });
 
-test("way 10: the hold ends after table.hold.ms, also if each check is made by another process", async () => {
+test("the hold ends after table.hold.ms, also if each check is made by another process", async () => {
   const rig = new Rig();
   rig.setOffset(5);
   await rig.ask(10);
@@ -114,7 +114,7 @@ test("a table that is dropped and begins again gets the whole time", async () =>
   expect([await rig.ask(10), await rig.ask(10, HOLD_MS - HOUR_MS), await rig.ask(10, HOUR_MS)]).toEqual([0, 0, 10]);
 });
 
-test.each([1, 2, 3, 4, 5])("way 10: a record waits for 7/8 to 8/8 of the time, with few marks (seed %d)", (seed) => {
+test.each([1, 2, 3, 4, 5])("a record waits for 7/8 to 8/8 of the time, with few marks (seed %d)", (seed) => {
   const random = new SeededRandom(seed);
   const below = (limit: number): number => random.nextInt(limit);
   const dueAtMs: number[] = [];

@@ -54,14 +54,14 @@ test.each<[string, Step[], string]>([
     [edit(({ snapshots }) => ({ snapshots: snapshots.map((each) => ({ ...each, summary: { "total-equality-deletes": "1" } })) }))],
     "equality deletes",
   ],
-])("way 22: %s stops the table", async (_, steps, message) => {
+])("%s stops the table", async (_, steps, message) => {
   const lake = await createLake();
   for (const step of steps) await step(lake);
   const stop = { code: "table-changed-outside", retryable: false, remedy: expect.stringContaining("weir table drop") };
   expect(await troubleOf(lake.reload())).toMatchObject({ ...stop, message: expect.stringContaining(message) });
 });
 
-test("way 22: equality deletes that no summary declares stop the next commit", async () => {
+test("equality deletes that no summary declares stop the next commit", async () => {
   const lake = await createLake();
   await lake.commitOutside("overwrite", [...(await lake.readEntries()), lake.uploadOutside({ content: 2 })]);
   await lake.reload();

@@ -4,7 +4,7 @@ import { HOUR, LATER, Lake, MINUTE, troubleOf } from "./lake.ts";
 
 const listSequenceNumbers = (lake: Lake) => lake.metadata.snapshots.map((snapshot) => snapshot["sequence-number"]);
 
-test("way 9: history counts from a snapshot's replacement", async () => {
+test("history counts from a snapshot's replacement", async () => {
   const lake = await Lake.create();
   const small = [await lake.append(), await lake.append()];
   lake.clock.standStill(100 * HOUR);
@@ -19,7 +19,7 @@ test("way 9: history counts from a snapshot's replacement", async () => {
   expect(lake.metadata["snapshot-log"].length).toBe(2);
 });
 
-test("way 7: a paused committer cannot add a file that may have been swept", async () => {
+test("a paused committer cannot add a file that may have been swept", async () => {
   const lake = await Lake.create();
   await lake.append();
   const late = lake.upload();

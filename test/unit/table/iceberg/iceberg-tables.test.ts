@@ -97,7 +97,7 @@ describe("a commit", () => {
     expect(lake.files.calls.write).toBe(writes);
   });
 
-  test("way 2: nothing is deleted after a lost answer or a conflict", async () => {
+  test("nothing is deleted after a lost answer or a conflict", async () => {
     const lake = await Lake.create();
     const file = lake.upload();
     const change = { offsets: new Map([[0, 10]]), added: [file], removed: [] };

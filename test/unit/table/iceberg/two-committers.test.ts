@@ -69,7 +69,7 @@ async function actOutside(lake: Lake, schedule: Schedule): Promise<void> {
   schedule.isOver = false;
 }
 
-test("ways 2 and 7: every file of every snapshot exists, and at the end no other is below the floor", async () => {
+test("every file of every snapshot exists, and at the end no other is below the floor", async () => {
   let [deleted, refused] = [0, 0];
   for (let seed = 1; seed <= SEEDS; seed++) {
     const lake = await Lake.create("append", seed);

@@ -75,7 +75,7 @@ test("a job ends when its caller gives up, and when its caller is silent", async
   expect([await lost, rig.killCount, line.openCalls]).toEqual(["peer-unreachable", 2, 0]);
 });
 
-test("way 16: at most 16 calls are open to a peer, and one table leaves some to others", async () => {
+test("at most 16 calls are open to a peer, and one table leaves some to others", async () => {
   const rig = await prepare();
   const { caller, line } = connect(rig);
   const release = holdUploads(rig);
@@ -87,14 +87,14 @@ test("way 16: at most 16 calls are open to a peer, and one table leaves some to 
   expect([(await running).length, line.mostCalls]).toEqual([38, MAX_OPEN_CALLS]);
 });
 
-test("way 17: tables take turns at the workers", async () => {
+test("tables take turns at the workers", async () => {
   const rig = await prepare();
   const order: string[] = [];
   await Promise.all([..."aaaabbc"].map((uuid) => rig.jobs.run(1, ofTable(rig, uuid), NEVER).then(() => order.push(uuid))));
   expect([order.join(""), rig.startCount]).toEqual(["abcabaa", 1]);
 });
 
-test("way 17: a long job ends early only if another table waits", async () => {
+test("a long job ends early only if another table waits", async () => {
   for (const other of ["backlog", "other"]) {
     const rig = new JobRig();
     for (let count = 0; count < 5; count++) await rig.produce([large("v")]);
@@ -105,7 +105,7 @@ test("way 17: a long job ends early only if another table waits", async () => {
   }
 });
 
-test("way 17: a drain waits for no job, wherever it is", async () => {
+test("a drain waits for no job, wherever it is", async () => {
   const rig = await prepare();
   holdUploads(rig);
   const { caller } = connect(rig);

@@ -144,7 +144,7 @@ test.each([1, 2, 3, 4, 5])("interleaved transactions give exactly the committed 
   expect((await rig.open()).stream.slices.every(({ releases }) => releases === 1)).toBe(true);
 });
 
-test("way 5: records and markers count only when they are uploaded", async () => {
+test("records and markers count only when they are uploaded", async () => {
   const rig = new JobRig();
   await rig.produce(["a"]);
   await rig.produceInTransaction(5, ["b"]);
@@ -159,7 +159,7 @@ test("way 5: records and markers count only when they are uploaded", async () =>
   expect(rig.values).toEqual(["a", "b", "c", "d"]);
 });
 
-test("way 6: a read is repeated if log compaction purges its aborted transactions meanwhile", async () => {
+test("a read is repeated if log compaction purges its aborted transactions meanwhile", async () => {
   const rig = new JobRig();
   await rig.produceInTransaction(5, ["aborted"]);
   await rig.endTransaction(5, false);
@@ -173,7 +173,7 @@ test("way 6: a read is repeated if log compaction purges its aborted transaction
   expect(rig.values).toEqual(["a"]);
 });
 
-test("way 6: a read is discarded if the log start passes its aborted transactions meanwhile", async () => {
+test("a read is discarded if the log start passes its aborted transactions meanwhile", async () => {
   const rig = new JobRig();
   await rig.produceInTransaction(5, ["aborted"]);
   await rig.endTransaction(5, false);
@@ -184,7 +184,7 @@ test("way 6: a read is discarded if the log start passes its aborted transaction
   expect(rig.values).toEqual(["a"]);
 });
 
-test("way 10: a log start above the table's offset is a gap, also inside a batch, but not in the first job", async () => {
+test("a log start above the table's offset is a gap, also inside a batch, but not in the first job", async () => {
   for (const from of [1, undefined]) {
     const rig = new JobRig();
     await rig.produce(["a", "b", "c", "d"]);
@@ -214,7 +214,7 @@ test("a table that is ahead of its log stops, but only when the metadata is know
   expect((await rig.run()).partitions).toEqual([]);
 });
 
-test("way 3: a move ends the partition's part of a job with a valid result", async () => {
+test("a move ends the partition's part of a job with a valid result", async () => {
   const rig = new JobRig("append", { partitions: 2 });
   for (const value of ["a", "b", "c"]) await rig.produce([large(value)]);
   await rig.produce(["other"], 1);
@@ -257,7 +257,7 @@ test.each([
   expect(rig.starts[0]!.from).toBe(1);
 });
 
-test("way 13: while the bucket is unavailable, jobs fail as retryable", async () => {
+test("while the bucket is unavailable, jobs fail as retryable", async () => {
   const rig = new JobRig();
   const away = new Trouble({ code: "store-denied", message: "denied", remedy: "Allow it.", retryable: false });
   await rig.produce(["a"]);

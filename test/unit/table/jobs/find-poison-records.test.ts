@@ -33,7 +33,7 @@ function stall(rig: JobRig, count: number, meter: { readProcessorMs?(): number; 
   return listeners;
 }
 
-test("way 12: a record that exhausts the worker alone becomes an error row, and its neighbours do not", async () => {
+test("a record that exhausts the worker alone becomes an error row, and its neighbours do not", async () => {
   const rig = arm(new JobRig());
   await rig.produce([large("a")]);
   await rig.produce([large("b"), "BOMB", "c", "BOMB", "d"]);
@@ -51,7 +51,7 @@ test("way 12: a record that exhausts the worker alone becomes an error row, and 
   expect(rig.startCount - rig.killCount).toBe(1);
 });
 
-test("way 12: a bug that one record meets makes an error row, and its stack is logged", async () => {
+test("a bug that one record meets makes an error row, and its stack is logged", async () => {
   const rig = new JobRig();
   interceptRecords(rig, (record) => readValue(record) === "odd" && JSON.parse("{"));
   await rig.produce(["a", "odd", "b"]);
@@ -60,7 +60,7 @@ test("way 12: a bug that one record meets makes an error row, and its stack is l
   expect(rig.api.logger.events.find(({ event }) => event === "table.worker-failed")!.fields.stack).toContain("JSON");
 });
 
-test("way 12: memory that earlier records have left is not counted against a record", async () => {
+test("memory that earlier records have left is not counted against a record", async () => {
   const rig = new JobRig();
   const counts = new WeakMap<object, Set<number>>();
   interceptRecords(rig, ({ offset }, options) => {
@@ -73,7 +73,7 @@ test("way 12: memory that earlier records have left is not counted against a rec
   expect([rig.values.map(strip).join(""), listErrorOffsets(rig)]).toEqual(["abcdefghijklm", []]);
 });
 
-test("way 12: many costly records need few processes, and other schemas and later records are still decoded", async () => {
+test("many costly records need few processes, and other schemas and later records are still decoded", async () => {
   const rig = arm(new JobRig());
   const framed = (id: number, text: string): Sent => [null, prefixSchemaId(id, Buffer.from(text))];
   await rig.produce(Array.from({ length: 2_000 }, (_, index) => (index % 2 === 0 ? framed(1, "BOMB") : framed(2, "good"))));
@@ -85,7 +85,7 @@ test("way 12: many costly records need few processes, and other schemas and late
   expect(rig.startCount).toBeLessThan(32);
 });
 
-test("way 12: a schema that exhausts the worker is found once, and then refused", async () => {
+test("a schema that exhausts the worker is found once, and then refused", async () => {
   const rig = new JobRig();
   const [costly, cheap] = [await register(rig, "t-value", '"string"'), await register(rig, "t-value", '"bytes"')];
   interceptRecords(rig, (record, { findSchema }) => {
@@ -99,7 +99,7 @@ test("way 12: a schema that exhausts the worker is found once, and then refused"
   expect(rig.rows).toHaveLength(4);
 });
 
-test("way 15: an update that cannot be decoded replaces the old row, and such a tombstone still deletes", async () => {
+test("an update that cannot be decoded replaces the old row, and such a tombstone still deletes", async () => {
   const rig = new JobRig("upsert");
   interceptRecords(rig, (record) => record.offset >= 2 && exhaust());
   await rig.produce([
@@ -130,7 +130,7 @@ test.each([
   expect(rig.api.logger.events.find(({ event }) => event === "table.worker-failed")!.message).toContain(word);
 });
 
-test("way 12: a kill from outside and a starved worker blame no record", async () => {
+test("a kill from outside and a starved worker blame no record", async () => {
   const rig = new JobRig();
   const listeners = stall(rig, 2);
   await rig.produce(["a"]);

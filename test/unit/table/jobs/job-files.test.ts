@@ -57,7 +57,7 @@ test.each<[string, Lie]>([
   ["a file that is not Parquet", (kind, body) => (kind === "piece" ? Buffer.alloc(body.length) : undefined)],
   ["a range of another file", inRanges([1, 0, 4])],
   ["a range beyond a file", inRanges([0, 0, 99_999])],
-])("way 25: a worker that tells of %s is ended, and the job is repeated", async (_, lie) => {
+])("a worker that tells of %s is ended, and the job is repeated", async (_, lie) => {
   const rig = await prepare();
   interceptMessages(rig, lie);
   expect(await rig.fail()).toMatchObject({ code: "table-worker-failed", retryable: true });
@@ -67,7 +67,7 @@ test.each<[string, Lie]>([
   expect(rig.values).toEqual(["1", "2", "2", "2"]);
 });
 
-test("way 25: the broker chooses the path and the partition of a file", async () => {
+test("the broker chooses the path and the partition of a file", async () => {
   const rig = await prepare();
   interceptMessages(rig, inFile({ path: "s3://b/other", partition: 5, content: "deletes", extra: 1 }));
   const [file] = (await rig.run()).added;
@@ -75,13 +75,13 @@ test("way 25: the broker chooses the path and the partition of a file", async ()
   expect(file).not.toHaveProperty("extra");
 });
 
-test("way 25: a merge must have the live rows of its files", async () => {
+test("a merge must have the live rows of its files", async () => {
   const rig = await prepare();
   interceptMessages(rig, inFile({ rowCount: 1 }));
   expect(await rig.merge(rig.files).catch((error: unknown) => error)).toMatchObject({ code: "table-worker-failed" });
 });
 
-test("way 25: any value in any place of a message gives a result or a retryable Trouble", async () => {
+test("any value in any place of a message gives a result or a retryable Trouble", async () => {
   const random = new SeededRandom(1);
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random.nextFloat() * items.length)]!;
   const spoil = (value: unknown): unknown => {

@@ -110,18 +110,15 @@ test("clients do not have the route", async () => {
   expect([(await ask("broker")).status, (await ask({ principal: "User:a", host: "h" })).status]).toEqual([200, 404]);
 });
 
-test.each([50002, 50001, 42901, 404])(
-  "way 13: a registry that answers %d makes the job fail as retryable, without error rows",
-  async (code) => {
-    const rig = new JobRig();
-    const id = await register(rig, "t-value", '"int"');
-    interceptRecords(rig, (_, { findSchema }) => void findSchema("value", id));
-    await rig.produce([[null, prefixSchemaId(id, Uint8Array.of(2))]]);
-    const { registry } = rig.api.services;
-    const { ask } = registry;
-    registry.ask = async (): Promise<RegistryAnswer> => answerError(code, "away");
-    expect(await rig.fail()).toMatchObject({ code: "table-registry-unavailable", retryable: true });
-    registry.ask = ask;
-    expect((await rig.catchUp()).at(-1)).toMatchObject({ errorRows: 0, added: [{ rowCount: 1 }] });
-  },
-);
+test.each([50002, 50001, 42901, 404])("a registry that answers %d makes the job fail as retryable, without error rows", async (code) => {
+  const rig = new JobRig();
+  const id = await register(rig, "t-value", '"int"');
+  interceptRecords(rig, (_, { findSchema }) => void findSchema("value", id));
+  await rig.produce([[null, prefixSchemaId(id, Uint8Array.of(2))]]);
+  const { registry } = rig.api.services;
+  const { ask } = registry;
+  registry.ask = async (): Promise<RegistryAnswer> => answerError(code, "away");
+  expect(await rig.fail()).toMatchObject({ code: "table-registry-unavailable", retryable: true });
+  registry.ask = ask;
+  expect((await rig.catchUp()).at(-1)).toMatchObject({ errorRows: 0, added: [{ rowCount: 1 }] });
+});

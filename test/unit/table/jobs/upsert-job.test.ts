@@ -145,7 +145,7 @@ function compactTo(rig: JobRig, completeFromOffset: number): void {
   rig.api.metadata.setPartition(rig.table.topicId, 0, { compaction: { completeFromOffset, purgedEndOffset: 0 } });
 }
 
-test("way 11: a gap stops an upsert table that has rows", async () => {
+test("a gap stops an upsert table that has rows", async () => {
   const rig = new JobRig("upsert");
   await convert(rig, "a1");
   await rig.produce(pairs("a b1"));
@@ -159,7 +159,7 @@ test("way 11: a gap stops an upsert table that has rows", async () => {
   expect((await rig.run()).gaps).toEqual([{ partition: 0, from: 1, to: 2 }]);
 });
 
-test("way 11: an upsert table stops if log compaction has passed it for long enough to remove a tombstone", async () => {
+test("an upsert table stops if log compaction has passed it for long enough to remove a tombstone", async () => {
   for (const waitMs of [DAY_MS / 4, DAY_MS]) {
     const rig = new JobRig("upsert");
     await convert(rig, "a1");
@@ -182,7 +182,7 @@ test("after `weir table resume`, a table that log compaction has passed gets a g
   expect([(await rig.run()).gaps, show(rig)]).toEqual([[{ partition: 0, from: 1, to: 3 }], "a1 b1 c1"]);
 });
 
-test("way 11: a first conversion of compacted records goes on over many jobs and days, until compaction passes it", async () => {
+test("a first conversion of compacted records goes on over many jobs and days, until compaction passes it", async () => {
   const rig = new JobRig("upsert", { parts: { limits: { memoryBytes: 256 * 1024, recordMs: 5_000 } } });
   for (const key of "abcde") await rig.produce([[key.padEnd(40_000), "1"]]);
   compactTo(rig, 4);
@@ -202,7 +202,7 @@ test("a compaction that ends at the table's offset, inside a transaction, does n
   expect(await rig.run().then(() => show(rig))).toBe("b1");
 });
 
-test("way 11: log compaction that passes a running job is noticed", async () => {
+test("log compaction that passes a running job is noticed", async () => {
   const rig = new JobRig("upsert", { configs: { "delete.retention.ms": "0" } });
   for (const key of "abc") await rig.produce([[key, large("1")]]);
   await rig.duringRead(2, () => compactTo(rig, 3));
@@ -212,7 +212,7 @@ test("way 11: log compaction that passes a running job is noticed", async () => 
 test.each([
   [2, "b1"],
   [12, "table-changes-lost"],
-])("way 11: a quiet upsert table is judged by when log compaction passed it, %d hours ago", async (hours, expected) => {
+])("a quiet upsert table is judged by when log compaction passed it, %d hours ago", async (hours, expected) => {
   const rig = new JobRig("upsert");
   await convert(rig, "a1");
   await rig.api.clock.advance(3 * DAY_MS);

@@ -146,7 +146,7 @@ test("in an upsert table a tombstone deletes, and a record without a key is a lo
   expect(rig.takeRows().map(toShortRow)).toEqual([{ a: 1 }, { a: null, raw: true, error }, { a: null, error }]);
 });
 
-test("way 15: an update that cannot be decoded is an error row with its key", () => {
+test("an update that cannot be decoded is an error row with its key", () => {
   const rig = new RowRig("upsert");
   const withId = rig.register("AVRO", NUMBER);
   expect(rig.send({ key: "k", value: withId("") })).toBe("error-row");

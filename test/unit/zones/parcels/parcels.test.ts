@@ -114,7 +114,7 @@ describe("parcels", () => {
     expect(await add(1, "one", 310)).toMatchObject({ number: 1 });
   });
 
-  test("cloud way 11: a slow PUT is not hedged where a key takes one write a second", async () => {
+  test("a slow PUT is not hedged where a key takes one write a second", async () => {
     const { faults, requests, add } = setUp(true);
     faults.push("hang");
     expect([await add(1, "one", 900), requests.puts]).toEqual(["pending", 1]);

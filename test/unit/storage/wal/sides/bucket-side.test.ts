@@ -70,7 +70,7 @@ test("a PUT on a dead connection is hedged after 250 ms, at most one in ten, and
   expect(world.acknowledged).toEqual(upTo(15));
 });
 
-test("cloud way 11: no hedge is sent to a store that allows one write a second to a key", async () => {
+test("no hedge is sent to a store that allows one write a second to a key", async () => {
   const world = await BucketWorld.open();
   Object.assign(world.bucket, { limitsKeyWrites: true });
   world.bucket.decide = () => 900;
