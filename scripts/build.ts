@@ -6,9 +6,9 @@
  *
  * The source maps are inside the executable; the copies that Bun writes beside it stay in build/executable/.
  */
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, renameSync, rmSync } from "node:fs";
 import { ensureBunRuntime } from "./lib/bun-runtime.ts";
-import { bundlePages } from "./lib/bundle-pages.ts";
+import { writePages } from "./lib/bundle-pages.ts";
 import { readCommit } from "./lib/commit.ts";
 import { localBinary, mustRun, repositoryRoot, runMain, ScriptFailure } from "./lib/process.ts";
 
@@ -51,8 +51,7 @@ await runMain(async () => {
   for (const input of ["src/main.ts", "build/native/weir.bin", "build/native/parquet.bin"]) {
     if (!existsSync(input)) throw new ScriptFailure(`${input} is missing; it is part of dist/weir`);
   }
-  mkdirSync("build/console", { recursive: true });
-  writeFileSync("build/console/pages.bin", JSON.stringify(await bundlePages()));
+  await writePages();
   mkdirSync("dist", { recursive: true });
   rmSync("build/executable", { recursive: true, force: true });
   mkdirSync("build/executable", { recursive: true });

@@ -3,8 +3,10 @@
  */
 import { spawn } from "node:child_process";
 import { join } from "node:path";
+import { writePages } from "./lib/bundle-pages.ts";
 import { localBinary, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
 import { ensureAddon, ensureExecutable } from "./lib/steps.ts";
+import { needsExecutable } from "./lib/test-arguments.ts";
 
 /** Runs a program in the foreground and passes signals on, so that SIGTERM drains the broker. Answers its exit code. */
 function runForeground(command: string, args: readonly string[]): Promise<number> {
@@ -28,6 +30,12 @@ const tasks: Readonly<Record<string, (args: readonly string[]) => number | Promi
     await ensureExecutable();
     return runForeground(join(repositoryRoot, "dist", "weir"), ["start", ...args]);
   },
+  /** The same broker from source, without a build of the executable. */
+  dev: async (args) => {
+    ensureAddon();
+    await writePages();
+    return runForeground(localBinary("bun"), [join("src", "main.ts"), "start", ...args]);
+  },
   build: async (args) => {
     const target = args[0] === "--target" ? args[1] : undefined;
     if (args.length > 0 && target === undefined) throw new ScriptFailure("usage: npm run build [-- --target linux-x64|linux-arm64]");
@@ -36,14 +44,14 @@ const tasks: Readonly<Record<string, (args: readonly string[]) => number | Promi
     return 0;
   },
   test: async (args) => {
-    ensureAddon();
-    await ensureExecutable();
+    if (needsExecutable(args)) await ensureExecutable();
+    else ensureAddon();
     return runScript("test.ts", args);
   },
   lint: (args) => runScript("lint.ts", args),
   /** Before a commit: the linter and the fast tests. Rust is checked and tested only if native/ has uncommitted changes. */
   check: async () => {
-    await ensureExecutable();
+    ensureAddon();
     const withRust = tryCapture("git", ["status", "--porcelain", "native"]) !== "";
     const lintCode = await runScript("lint.ts", withRust ? [] : ["--no-rust"]);
     return lintCode === 0 ? runScript("test.ts", withRust ? ["fast", "native"] : ["fast"]) : lintCode;

@@ -2,10 +2,11 @@
  * npm test: runs suites, with progress, then what failed, ending with exactly one line "N passed, N failed, N skipped". Todo tests and Rust's ignored
  * ones count as skipped.
  *
- *   npm test [-- [SUITE|PATH]... [--no-skips] [--since COMMIT] [--record-timings]]
+ *   npm test [-- [SUITE|PATH]... [-t PATTERN] [--no-skips] [--since COMMIT] [--record-timings]]
  *
  * The default suites are native, fast, chaos and conformance. CI adds slow and long. A PATH is handed to `bun test`. test/README.md describes the suites.
  *
+ *   -t PATTERN         only the tests whose title matches. The others count as skipped
  *   --no-skips         a skipped test fails, unless test/allowed-skips.ts lists it
  *   --since COMMIT     of the suite nightly, only the files that watch something which has changed since then
  *   --record-timings   updates test/timings.json, by which the slowest files begin first
@@ -13,7 +14,6 @@
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
 import { ALLOWED_SKIPS } from "../test/allowed-skips.ts";
 import { S3_SERVERS } from "../test/support/s3-servers.ts";
 import { addCounts, type Counts, formatCounts, noTests, parseCargoOutput } from "./lib/counts.ts";
@@ -23,11 +23,10 @@ import { type FileTime, listFileTimes, listUnexpectedSkips, parseJunit } from ".
 import { listConcerned, readWatches } from "./lib/nightly-tests.ts";
 import { localBinary, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
 import { SIMULATION_ENVIRONMENT } from "./lib/simulation-environment.ts";
+import { parseTestArguments } from "./lib/test-arguments.ts";
 
-const { values: flags, positionals } = parseArgs({
-  allowPositionals: true,
-  options: { "no-skips": { type: "boolean" }, since: { type: "string" }, "record-timings": { type: "boolean" } },
-});
+const { values: flags, positionals } = parseTestArguments(process.argv.slice(2));
+const pattern = flags["test-name-pattern"];
 
 interface Suite {
   readonly name: string;
@@ -112,7 +111,8 @@ function runProgram(
 
 async function runSuite({ name, lanes, listArguments }: Suite, isBackground: boolean): Promise<Outcome> {
   if (listArguments === undefined) {
-    const { output, exitCode } = await runProgram(["cargo", "test", `-j${lanes}`], join(repositoryRoot, "native"), isBackground);
+    const command = ["cargo", "test", `-j${lanes}`, ...(pattern === undefined ? [] : [pattern])];
+    const { output, exitCode } = await runProgram(command, join(repositoryRoot, "native"), isBackground);
     const skips = output.match(/^test .* \.\.\. ignored.*$/gm) ?? [];
     return { counts: parseCargoOutput(output), exitCode, failures: cargoFailures(output), skips, times: [] };
   }
@@ -120,6 +120,7 @@ async function runSuite({ name, lanes, listArguments }: Suite, isBackground: boo
   rmSync(junit, { force: true });
   const timeoutMs = isBackground ? BACKGROUND_TIMEOUT_MS : TIMEOUT_MS;
   const options = [`--timeout=${timeoutMs}`, `--parallel=${lanes}`, "--reporter=junit", `--reporter-outfile=${junit}`];
+  if (pattern !== undefined) options.push(`--test-name-pattern=${pattern}`);
   const args = listArguments();
   const variables = args.includes(SHARED_MODULES) ? QUICK_SIMULATION : {};
   const { output, exitCode } = await runProgram([localBinary("bun"), "test", ...options, ...args], repositoryRoot, isBackground, variables);

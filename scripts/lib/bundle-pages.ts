@@ -1,6 +1,6 @@
 /** Bundles and compresses the console's pages. src/console/page-files.ts serves the result. */
-import { readFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import type { PageFile } from "../../src/console/page-files.ts";
 import { repositoryRoot, ScriptFailure } from "./process.ts";
 
@@ -28,4 +28,11 @@ export async function bundlePages(): Promise<PageFile[]> {
   let page = readFileSync(join(folder, "index.html"), "utf8");
   for (const [name, { path }] of assets) page = page.replace(`"/assets/${name}"`, `"${path}"`);
   return [toFile("/", "text/html; charset=utf-8", page), ...assets.values()];
+}
+
+/** Writes the file that src/console/pages-bundle.ts imports. */
+export async function writePages(): Promise<void> {
+  const path = join(repositoryRoot, "build/console/pages.bin");
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, JSON.stringify(await bundlePages()));
 }

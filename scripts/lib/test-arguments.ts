@@ -1,0 +1,28 @@
+/** The arguments of `npm test`. scripts/test.ts describes them. */
+import { relative, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { repositoryRoot } from "./process.ts";
+
+const SUITES_FROM_SOURCE = ["native", "fast", "slow", "unit", "sim", "mutants"];
+
+export function parseTestArguments(args: readonly string[]) {
+  return parseArgs({
+    args: [...args],
+    allowPositionals: true,
+    options: {
+      "no-skips": { type: "boolean" },
+      since: { type: "string" },
+      "record-timings": { type: "boolean" },
+      "test-name-pattern": { type: "string", short: "t" },
+    },
+  });
+}
+
+/** Whether a chosen test may start dist/weir. Unit tests and simulations import the source instead. */
+export function needsExecutable(args: readonly string[]): boolean {
+  const { positionals } = parseTestArguments(args);
+  const runsFromSource = (choice: string): boolean =>
+    SUITES_FROM_SOURCE.includes(choice) ||
+    /^test\/(?:unit|sim|mutants)(?:\/|$)/.test(relative(repositoryRoot, resolve(repositoryRoot, choice)));
+  return positionals.length === 0 || !positionals.every(runsFromSource);
+}

@@ -1,0 +1,19 @@
+import { expect, test } from "bun:test";
+import { needsExecutable } from "../../../scripts/lib/test-arguments.ts";
+import { repositoryRoot } from "../../support/tools.ts";
+
+test.each([
+  "./test/unit/base/bytes.test.ts",
+  "test/unit/base -t conformance",
+  `${repositoryRoot}/test/sim/machines`,
+  "fast native --no-skips",
+])("npm test -- %s does not build the executable", (line) => {
+  expect(needsExecutable(line.split(" "))).toBe(false);
+});
+
+test.each(["--no-skips", "-t unit", "fast chaos", "./test", "./test/unit/../conformance", "./test/unit ./test/long/kafka"])(
+  "npm test -- %s builds the executable",
+  (line) => {
+    expect(needsExecutable(line.split(" "))).toBe(true);
+  },
+);
