@@ -1,4 +1,4 @@
-/** The brokers of a metadata image that is being made, and what their processes have said of themselves (`MemberState`). */
+/** The brokers of a metadata image that is being built, and the details that each broker's process has registered (`MemberState`). */
 import { assert } from "../base/assert.ts";
 import { type BrokerState, ENTITY, type MemberState } from "./entities.ts";
 import type { ImageHash } from "./image-hash.ts";
@@ -6,7 +6,7 @@ import type { RecordBodies } from "./records.ts";
 
 export class BrokerMap {
   readonly byId: Map<number, BrokerState>;
-  /** By node id; with entries of replaced registrations. */
+  /** Maps a node id to the details of its process. An entry may describe an earlier registration of that node id. */
   readonly members: Map<number, MemberState>;
   readonly #hash: ImageHash;
 
@@ -44,7 +44,7 @@ export class BrokerMap {
     this.set({ ...broker, isFenced: true });
   }
 
-  /** Its WALs stay known: the same volume may be used again. */
+  /** Removes a broker that has left. The image still knows the broker's WALs, because the same volume may be used again. */
   remove(nodeId: number): void {
     const broker = this.byId.get(nodeId);
     assert(broker?.isFenced === true, `broker ${nodeId} is removed before its end`);

@@ -14,15 +14,15 @@ import type { BrokerView } from "./cluster-metadata.ts";
 import type { MemberInfo } from "./record-parts.ts";
 
 export type BrokerStatus =
-  /** It is opening its WAL. Its first request to the controller says that the WAL is open. */
+  /** The broker is opening its WAL. Its first request to the controller shows that the WAL is open. */
   | "starting"
   | "serving"
   /**
-   * No process serves clients under this node id, and partitions may still depend on its WAL. Either the broker has stopped, or another
-   * process acts in its name, as an evacuation does.
+   * No process serves clients under this node id, and partitions may still depend on the broker's WAL. Either the broker has stopped, or
+   * another process has registered in its name, for example to recover its WAL.
    */
   | "signed-off"
-  /** It was drained or evacuated, and has handed over its partitions. */
+  /** The broker has handed over its partitions, because it was drained or because its WAL was recovered after a failure. */
   | "left";
 
 type Registration = Pick<BrokerView, "listeners" | "isFenced" | "lastSequence">;
@@ -33,7 +33,7 @@ export function statusOf({ listeners, isFenced, lastSequence }: Registration): B
   return lastSequence > 0 ? "serving" : "starting";
 }
 
-/** It is starting or serving. */
+/** Returns whether the broker is starting or serving. */
 export function isRunning(broker: Registration): boolean {
   const status = statusOf(broker);
   return status === "starting" || status === "serving";
@@ -47,12 +47,12 @@ export function hasLeft(broker: Registration): boolean {
   return statusOf(broker) === "left";
 }
 
-/** The brokers that may receive partitions, in order of node id. */
+/** Lists the brokers that may be assigned partitions, in order of node id. */
 export function listServing<Broker extends BrokerView>(image: { brokers(): Iterable<Broker> }): readonly Broker[] {
   return [...image.brokers()].filter(isServing).sort((left, right) => left.nodeId - right.nodeId);
 }
 
-/** What a process registers when it accepts no connections from other brokers. */
+/** A process registers these values when it accepts no connections from other brokers. */
 export const NO_PEER_LISTENER = { peerHost: "", peerPort: 0, fingerprint: "" } as const;
 
 export interface PeerListener {
@@ -61,11 +61,17 @@ export interface PeerListener {
   readonly fingerprint: string;
 }
 
-/** Where other brokers reach the process. Undefined if it has no peer listener, or if its registration is too old to name one. */
+/**
+ * Returns the address at which other brokers reach a broker's process. Returns undefined if the process has no listener for brokers, or if
+ * its registration is too old to name one.
+ */
 export function findPeerListener(member: MemberInfo | undefined): PeerListener | undefined {
   if (member === undefined || member.peerPort === NO_PEER_LISTENER.peerPort) return undefined;
   return { host: member.peerHost, port: member.peerPort, fingerprint: member.fingerprint };
 }
 
-/** The beginning of the WAL id of the registration that holds the partitions of a restored backup, until a broker starts. No such WAL exists. */
+/**
+ * After a cluster is restored from a backup, a placeholder registration holds all partitions until a real broker starts. The WAL id of that
+ * placeholder begins with this prefix. No such WAL exists.
+ */
 export const RESTORE_WAL_ID = "restore-";

@@ -1,6 +1,8 @@
 /**
- * Bytes of the metadata formats: little-endian fixed integers, unsigned LEB128 varints up to 2^53, length-prefixed UTF-8, Kafka UUIDs as
- * 16 bytes. A reader that runs past its end or meets an impossible value throws a DamagedBytes; the format's owner names the object.
+ * Writes and reads the primitive values of the metadata formats. Fixed-size integers are little-endian. Varints are unsigned LEB128, up to
+ * 2^53. Strings are UTF-8 with a length prefix, and Kafka UUIDs take 16 bytes.
+ *
+ * A reader throws DamagedBytes when it runs past the end or finds an impossible value. The caller adds the object's key to the error.
  */
 import { AssertionFailure, assert, assertSafe } from "../base/assert.ts";
 
@@ -22,9 +24,12 @@ export class ByteWriter {
   #bytes: Uint8Array;
   #view: DataView;
   #length = 0;
-  /** By length. A commit hashes three short entities for each partition, and a new view costs more than its hash. */
+  /**
+   * Caches short views of the buffer, indexed by their length. A commit hashes three short values for each partition, and creating a new
+   * view costs more than hashing it.
+   */
   #shortViews: (Uint8Array | undefined)[] = [];
-  /** The entities of a topic, which come one after another, all name it. */
+  /** The last UUID is cached with its bytes, because consecutive entries often have the same topic id. */
   #lastUuid = "";
   #lastUuidBytes: Uint8Array = new Uint8Array(0);
 
@@ -37,12 +42,12 @@ export class ByteWriter {
     return this.#length;
   }
 
-  /** A private copy of what was written. */
+  /** Returns a copy of the bytes that were written. */
   finish(): Uint8Array {
     return this.#bytes.slice(0, this.#length);
   }
 
-  /** What was written, valid until the next write. */
+  /** Returns the written bytes without copying them. The view is valid until the next write. */
   view(): Uint8Array {
     const length = this.#length;
     if (length >= KEPT_VIEWS) return this.#bytes.subarray(0, length);
@@ -69,7 +74,7 @@ export class ByteWriter {
     this.#view.setBigUint64(at, value, true);
   }
 
-  /** A safe integer, negative ones too. */
+  /** Writes a safe integer, which may be negative, as 8 bytes. */
   i64(value: number): void {
     if (!Number.isSafeInteger(value)) throw new AssertionFailure(`not a safe integer: ${value}`);
     const at = this.#grow(8);
@@ -97,7 +102,7 @@ export class ByteWriter {
     this.#bytes.set(bytes, at);
   }
 
-  /** As `raw`, for a few bytes, which are not worth a view. */
+  /** Appends a few bytes of `source`. For so few, a loop is cheaper than creating a view for `raw`. */
   copy(source: Uint8Array, start: number, end: number): void {
     let at = this.#grow(end - start);
     const bytes = this.#bytes;
@@ -113,7 +118,7 @@ export class ByteWriter {
     if (!this.#tryShortAscii(value)) this.bytes(encoder.encode(value));
   }
 
-  /** Most strings are ids and names: without an array for each. */
+  /** Writes a short ASCII string without allocating an array. Returns false, and writes nothing, for any other string. */
   #tryShortAscii(value: string): boolean {
     const { length } = value;
     if (length >= 0x80) return false;
@@ -131,7 +136,7 @@ export class ByteWriter {
     return true;
   }
 
-  /** 22-character base64url. */
+  /** Writes a UUID, given as 22 characters of base64url, as 16 bytes. */
   uuid(value: string): void {
     if (value !== this.#lastUuid) {
       const bytes = Buffer.from(value, "base64url");
@@ -147,7 +152,7 @@ export class ByteWriter {
     this.#view.setUint32(at, value, true);
   }
 
-  /** Makes room and returns where it begins. May replace `#view`: take it afterwards. */
+  /** Reserves `bytes` bytes and returns their position. The buffer may be replaced, so read `#bytes` and `#view` only after this call. */
   #grow(bytes: number): number {
     const at = this.#length;
     const needed = at + bytes;
@@ -168,9 +173,9 @@ export class ByteReader {
   readonly #view: DataView;
   readonly #end: number;
   #at: number;
-  /** The same bytes, for their texts. */
+  /** A Buffer over the same memory as `#bytes`. It is used to decode ASCII strings. */
   #buffer: Buffer | undefined;
-  /** The entities and ranges of a topic, which come one after another, all name it. */
+  /** The last UUID is cached with its position, because consecutive entries often have the same topic id. */
   #lastUuid = "";
   #lastUuidAt = -1;
 
@@ -223,7 +228,7 @@ export class ByteReader {
     throw new DamagedBytes("varint out of range");
   }
 
-  /** A count of items of at least `minItemBytes` each: never more than the rest can hold. */
+  /** Reads the length of a list whose items take at least `minItemBytes` each. Throws if the remaining bytes cannot hold so many. */
   count(minItemBytes: number): number {
     const count = this.varint();
     if (count * minItemBytes > this.remaining) throw new DamagedBytes(`count ${count} exceeds the bytes left`);
@@ -236,7 +241,7 @@ export class ByteReader {
     return value === 1;
   }
 
-  /** A private copy. */
+  /** Reads `length` bytes and returns a copy of them. */
   raw(length: number): Uint8Array {
     const at = this.#take(length);
     return this.#bytes.slice(at, at + length);
@@ -263,7 +268,7 @@ export class ByteReader {
     }
   }
 
-  /** For a text that millions of entities have in common, such as the id of a WAL. It is in memory once. */
+  /** Reads a string that millions of entries have in common, such as a WAL id. Equal strings then share one copy in memory. */
   sharedString(): string {
     const text = this.string();
     if (sharedStrings.size >= MAX_SHARED_STRINGS) sharedStrings.clear();
@@ -281,7 +286,7 @@ export class ByteReader {
     return this.#lastUuid;
   }
 
-  /** Writes what was read from `start` on. */
+  /** Appends to `writer` the bytes between `start` and the current read position. */
   copyRead(start: number, writer: ByteWriter): void {
     writer.copy(this.#bytes, start, this.#at);
   }

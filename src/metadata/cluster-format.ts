@@ -1,9 +1,12 @@
 /**
- * The level of Weir's own stored formats, and what it takes to raise it.
+ * The cluster format is a level that says which of Weir's features the cluster may store. It plays the role of Kafka's `metadata.version`.
  *
- * The level is the feature `weir.format` of the metadata log, 1 when it is absent. The record `cluster-format` sets it, and a release that does not know the record
- * refuses the log, as one does that does not know the level. A new cluster begins with the newest level. In an older one the registration of a second node id raises it,
- * and so do the first ACL and an operator. Until then a cluster of one can go back to an earlier release.
+ * The metadata log stores the level as the feature `weir.format`, which counts as 1 when it is absent. The record `cluster-format` sets the
+ * level. A release refuses to read the log if it does not know that record or that level. For example, a release that reads up to level 16
+ * cannot start in a cluster at level 17.
+ *
+ * A new cluster begins at the newest level. In an older cluster, the level rises when a second node id registers, when the first ACL is
+ * created, or when an operator raises it. Until then, a cluster with one broker can go back to an earlier release.
  */
 import { isPlainS3 } from "../objectstore/kinds/plain-s3.ts";
 import { UnknownRecord } from "./records.ts";
@@ -11,55 +14,84 @@ import { UnknownRecord } from "./records.ts";
 export const FORMAT_FEATURE = "weir.format";
 export const FIRST_FORMAT = 1;
 
-/** The first level at which the cluster may store what a feature needs. New features share one level (`cluster/releases.ts`). */
+/** For each feature, the lowest cluster format that allows it. New features share one level (`cluster/releases.ts`). */
 export const FORMAT_LEVELS = {
-  /** Several brokers: records 18 to 21 and the entity `member`. */
+  /** This level allows several brokers. It adds the record types 18 to 21, and the entity `member` in snapshots. */
   members: 2,
-  /** ACLs, which an older release would not check. */
+  /** This level allows ACLs, which an older release would not check. */
   acls: 3,
-  /** Merged objects, log compaction and forks: records 22 to 25. */
+  /** This level allows merged objects, log compaction and forks (clones of topics). It adds the record types 22 to 25. */
   merging: 4,
-  /** Undoing log compaction: records 26 to 28. An older release would also tell readers of aborted transactions whose markers are gone. */
+  /**
+   * This level allows log compaction to be undone, and adds the record types 26 to 28. An older release would also report aborted
+   * transactions to consumers after compaction has removed their markers.
+   */
   uncleaned: 5,
-  /** Remote sides, suspicions, takeovers and retired WALs: records 29 to 34. */
+  /** This level allows remote WAL replicas and failover between machines. It adds the record types 29 to 34. */
   sides: 6,
-  /** Marks of brokers and pins of partitions, which an older release would not obey. Balancing by load needs them. */
+  /**
+   * This level allows brokers to be cordoned and partitions to be pinned, which an older release would ignore. Balancing by load needs
+   * both.
+   */
   balance: 7,
-  /** Relaying, `parcels/` objects and the zone settings of topics. */
+  /** This level allows records to be relayed between zones through `parcels/` objects, and it allows the zone settings of topics. */
   zones: 8,
-  /** `__share_group_state`, and the records of share groups and streams groups, which an older release would drop. */
+  /** This level allows `__share_group_state` and the records of share groups and streams groups, which an older release would drop. */
   queues: 9,
-  /** Weir's own `_schemas`, and topics that demand schemas, which an older release would not protect. */
+  /** This level allows Weir's own `_schemas` topic and topics that require schemas. An older release would protect neither. */
   registry: 10,
-  /** Pages, settled counts and hidden forks: records from 35 on. An older release would delete the members of pages as orphans. */
+  /**
+   * This level allows the list of old objects to move from memory into the bucket (pages), and deleted topics to be kept for undeletion. It
+   * adds the record types from 35 on. An older release would take the objects that a page lists for orphans, and delete them.
+   */
   pages: 11,
-  /** Parcels in the buckets of `zone.buckets`. An older release could not read their references, and would not sweep those buckets. */
+  /**
+   * This level allows relay objects (parcels) in the buckets of `zone.buckets`. An older release could not read references to those
+   * objects, and would not clean up those buckets.
+   */
   zoneParcels: 12,
-  /** Links. An older release would append to their topics, and would not expect storage entries that cover the gap before their batch. */
+  /**
+   * This level allows cluster links. An older release would let producers write to mirrored topics. It would also not expect a storage
+   * entry that covers the offset gap before its batch.
+   */
   links: 13,
-  /** Iceberg tables. An older release would run no jobs for them, and would delete records that a table lacks. */
+  /** This level allows Iceberg tables. An older release would not maintain them, and would delete records that a table still lacks. */
   tables: 14,
-  /** Sides and parcels in a bucket that an older release cannot open, so that it could neither take over those WALs nor read those parcels. */
+  /**
+   * This level allows WAL replicas and relay objects in a kind of bucket that an older release cannot open. Such a release could neither
+   * recover those WALs nor read those objects.
+   */
   clouds: 15,
-  /** Tenants and ACLs for groups. An older release would not keep members inside, and would not obey the DENY of a group. */
+  /**
+   * This level allows tenants, and ACLs for groups of users. An older release would not confine users to their tenant, and would ignore a
+   * DENY rule for a group.
+   */
   tenants: 16,
-  /** The subject of a table's records without a schema id. An older release would write rows without their columns. */
+  /**
+   * This level lets a table name the schema subject for records without a schema id. An older release would write their rows without the
+   * schema's columns.
+   */
   tableSchemas: 16,
-  /** Topics that check values against their schemas. An older release would store any value. */
+  /** This level allows topics that validate values against their schemas. An older release would store any value. */
   schemaCheck: 16,
-  /** Topics that a tenant shares with another one. An older release would reject their readers, and would rename them wrongly. */
+  /**
+   * This level lets a tenant share topics with another tenant. An older release would reject the other tenant's consumers, and would
+   * translate the topics' names wrongly.
+   */
   sharedTopics: 17,
-  /** A tenant's groups, OAuth clients and connection limit, and its deletion. An older release would ignore them all. */
+  /** This level allows a tenant's identity groups, OAuth clients, connection limit and deletion. An older release would ignore them all. */
   tenantLogins: 17,
-  /** A topic that is being restored from a backup. An older release would let clients read and write it. */
+  /**
+   * This level allows a single topic to be restored from a backup. An older release would let clients use the topic before it is complete.
+   */
   topicRestores: 17,
-  /** A link with a tenant. An older release would copy its source without the prefix. */
+  /** This level allows a cluster link into a tenant. An older release would copy the source's topics without the tenant's prefix. */
   tenantLinks: 17,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));
 
-/** An image or a draft, or a member, which has the newest level that its release reads. */
+/** Anything that has a format level. A metadata image has the cluster's level, and a broker has the newest level that its release reads. */
 export interface FormatSource {
   readonly formatLevel: number;
 }
@@ -68,7 +100,10 @@ export function allows({ formatLevel }: FormatSource, feature: FormatFeature): b
   return formatLevel >= FORMAT_LEVELS[feature];
 }
 
-/** Whether the metadata log may name a bucket. `store` is in the syntax of `object.store`, or "" for the cluster's. */
+/**
+ * Returns whether the cluster format lets the metadata log name this bucket. `store` has the syntax of `object.store`, and "" means the
+ * cluster's own bucket.
+ */
 export function allowsBucket(source: FormatSource, store: string): boolean {
   return store === "" || isPlainS3(store) || allows(source, "clouds");
 }
@@ -77,7 +112,10 @@ export function formatUpgradeCommand(level: number): string {
   return `weir features upgrade ${FORMAT_FEATURE}=${level}`;
 }
 
-/** The refusal of a feature that the format does not allow yet. `subject` begins the sentence, and is singular. */
+/**
+ * Returns the error message for a feature that the cluster format does not allow yet. `subject` is a singular noun phrase that begins the
+ * message, such as "A share group".
+ */
 export function describeFormatNeed(feature: FormatFeature, subject: string): string {
   const level = FORMAT_LEVELS[feature];
   return `${subject} needs cluster format ${level}. Run \`${formatUpgradeCommand(level)}\`.`;
@@ -87,7 +125,7 @@ export function formatLevelOf(features: ReadonlyMap<string, number>): number {
   return features.get(FORMAT_FEATURE) ?? FIRST_FORMAT;
 }
 
-/** Throws UnknownRecord for a level that only newer releases obey. */
+/** Throws UnknownRecord if the cluster format is newer than this release can read. */
 export function refuseNewerFormat(level: number): void {
   if (level > NEWEST_FORMAT) throw new UnknownRecord(`cluster format ${level}; this release reads up to ${NEWEST_FORMAT}`);
 }
@@ -112,7 +150,7 @@ export function findTopicFormatError(source: FormatSource, configs: ReadonlyMap<
   return found && describeFormatNeed(found[1], found[0]);
 }
 
-/** Kafka has no such features. */
+/** Returns whether a feature is Weir's own, such as `weir.format`, and not one of Kafka's. */
 export function isOwnFeature(name: string): boolean {
   return name.startsWith("weir.");
 }

@@ -1,20 +1,24 @@
 /**
- * The interface to the cluster's metadata for the modules above. `image` is a consistent, immutable-by-contract view that is replaced as a
- * whole when the log moves; a reader that awaits takes it again. Every change goes through the controller into the metadata log, and is
- * answered only when its slot is certain.
+ * The interface through which higher modules read and change the cluster's metadata.
+ *
+ * `image` is a consistent, immutable view of the metadata. It is replaced as a whole when the metadata log grows, so a caller must read
+ * `image` again after each await. Every change goes through the controller, which responds only once the change is certainly in the log.
  */
 import type { Gap } from "../base/collections/offset-gaps.ts";
 export interface TopicView {
   readonly name: string;
-  /** 22-character base64url UUID. */
+  /** The topic id is a UUID, written as 22 characters of base64url. */
   readonly topicId: string;
   readonly partitionCount: number;
-  /** As asked for at creation. A partition with an assigned list has the length of that list instead (`replica-assignments.ts`). */
+  /**
+   * The replication factor that the client requested at creation. A partition with an assigned replica list reports the length of that list
+   * instead (`replica-assignments.ts`).
+   */
   readonly replicationFactor: number;
-  /** Explicitly set topic configurations only. */
+  /** The settings that were set explicitly on the topic. Defaults are not included. */
   readonly configs: ReadonlyMap<string, string>;
   readonly isInternal: boolean;
-  /** See `undelete/topic-retention.ts`. */
+  /** The retention under which the topic's records have been kept so far (`undelete/topic-retention.ts`). */
   readonly retention?: TopicRetention;
 }
 
@@ -25,28 +29,31 @@ export interface TopicRetention {
   readonly bytes: string;
 }
 
-/** The retention that an owner applies to a topic. `isShortened`: it is about to delete records that the noted one keeps. */
+/**
+ * The retention that a partition leader applies to a topic. `isShortened` is true when the leader is about to delete records that the
+ * topic's previously recorded retention would keep.
+ */
 export interface RetentionUse {
   readonly topicId: string;
   readonly retention: TopicRetention;
   readonly isShortened: boolean;
 }
 
-/** These values are stored. */
+/** The reasons for keeping a hidden copy of a topic for undeletion. The metadata log stores these strings, so they must not change. */
 export const HiddenCause = { DELETION: "deletion", RETENTION: "retention" } as const;
 
 export interface HiddenState {
   readonly cause: string;
   readonly hiddenAtMs: number;
-  /** Orders hidden forks without a clock. */
+  /** The number of the metadata log entry that created the hidden copy. It orders such copies without relying on a clock. */
   readonly slot: number;
-  /** The size of its batches. */
+  /** The total size of the record batches that the hidden copy keeps. */
   readonly sizeBytes: number;
-  /** The lowest timestamp by which retention would judge one of its ranges. */
+  /** Retention judges each stored offset range by its newest timestamp. This field is the lowest of those timestamps. */
   readonly oldestMs: number | undefined;
 }
 
-/** A fork that only keeps records for `weir topic undelete`. It has the name of its source, and nobody owns its partitions. */
+/** A hidden copy (fork) of a topic, which only keeps records for `weir topic undelete`. It has the original's name, and no leaders. */
 export interface HiddenTopic extends TopicView {
   readonly hidden: HiddenState;
   readonly partitions: readonly {
@@ -62,26 +69,32 @@ export interface HiddenTopic extends TopicView {
 }
 
 export interface PartitionView {
-  /** Node id of the owner, -1 when it has none. */
+  /** The node id of the partition's leader, or -1 if the partition has no leader. */
   readonly ownerNodeId: number;
-  /** Only while it has no owner: the broker that had it last. */
+  /** The node id of the partition's last leader. It is set only while the partition has no leader. */
   readonly offlineOwnerNodeId?: number;
-  /** The leader epoch. Never falls. */
+  /** The leader epoch never decreases. */
   readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly committedEndOffset: number;
-  /** Absent: the stored ranges show none. */
+  /** The large jumps in the partition's offsets, as a failover leaves them. The field is absent if the uploaded data shows none. */
   readonly gaps?: readonly Gap[];
-  /** Absent while log compaction has not been there. */
+  /** The progress of log compaction. The field is absent if the partition was never compacted. */
   readonly compaction?: CompactionView;
 }
 
 export interface CompactionView {
   /** From this offset on, log compaction has removed nothing. */
   readonly completeFromOffset: number;
-  /** Up to where log compaction has been, if that is less. A run that ends inside a transaction leaves such a difference. */
+  /**
+   * The offset up to which log compaction has run. It is set only if it is below `completeFromOffset`, which happens when a compaction run
+   * ends inside a transaction.
+   */
   readonly endOffset?: number;
-  /** Transactions that were aborted below it have no record left, and none can be restored. Readers must not be told of them, because their markers may be gone. */
+  /**
+   * Transactions that were aborted below this offset have no records left, and none of their records can be restored. A Fetch response must
+   * not list those transactions as aborted, because their abort markers may be gone.
+   */
   readonly purgedEndOffset: number;
 }
 
@@ -89,14 +102,17 @@ export interface BrokerView {
   readonly nodeId: number;
   readonly brokerEpoch: number;
   readonly rack: string | undefined;
-  /** Advertised listeners by name. */
+  /** The broker's advertised listeners. */
   readonly listeners: readonly { readonly name: string; readonly host: string; readonly port: number; readonly securityProtocol: string }[];
   readonly isFenced: boolean;
-  /** Sequence number of its last request in the log, or 0. For what these fields mean together, use `broker-status.ts`. */
+  /**
+   * The sequence number of the broker's last request in the metadata log, or 0. `broker-status.ts` derives the broker's status from this
+   * field, `listeners` and `isFenced`.
+   */
   readonly lastSequence: number;
 }
 
-/** The part of `RemoteWal` that says whether a WAL was taken over. */
+/** The fields of `RemoteWal` that show whether recovery of a failed broker's WAL has begun (`attempt`) or finished (`retiredSlot`). */
 export interface RemoteWalView {
   readonly walId: string;
   readonly attempt: object | undefined;
@@ -104,46 +120,55 @@ export interface RemoteWalView {
 }
 
 export interface ImageView {
-  /** See `cluster-format.ts`. */
+  /** The cluster format, which says which features the cluster may store (`cluster-format.ts`). */
   readonly formatLevel: number;
   readonly clusterId: string;
-  /** Number of the last applied slot. */
+  /** The number of the last metadata log entry that this image includes. */
   readonly slot: number;
   readonly controllerNodeId: number;
   readonly controllerEpoch: number;
   getTopic(name: string): TopicView | undefined;
-  /** The names of topics that are equal to `name` if '.' and '_' count as the same. */
+  /** Lists the names of the topics that are equal to `name` if '.' and '_' count as the same character. */
   listCollidingTopics(name: string): readonly string[];
-  /** Counts in the topics with the tenant's prefix, also before the tenant exists. */
+  /** Counts the partitions of all topics whose names have the tenant's prefix. The tenant need not exist yet. */
   countTenantPartitions(tenant: string): number;
   getTopicById(topicId: string): TopicView | undefined;
   getPartition(topicId: string, partition: number): PartitionView | undefined;
-  /** The last time at which log compaction is known not to have passed `offset`. It is known for `replaced.object.retention.ms` at most. */
+  /**
+   * Returns the last time at which log compaction is known not to have passed `offset`. The image remembers such times for at most
+   * `replaced.object.retention.ms`.
+   */
   findCompactionMs(topicId: string, partition: number, offset: number): number | undefined;
   /**
-   * The partitions that records may have changed, added or deleted since an earlier image, in rising order. After a slot of commits these
-   * are few. A partition goes offline or online through its broker, which does not count.
+   * Lists, in ascending order, the topic's partitions that may have been changed, added or deleted since the image `before`. After one log
+   * entry that only commits uploads, the list is short. A partition that goes offline or online with its broker does not count as changed.
    */
   listChangedPartitions(before: ImageView, topicId: string): readonly number[];
   topics(): Iterable<TopicView>;
   hiddenTopics(): Iterable<HiddenTopic>;
   brokers(): readonly BrokerView[];
-  /** The highest node id whose registration was removed. */
+  /** The highest node id whose broker registration was removed, or 0. */
   readonly removedNodeId: number;
-  /** The WALs with a remote side. A retired one stays until it has been swept. */
+  /** Lists the WALs that have a remote replica. A WAL that is no longer used stays listed until its replicas have been deleted. */
   remoteWals(): Iterable<RemoteWalView>;
-  /** The broker has left and its WAL is retired. Its registration only waits for the sweeps, so clients are not shown it. */
+  /**
+   * Returns whether the broker has left and its WAL is no longer used. Such a broker stays registered only until its leftover objects are
+   * deleted, so clients are not told about it.
+   */
   isGone(nodeId: number): boolean;
-  /** Kafka's, by name; a feature that is not named is at level 0, and one may be named with 0. */
+  /**
+   * Returns the finalized levels of Kafka's features, by name. A missing feature is at level 0. A feature may also be listed with level 0.
+   */
   getFinalizedFeatures(): ReadonlyMap<string, number>;
   /**
-   * Settings of a resource that is no topic, by its ConfigResource.Type: brokers (4; "" is the cluster-wide default), client metrics (16), groups (32). Empty
-   * when there are none; the same map as long as nothing changed.
+   * Returns the settings of a resource other than a topic. `resourceType` is Kafka's ConfigResource.Type, which is 4 for brokers, 16 for
+   * client metrics and 32 for groups. The broker name "" stands for the cluster-wide default. The result is empty if the resource has no
+   * settings. The same Map object is returned until a setting changes.
    */
   getConfigs(resourceType: number, resourceName: string): ReadonlyMap<string, string>;
-  /** The same object as long as no setting of a resource of this type has changed. */
+  /** Returns a token for caches. The token stays the same object until a setting of any resource of this type changes. */
   getConfigsToken(resourceType: number): object;
-  /** Names of the resources of a type that have settings. */
+  /** Lists the names of the resources of this type that have settings. */
   configuredResources(resourceType: number): Iterable<string>;
 }
 
@@ -152,34 +177,45 @@ export interface NewTopic {
   readonly partitionCount: number;
   readonly replicationFactor: number;
   readonly configs: ReadonlyMap<string, string>;
-  /** The owner of each partition, if the client has chosen them. One that has left the cluster by now is replaced. */
+  /**
+   * The leader of each partition, if the client has chosen the leaders. The controller replaces a broker that has left the cluster
+   * meanwhile.
+   */
   readonly owners?: readonly number[];
-  /** The replica list of each partition, if the client has chosen them. A controller of an earlier release stores none. */
+  /** The replica list of each partition, if the client has chosen the lists. A controller of an earlier release does not store them. */
   readonly assignments?: readonly (readonly number[])[];
   readonly fork?: TopicFork;
 }
 
-/** The new topic begins with another one's log, which must be committed up to `endOffsets`, one for each partition. Each is the border of a batch. */
+/**
+ * Asks for a new topic that begins as a clone (fork) of the source topic's log. `endOffsets` says where the clone of each partition ends.
+ * Each of those offsets must be a batch boundary, and the source must be uploaded and committed up to it.
+ */
 export interface TopicFork {
   readonly sourceTopicId: string;
   readonly endOffsets: readonly number[];
-  /** With the records that log compaction has removed, as far as they are kept (`uncleaned.ts`). */
+  /** If true, the clone also gets the records that log compaction has removed, as far as they are still kept (`uncleaned.ts`). */
   readonly isUncleaned?: boolean;
-  /** The source is a hidden fork. It stays if the new topic's retention deletes records at once ("kept"), or if the client may not delete it. */
+  /**
+   * This field is set when the source is the hidden copy of a topic that is being undeleted. It says what becomes of that copy.
+   * - "removed": The copy is removed.
+   * - "kept": The copy stays, because the new topic's retention would delete records at once.
+   * - "protected": The copy stays, because the client is not allowed to delete it.
+   */
   readonly hiddenSource?: "removed" | "kept" | "protected";
-  /** The new topic gets the hidden fork's table. Otherwise a hidden fork that has one stays. */
+  /** If true, the undeleted topic takes over the deleted topic's Iceberg table. Otherwise a hidden copy that has a table is kept. */
   readonly takesTable?: boolean;
 }
 
 export interface TopicGrowth {
   readonly topicId: string;
   readonly totalCount: number;
-  /** The owners of the new partitions. See `NewTopic`. */
+  /** The leaders of the new partitions, if the client has chosen them. The rules are those of `NewTopic.owners`. */
   readonly owners?: readonly number[];
   readonly assignments?: readonly (readonly number[])[];
 }
 
-/** What the controller decided, per item: values, not exceptions. Kafka codes are chosen in api/. */
+/** The controller's decision about one topic of a request. Failures are values, not exceptions. `api/` maps them to Kafka's error codes. */
 export type TopicOutcome =
   | { readonly kind: "done"; readonly topic: TopicView }
   | { readonly kind: "exists" }
@@ -188,19 +224,22 @@ export type TopicOutcome =
   | { readonly kind: "limit-exceeded"; readonly message: string }
   | { readonly kind: "invalid-fork"; readonly message: string };
 
-/** Sets or removes settings of one resource, all or none. */
+/** Sets or removes settings of one resource atomically. */
 export interface ConfigChange {
   readonly resource:
     | { readonly kind: "topic"; readonly topicId: string }
     | { readonly kind: "other"; readonly type: number; readonly name: string };
-  /** `expected`: the value now, undefined when not set. When another change came first nothing happens: "conflict". `value` undefined: back to the default. */
+  /**
+   * Each item is a compare-and-set. `expected` is the setting's current value, or undefined if it is not set. If any current value differs,
+   * nothing changes and the outcome is "conflict". An undefined `value` resets the setting to its default.
+   */
   readonly sets: readonly { readonly name: string; readonly expected: string | undefined; readonly value: string | undefined }[];
 }
 
-/** "old-release": a registered broker runs a release that cannot read the setting. */
+/** The result of a change of settings. "old-release" means that a registered broker runs a release that cannot read the setting. */
 export type ConfigOutcome = "done" | "unknown-topic" | "conflict" | "old-release";
 
-/** The finalised level of a feature, as it was seen (0: none) and as it is to be. */
+/** Changes the finalized level of a feature from `expected` to `level`. A feature without a level counts as 0. */
 export interface FeatureUpdate {
   readonly name: string;
   readonly expected: number;
@@ -209,46 +248,61 @@ export interface FeatureUpdate {
 
 export type FeatureOutcome = "done" | "conflict";
 
-/** The log of a partition is to begin at `offset`; asked by its owner. */
+/** A partition leader's request to raise the log start offset to `offset`. */
 export interface LogStart {
   readonly topicId: string;
   readonly partition: number;
   readonly leaderEpoch: number;
   readonly offset: number;
-  /** Ranges below it are dropped even when no checkpoint covers them: what they say of producers has expired. At most `offset`. */
+  /**
+   * The stored ranges below this offset are dropped even if no checkpoint of producer state covers them, because the producer state in them
+   * has expired. The value is at most `offset`.
+   */
   readonly releaseBelow: number;
 }
 
 export interface ClusterMetadata {
   readonly image: ImageView;
-  /** Called after each change of `image`, with the topic ids that changed ("*" on a reload). */
+  /** Calls `listener` after each change of `image`, with the ids of the changed topics. After a reload from a snapshot, the set is "*". */
   onChange(listener: (topicIds: ReadonlySet<string>) => void): void;
 
   /**
-   * Resolves with true when the image holds everything that was certain at the call, and with false when the object store did not answer. Undefined while no other
-   * broker uses the cluster: the image is up to date. Before a client is told that something does not exist, since another broker may have just made it.
+   * Catches up with the metadata log. Call it before telling a client that something does not exist, because another broker may just have
+   * created it.
+   *
+   * The promise resolves with true once the image has every change that was committed before the call. It resolves with false if the object
+   * store did not respond. The method returns undefined if this is the only broker, whose image is always current.
    */
   readOn(): Promise<boolean> | undefined;
 
-  /** Resolve when certain; reject with a Trouble (retryable) when the controller cannot be reached within the deadline: the outcome may then be either. */
+  /**
+   * Creates topics, and resolves once the outcome is certain. Rejects with a retryable Trouble if the controller cannot be reached within
+   * the deadline. The topics may or may not have been created in that case.
+   */
   createTopics(topics: readonly NewTopic[], deadlineMs: number): Promise<readonly TopicOutcome[]>;
-  /** A topic becomes a hidden fork, unless it is purged or the cluster keeps none. */
+  /** Deletes topics. A hidden copy of each is kept for undeletion, unless `isPurged` is set or the cluster keeps no such copies. */
   deleteTopics(topicIds: readonly string[], deadlineMs: number, isPurged?: boolean): Promise<readonly TopicOutcome[]>;
-  /** Hidden forks that are gone already are passed over. */
+  /** Removes hidden copies of topics, which can then no longer be undeleted. A copy that is already gone is skipped. */
   removeHidden(topicIds: readonly string[], deadlineMs: number): Promise<void>;
-  /** A topic whose retention is shortened gets a hidden fork. Needs the cluster format of hidden forks. */
+  /**
+   * Records the retention that leaders apply to topics. If a topic's retention was shortened, a hidden copy first keeps its records for
+   * undeletion. The cluster format must allow such copies.
+   */
   noteRetentions(uses: readonly RetentionUse[], deadlineMs: number): Promise<void>;
   createPartitions(changes: readonly TopicGrowth[], deadlineMs: number): Promise<readonly TopicOutcome[]>;
   alterConfigs(changes: readonly ConfigChange[], deadlineMs: number): Promise<readonly ConfigOutcome[]>;
-  /** All or none: "conflict", and nothing is changed, when a level is not the expected one any more. */
+  /** Updates all feature levels atomically. If any current level is not the expected one, nothing changes and the outcome is "conflict". */
   updateFeatures(updates: readonly FeatureUpdate[], deadlineMs: number): Promise<FeatureOutcome>;
-  /** Lets the cluster store what needs this format (`cluster-format.ts`), for ever. False: a registered broker runs a release that does not read it. */
+  /**
+   * Raises the cluster format (`cluster-format.ts`), which cannot be undone. Resolves with false if a registered broker runs a release that
+   * cannot read that format.
+   */
   raiseFormat(level: number, deadlineMs: number): Promise<boolean>;
   /**
-   * Per item: false when the partition is gone or owned under another leader epoch. A start below the present one changes nothing and is
-   * true.
+   * Raises log start offsets, and returns one result for each. A result is false if the partition is gone or has another leader epoch. An
+   * offset below the current log start changes nothing, and its result is true.
    */
   advanceLogStarts(starts: readonly LogStart[], deadlineMs: number): Promise<readonly boolean[]>;
-  /** A fresh producer id, never given twice; ids come from blocks recorded in the log. */
+  /** Returns a producer id that was never assigned before. The ids come from blocks that are reserved in the metadata log. */
   allocateProducerId(deadlineMs: number): Promise<number>;
 }

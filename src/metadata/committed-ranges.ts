@@ -54,7 +54,10 @@ export class ImageCommittedRanges implements CommittedRangesPort {
     return this.#log.image.getObject(objectKey)?.object.sizeBytes;
   }
 
-  /** An object that the image lacks is a member of a page, and has one range. */
+  /**
+   * Returns whether the object has more references than one offset range and one checkpoint would make. An object that the image does not
+   * have is listed in a metadata page. Such an object holds a single range, so it is not shared.
+   */
   isShared(objectKey: string): boolean {
     return (this.#log.image.getObject(objectKey)?.references ?? 0) > 2;
   }
@@ -112,7 +115,10 @@ function toCommittedRange(range: RangeEntry, storedAs: StreamId | undefined): Co
   return storedAs === undefined ? committed : { ...committed, storedAs };
 }
 
-/** The stream under which the object holds a fork's records; undefined when it is the stream itself. */
+/**
+ * A cloned topic (fork) shares objects in which the records are stored under the source topic's id. Returns that source partition, or
+ * undefined if the object stores the records under the topic's own id.
+ */
 function findStoredAs(topic: TopicState | undefined, { partition }: StreamId, object: SegmentObject): StreamId | undefined {
   const sourceId = topic?.fork === undefined ? undefined : findSourceId(topic, object);
   return sourceId === undefined ? undefined : { topicId: sourceId, partition };

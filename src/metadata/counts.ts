@@ -1,4 +1,4 @@
-/** Counts by key, in which a key without a count has no entry. */
+/** Adds `change` to the count of `key`. A key whose count reaches 0 is removed from the map. */
 import { assert } from "../base/assert.ts";
 
 export function addCount<Key>(counts: Map<Key, number>, key: Key, change: number): void {

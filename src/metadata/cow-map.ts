@@ -1,20 +1,22 @@
 /**
- * An immutable map whose next version shares what did not change. That is what lets an image be a value: readers keep theirs while the log
- * moves on. It is a trie over the hash of the key. An edit copies the nodes on the way to what it writes, so a write costs about the same
- * among a hundred entries and among millions.
+ * An immutable, copy-on-write map whose next version shares everything that did not change. So a reader can keep its metadata image while
+ * newer ones are built.
+ *
+ * The map is a trie over the hashes of the keys. An edit copies only the nodes on the path to the entry that it writes. So a write costs
+ * about the same among a hundred entries and among millions.
  */
 const ROOT_BITS = 8;
 const BUCKETS = 1 << ROOT_BITS;
 const BRANCH_BITS = 3;
 const HASH_BITS = 32;
 const MAX_LEAF_ENTRIES = 32;
-/** Hash, key and value. */
+/** Each entry takes three elements of a leaf's array, which are its hash, its key and its value. */
 const ENTRY_LENGTH = 3;
 
-/** `owner` is the number of the edit that has made the node. Only that edit changes it. */
+/** A leaf of the trie. `owner` is the number of the edit that created the leaf. Only that edit may change it in place. */
 class Leaf {
   readonly owner: number;
-  /** Flat, in the order of insertion. An object for each entry would double the memory. */
+  /** The entries are stored in one flat array, in insertion order. An object for each entry would double the memory use. */
   entries: unknown[];
 
   constructor(owner: number, entries: unknown[]) {
@@ -22,7 +24,7 @@ class Leaf {
     this.entries = entries;
   }
 
-  /** Where the entry begins; -1: there is none. */
+  /** Returns the array index at which the key's entry begins, or -1 if the leaf does not have the key. */
   find(hash: number, key: string): number {
     const { entries } = this;
     for (let at = 0; at < entries.length; at += ENTRY_LENGTH) if (entries[at] === hash && entries[at + 1] === key) return at;
@@ -32,7 +34,7 @@ class Leaf {
 
 class Branch {
   readonly owner: number;
-  /** Their number is a power of two. */
+  /** The number of children is a power of two. */
   readonly children: (Node | undefined)[];
 
   constructor(owner: number, children: (Node | undefined)[]) {
@@ -57,9 +59,9 @@ export class CowMap<V> {
 
   readonly size: number;
   readonly #root: Branch;
-  /** The buckets that are not empty, found at the first iteration. A map of topics often has only a few. */
+  /** Caches the root's non-empty children from the first iteration on. A map of topics often fills only a few of the 256. */
   #filled: readonly Node[] | undefined;
-  /** A topic is looked up once for each of its partitions, one after another. */
+  /** The last lookup is cached, because callers look up the same topic once for each of its partitions. */
   #lastKey: string | undefined;
   #lastValue: V | undefined;
 
@@ -84,7 +86,10 @@ export class CowMap<V> {
     return walk(this.#getFilled(), 1);
   }
 
-  /** The values of one of `groups` (a power of two up to 256) equal groups. The group of a key never changes. */
+  /**
+   * Divides the keys into `groups` groups by their hash, and returns the values of one group. `groups` is a power of two up to 256. A key
+   * is in the same group in every version of the map.
+   */
   valuesOfGroup(group: number, groups: number): V[] {
     const size = BUCKETS / groups;
     return [...walk<V>(this.#root.children.slice(group * size, (group + 1) * size), 2)];
@@ -102,7 +107,7 @@ export class CowMap<V> {
 
 export class CowMapEdit<V> {
   readonly #number = ++editCount;
-  /** Leaves that have grown in place, and so have unused room. */
+  /** The leaves whose arrays this edit has grown in place. `done` copies those arrays to free their unused capacity. */
   readonly #grown = new Set<Leaf>();
   #root: Branch;
   #size: number;
@@ -120,7 +125,7 @@ export class CowMapEdit<V> {
     return lookUp(this.#root, key) as V | undefined;
   }
 
-  /** As it is now. Nothing may be set or deleted meanwhile. */
+  /** Iterates over the current values. The caller must not set or delete entries during the iteration. */
   values(): Generator<V> {
     return walk(this.#root.children, 2);
   }
@@ -136,13 +141,13 @@ export class CowMapEdit<V> {
     return true;
   }
 
-  /** The next version. The edit must not be used afterwards. */
+  /** Returns the next version of the map. The edit must not be used afterwards. */
   done(): CowMap<V> {
     for (const leaf of this.#grown) leaf.entries = leaf.entries.slice();
     return new CowMap(this.#root, this.#size);
   }
 
-  /** Returns the node that takes the place of `node`. The levels above it have used `shift` bits of the hash. */
+  /** Sets a key below `node`, and returns the node that replaces `node`. The levels above have used `shift` bits of the hash. */
   #put(node: Node | undefined, shift: number, hash: number, key: string, value: V): Node {
     if (node instanceof Branch) {
       const branch = this.#own(node);
@@ -178,7 +183,7 @@ export class CowMapEdit<V> {
     return branch;
   }
 
-  /** As `#put`, for a key that is there. Undefined: nothing is left of the node. */
+  /** Removes an existing key below `node`. Returns the node that replaces `node`, or undefined if it has become empty. */
   #remove(node: Node, shift: number, hash: number, key: string): Node | undefined {
     if (node instanceof Leaf) {
       const entries = node.entries.toSpliced(node.find(hash, key), ENTRY_LENGTH);
@@ -207,7 +212,7 @@ function lookUp(root: Branch, key: string): unknown {
   return at < 0 ? undefined : node!.entries[at + 2];
 }
 
-/** `field` is 1 for keys and 2 for values. */
+/** Yields one part of every entry below `nodes`. `field` is 1 for the keys and 2 for the values. */
 function* walk<Item>(nodes: readonly (Node | undefined)[], field: number): Generator<Item> {
   const waiting = nodes.toReversed();
   while (waiting.length > 0) {
@@ -217,11 +222,13 @@ function* walk<Item>(nodes: readonly (Node | undefined)[], field: number): Gener
   }
 }
 
-/** A change reads and writes one key several times in a row. */
+/** The hash of the last key is cached, because a change reads and writes one key several times in a row. */
 let hashedKey: string | undefined;
 let keyHash = 0;
 
-/** FNV-1a, with its high bits folded into the low ones. The lowest byte chooses the snapshot chunk of a topic. */
+/**
+ * Computes the key's FNV-1a hash, and folds the high bits into the low ones. The lowest byte decides in which snapshot chunk a topic is.
+ */
 function hashOf(key: string): number {
   if (key === hashedKey) return keyHash;
   let hash = 0x811c9dc5 | 0;

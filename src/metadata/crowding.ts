@@ -1,21 +1,27 @@
 /**
- * Every broker keeps all ranges of the image in memory, and applies each new one. A cluster with very many active partitions is *crowded*.
- * Its brokers then make fewer ranges and keep fewer in the image (`docs/decisions/0029-a-crowded-cluster-makes-fewer-ranges.md`). Pure.
+ * Decides whether a cluster is *crowded*, which means that it has very many active partitions.
+ *
+ * Each upload adds one offset range for each of its partitions to the metadata, and every broker keeps all those ranges in memory. So the
+ * brokers of a crowded cluster create fewer ranges and keep fewer in memory
+ * (`docs/decisions/0029-a-crowded-cluster-makes-fewer-ranges.md`).
  */
 import type { ClusterImage } from "./image.ts";
 
-/** Fewer partitions with so many ranges have a long past, which paging deals with. */
+/**
+ * A cluster is crowded when it exceeds both limits. With fewer partitions, so many offset ranges only mean a long history, and old ranges
+ * move out of memory anyway.
+ */
 const CROWDED_ABOVE = { partitions: 10_000, ranges: 1_000_000 };
 
-/** What a crowded cluster does. */
+/** The limits that apply to a crowded cluster, which has over 10,000 partitions and over a million stored offset ranges. */
 export const CROWDED = {
-  /** For the uploads of all brokers together. Each broker has an equal share. */
+  /** The uploads of all brokers together should create at most this many offset ranges per second. Each broker has an equal share. */
   rangesPerSecond: 10_000,
-  /** Uploads are merged so many times in each `merge.interval.ms`. */
+  /** Uploaded objects are merged this many times in each `merge.interval.ms`. */
   mergesPerInterval: 12,
-  /** Members of a full page. */
+  /** A full metadata page lists this many old objects. */
   pageWidth: 8,
-  /** So many of a log's first ranges are not paged out. */
+  /** This many of a partition's oldest offset ranges stay in memory, and do not move to a metadata page. */
   keptCount: 2,
 };
 
@@ -24,7 +30,10 @@ export function isCrowded(image: ClusterImage): boolean {
   return image.parts.partitionCounts.values().reduce((sum, count) => sum + count, 0) > CROWDED_ABOVE.partitions;
 }
 
-/** How long a broker gathers records for each partition that has some, before it cuts by size. */
+/**
+ * Returns how long a broker of a crowded cluster buffers records before their size triggers an upload, for each partition with new records.
+ * With 10 brokers the result is 1 ms, so a broker with 5,000 active partitions waits 5 s. Other clusters get 0.
+ */
 export function getCutMsPerRange(image: ClusterImage): number {
   return isCrowded(image) ? (1000 * image.parts.partitionCounts.size) / CROWDED.rangesPerSecond : 0;
 }

@@ -1,11 +1,11 @@
 /**
- * The entities of the metadata image, such as brokers, topics and objects, and the binary encoding of each. The encoding has two uses. The
- * image's hash is the sum of its entities' hashes, so an update costs only what has changed. And a snapshot is a list of entities.
+ * The entities of the metadata image, such as brokers, topics and objects, and the binary encoding of each. The encoding has two uses. A
+ * snapshot is a list of encoded entities. And the image's hash is the sum of their hashes, so an update rehashes only what has changed.
  *
- * `ENTITY` has the number and the fields of each kind, in their stored order (`layout.ts`). Those that refer to an object store its number.
+ * `ENTITY` declares the number of each kind, and its fields in stored order (`layout.ts`). An entity refers to an object by its number.
  *
- * The form of a kind never changes, and no kind gets another field: the hashes of old logs cover the bytes. What is new goes into a new kind, which exists only
- * from a higher cluster format on (`cluster-format.ts`).
+ * The encoding of a kind never changes, because the hashes in existing logs cover its bytes. New data goes into a new kind, which needs a
+ * higher cluster format (`cluster-format.ts`). For example, a partition's compaction progress is kind 13, and not another field of kind 8.
  */
 
 import { type ByteReader, ByteWriter } from "./byte-codec.ts";
@@ -16,7 +16,7 @@ import { type RangeEntry, RangeRun, type SegmentObject } from "./range-run.ts";
 import { CONFIGS, HIDDEN, LISTENER, MEMBER, RETENTION, WAL_POSITION } from "./record-parts.ts";
 import { REMOTE_WAL, SUSPICION } from "./takeovers/takeover-state.ts";
 
-/** `nodeId` is -1 before the first election, and there is no entity until then. */
+/** The current controller and its epoch. Before the first election, `nodeId` is -1 and the value is neither hashed nor stored. */
 export type ControllerState = ValueOf<typeof ENTITY.controller>;
 export type CounterState = ValueOf<typeof ENTITY.counters>;
 export type BrokerState = ValueOf<typeof ENTITY.broker>;
@@ -26,45 +26,61 @@ export type ResourceConfig = ValueOf<typeof ENTITY.config>;
 
 export interface ObjectState {
   readonly object: SegmentObject;
-  /** Ranges, uncleaned ranges and checkpoints that name it. 0: garbage. */
+  /**
+   * The number of offset ranges and checkpoints in the object that are still used. Ranges that are kept to undo log compaction count too.
+   * An object with 0 references is garbage.
+   */
   readonly references: number;
-  /** When a replacement took the last reference: such an object is kept for a while. An entity of its own. */
+  /**
+   * The time at which merging or log compaction replaced the last used part of the object. Such an object is kept for a while before it is
+   * deleted. Snapshots store the field as a separate entity.
+   */
   readonly replacedAtMs?: number;
 }
 
 export interface PartitionState {
   readonly ownerNodeId: number;
-  /** The WAL that holds everything above the committed end. */
+  /** The id of the WAL that holds the partition's records above `committedEndOffset`, which are not yet in segment objects. */
   readonly ownerWalId: string;
   readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly committedEndOffset: number;
   readonly ranges: RangeRun;
   readonly checkpoint: { readonly object: SegmentObject; readonly endOffset: number } | undefined;
-  /** Up to where log compaction has been. An entity of its own. */
+  /** The offset up to which log compaction has run. Snapshots store the field as a separate entity. */
   readonly compactedEndOffset?: number;
-  /** No fork ends below it, where that is above `compactedEndOffset`. An entity of its own. */
+  /**
+   * A clone (fork) of the partition must not end below this offset, because it would lack records that log compaction has removed. The
+   * field matters only if it is above `compactedEndOffset`. Snapshots store it as a separate entity.
+   */
   readonly forkLimitOffset?: number;
-  /** The oldest first, and never empty. Each is an entity of its own. */
+  /**
+   * The steps that can undo log compaction, oldest first. The list is absent instead of empty. Each step is stored as a separate entity.
+   */
   readonly uncleaned?: readonly UncleanedStep[];
 }
 
-/** Consecutive ranges that were replaced by one, and are kept as a way back (`uncleaned.ts`). */
+/** Consecutive offset ranges that log compaction has replaced by one range. They are kept to undo the compaction (`uncleaned.ts`). */
 export interface UncleanedStep {
-  /** The slot of the replacement. */
+  /** The number of the metadata log entry that replaced the ranges. */
   readonly slot: number;
   readonly replacedAtMs: number;
-  /** Those of the partition before the replacement. */
+  /** This field and `forkLimitOffset` have the values that the partition had before its ranges were replaced. */
   readonly compactedEndOffset: number;
   readonly forkLimitOffset: number;
   readonly ranges: readonly RangeEntry[];
 }
 
-/** For a topic that began as a clone of another one, in the same objects. Never changes, and stays true when the source is deleted. */
+/**
+ * The origin of a fork, which is a topic that began as a clone of another topic and shares its objects. The origin never changes, and stays
+ * valid when the source topic is deleted.
+ */
 export interface ForkState {
   /**
-   * Under which topics the shared blocks are stored, oldest first: those of objects with a lower number than `objectNumber`, as far as no earlier entry has them. All
-   * other objects were made after the fork and hold its blocks under its own id. The last one is the topic that this one was forked from.
+   * The chain of topics that this topic was cloned from, oldest first. The chain tells under which topic id an object stores the records.
+   *
+   * For example, B is cloned from A when the next object number is 100, and C is cloned from B when it is 250. C's sources are then (A,
+   * 100) and (B, 250). Objects below 100 store C's records under A's id, objects 100 to 249 under B's id, and later ones under C's own id.
    */
   readonly sources: readonly ForkSource[];
 }
@@ -72,27 +88,30 @@ export interface ForkState {
 const FORK_SOURCE = struct({
   topicId: UUID,
   objectNumber: VARINT,
-  /** By partition: there it was forked, and the next log of the chain began. */
+  /** For each partition, the offset at which the source topic was cloned. The clone's own records begin there. */
   endOffsets: list(VARINT),
 });
 export type ForkSource = ValueOf<typeof FORK_SOURCE>;
 
 export interface TopicState extends TopicView {
   readonly partitions: readonly PartitionState[];
-  /** An entity of its own. */
+  /** This field is set if the topic began as a clone of another topic. Snapshots store it as a separate entity. */
   readonly fork?: ForkState;
-  /** Only of a hidden fork. An entity of its own. */
+  /** This field is set only on a hidden copy that is kept for undeletion. Snapshots store it as a separate entity. */
   readonly hidden?: HiddenState;
 }
 
 export type HiddenFork = TopicState & { readonly hidden: HiddenState };
 
-/** With the uncleaned ones. */
+/** Counts a partition's stored offset ranges, including those that are kept only to undo log compaction. */
 export function countRangesOf({ ranges, uncleaned }: PartitionState): number {
   return uncleaned === undefined ? ranges.count : uncleaned.reduce((sum, step) => sum + step.ranges.length, ranges.count);
 }
 
-/** Below it, records are missing that a log which ends there would have. */
+/**
+ * Returns the lowest offset at which a clone of the partition may end. Suppose that compaction has removed a key's record at offset 5 in
+ * favor of the one at offset 90. A clone that ended at offset 50 would have no value for that key.
+ */
 export function findForkLimit({ compactedEndOffset = 0, forkLimitOffset = 0 }: PartitionState): number {
   return Math.max(compactedEndOffset, forkLimitOffset);
 }
@@ -102,14 +121,14 @@ export interface Entity<Value> {
   write(writer: ByteWriter, value: Value): void;
 }
 
-/** What an entity says about one partition. */
+/** A value that belongs to one partition, with the topic id and the index of that partition. */
 export interface OfPartition<Value> {
   readonly topicId: string;
   readonly index: number;
   readonly value: Value;
 }
 
-/** Topic id uuid, partition varint, and what `writeValue` writes. */
+/** Declares an entity of one partition. Its encoding is the topic id, the partition index as a varint, and what `writeValue` writes. */
 function ofPartition<Value>(kind: number, writeValue: (writer: ByteWriter, value: Value) => void): Entity<OfPartition<Value>> {
   return {
     kind,
@@ -127,15 +146,15 @@ function entity<Value>(kind: number, layout: Layout<Value>): Entity<Value> & Lay
 
 const BROKER = struct({
   nodeId: VARINT,
-  /** Slot of its registration. */
+  /** The broker epoch is the number of the metadata log entry that registered the broker. */
   brokerEpoch: VARINT,
-  /** Random per process life. */
+  /** The incarnation is a random id that a broker process draws when it starts. */
   incarnation: UUID,
   walId: STRING,
   rack: optional(STRING),
   listeners: list(LISTENER),
   isFenced: FLAG,
-  /** The last request of this broker that the log answered, and the answer. */
+  /** The sequence number of the broker's last request that the controller has written to the log. `lastOutcomes` is the response to it. */
   lastSequence: VARINT,
   lastOutcomes: BYTES,
 });
@@ -149,7 +168,7 @@ const TOPIC = struct({
   configs: CONFIGS,
 });
 
-/** Written by hand, as are partitions and ranges. A commit hashes those three for each of its partitions. */
+/** The codecs of objects, partitions and ranges are written by hand for speed. A commit hashes all three for each of its partitions. */
 const OBJECT: Layout<ObjectState> = {
   minBytes: 6,
   write(w, { object, references }) {
@@ -171,27 +190,27 @@ export const ENTITY = {
   counters: entity(2, struct({ nextProducerId: VARINT, nextObjectNumber: VARINT })),
   feature: entity(3, struct({ name: STRING, level: VARINT })),
   broker: entity(4, BROKER),
-  /** `sealedLsn`: where the scan that opened the epoch found the end. */
+  /** The state of a WAL. `sealedLsn` is the position at which the recovery scan found the WAL's end when the current WAL epoch began. */
   wal: entity(5, struct({ walId: STRING, nodeId: VARINT, walEpoch: VARINT, sealedLsn: VARINT, committed: WAL_POSITION })),
   object: entity(6, OBJECT),
   topic: entity(7, TOPIC),
   partition: ofPartition(8, writePartition),
   range: ofPartition(9, writeRangeEntry),
-  /** Settings of one resource that is no topic; without settings there is no entity. */
+  /** The settings of one resource other than a topic. A resource without settings has no entity. */
   config: entity(10, struct({ resourceType: VARINT, resourceName: STRING, configs: CONFIGS })),
   member: entity(11, MEMBER),
-  /** When a replacement took the object's last reference. */
+  /** Stores the time at which merging or log compaction replaced the last used part of an object. */
   replaced: entity(12, struct({ objectNumber: VARINT, replacedAtMs: I64 })),
-  /** `PartitionState.compactedEndOffset` */
+  /** Stores the offset up to which a partition is compacted (`PartitionState.compactedEndOffset`). */
   compacted: ofPartition(13, VARINT.write),
   fork: entity(14, struct({ topicId: UUID, fork: struct({ sources: list(FORK_SOURCE) }) })),
-  /** `PartitionState.forkLimitOffset` */
+  /** Stores the lowest offset at which a clone of the partition may end (`PartitionState.forkLimitOffset`). */
   forkLimit: ofPartition(15, VARINT.write),
   uncleaned: ofPartition(16, writeUncleanedStep),
   remoteWal: entity(17, REMOTE_WAL),
   suspicion: entity(18, SUSPICION),
   removedNodeId: entity(19, VARINT),
-  /** `SegmentObject.page` */
+  /** Stores the summary of a metadata page, which is an object that lists other objects (`SegmentObject.page`). */
   page: entity(20, struct({ objectNumber: VARINT, note: PAGE_NOTE })),
   hidden: entity(21, struct({ topicId: UUID, hidden: HIDDEN })),
   retention: entity(22, struct({ topicId: UUID, retention: RETENTION })),
@@ -199,7 +218,7 @@ export const ENTITY = {
 
 const scratch = new ByteWriter(512);
 
-/** xxHash64 of the kind and the body. */
+/** Returns the xxHash64 of an entity's kind number and its encoded value. */
 export function hashEntity<Value>({ kind, write }: Entity<Value>, value: Value): bigint {
   scratch.clear();
   scratch.u8(kind);
@@ -207,7 +226,7 @@ export function hashEntity<Value>({ kind, write }: Entity<Value>, value: Value):
   return Bun.hash.xxHash64(scratch.view());
 }
 
-/** As `hashEntity`, for the body that was read from `start` on. */
+/** Returns the same hash as `hashEntity`, but takes the encoded value from the bytes that `reader` has read since `start`. */
 export function hashRead(kind: number, reader: ByteReader, start: number): bigint {
   scratch.clear();
   scratch.u8(kind);
@@ -229,7 +248,7 @@ function writePartition(w: ByteWriter, partition: PartitionState): void {
   w.varint(partition.checkpoint.endOffset);
 }
 
-/** Its ranges are entities of their own. */
+/** Reads a partition without its offset ranges, which follow in the snapshot as separate entities. */
 export function readPartition(r: ByteReader, findObject: FindObject): PartitionState {
   return {
     ownerNodeId: r.varint(),

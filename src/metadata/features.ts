@@ -1,9 +1,10 @@
 /**
- * Feature levels that this broker understands, of those that Apache Kafka 4.4 has (KIP-584): each is listed only from when what it stands for is
- * served. A new cluster finalises the highest level of each; later ones are raised by an operator (UpdateFeatures). A feature without a level in the log is
- * at level 0, as one whose level was taken back to 0: the log keeps that 0.
+ * The feature levels of Apache Kafka 4.4 (KIP-584) that this broker supports. A level is listed only if Weir implements what it enables.
  *
- * metadata.version gives Weir's own formats no meaning; tools and clients look at it.
+ * A new cluster finalizes the highest level of each feature. In an existing cluster, an operator raises levels with UpdateFeatures. A
+ * feature that the metadata log does not mention is at level 0. A downgrade to level 0 is stored as an explicit 0.
+ *
+ * `metadata.version` has no effect on Weir's own formats. It exists because tools and clients look at it.
  */
 import { allows, describeFormatNeed, type FormatSource } from "./cluster-format.ts";
 
@@ -15,7 +16,7 @@ export interface SupportedFeature {
 
 export const SHARE_VERSION = "share.version";
 export const STREAMS_VERSION = "streams.version";
-/** The level of `share.version` that adds dead letters. */
+/** The level of `share.version` that adds dead-letter queues to share groups. */
 export const DEAD_LETTERS_LEVEL = 2;
 
 export const SUPPORTED_FEATURES: readonly SupportedFeature[] = [
@@ -30,7 +31,10 @@ export interface FeatureSource extends FormatSource {
   getFinalizedFeatures(): ReadonlyMap<string, number>;
 }
 
-/** Earlier releases stored the levels of these features without serving them, so a level counts only from the format for queues on. */
+/**
+ * Returns whether the feature's level counts only from cluster format 9 on. Earlier releases stored levels for share groups and streams
+ * groups without implementing those groups.
+ */
 export function needsQueuesFormat(feature: string): boolean {
   return feature === SHARE_VERSION || feature === STREAMS_VERSION;
 }
@@ -39,27 +43,27 @@ function getServedLevel(image: FeatureSource, feature: string): number {
   return allows(image, "queues") ? (image.getFinalizedFeatures().get(feature) ?? 0) : 0;
 }
 
-/** 0: share groups are not served. */
+/** Returns the effective level of `share.version`. At level 0, share groups are disabled. */
 export function getShareLevel(image: FeatureSource): number {
   return getServedLevel(image, SHARE_VERSION);
 }
 
-/** 0: streams groups are not served. */
+/** Returns the effective level of `streams.version`. At level 0, streams groups are disabled. */
 export function getStreamsLevel(image: FeatureSource): number {
   return getServedLevel(image, STREAMS_VERSION);
 }
 
-/** What to tell a client or an operator while the format keeps one of these two features off. */
+/** Returns an error message if the cluster format is too old for share groups and streams groups. */
 export function findQueuesFormatError(image: FormatSource): string | undefined {
   return allows(image, "queues") ? undefined : describeFormatNeed("queues", "A share group or a streams group");
 }
 
-/** Kafka never lowers it. */
+/** Kafka never allows a downgrade of this feature. */
 export const KRAFT_VERSION = "kraft.version";
 
 /**
- * Kafka's other features: Weir does not serve what they stand for, and names them to no client. Their levels are stored all the same, because tools raise all features
- * of a release at once (`kafka-features.sh upgrade --release-version`).
+ * Weir does not implement these features of Kafka, and does not advertise them to clients. It still stores their levels, because tools
+ * raise all features of a release at once (`kafka-features.sh upgrade --release-version`).
  */
 export const RECORDED_FEATURES: readonly SupportedFeature[] = [
   { name: KRAFT_VERSION, min: 0, max: 1 },
@@ -68,10 +72,13 @@ export const RECORDED_FEATURES: readonly SupportedFeature[] = [
 
 export const METADATA_VERSION = "metadata.version";
 
-/** Levels of metadata.version whose records an older one does not know (MetadataVersion of 4.4): Kafka goes back to just above one of them, not below it. */
+/**
+ * The levels of `metadata.version` that changed Kafka's metadata records, as of Kafka 4.4. Kafka rejects a downgrade that would undo one of
+ * them. For example, it allows a downgrade from 22 to 17, but not to 16.
+ */
 const METADATA_CHANGES: readonly number[] = [7, 8, 11, 13, 14, 15, 17, 23, 30, 32, 33];
 
-/** Whether records of metadata.version `from` may be unknown to the lower level `to`. */
+/** Returns whether a downgrade of `metadata.version` from `from` to `to` could lose metadata in Kafka. */
 export function isMetadataLost(from: number, to: number): boolean {
   return METADATA_CHANGES.some((level) => level > to && level <= from);
 }

@@ -1,11 +1,14 @@
 /**
- * The next metadata image while it is made. It applies the records of one log entry to an image, updates the hash, and knows which topics
- * changed. The controller evaluates changes against a draft; readers replay batches through one. Both therefore run the same code, and the
- * batch's hash proves it.
+ * A draft is the next metadata image while it is being built. It applies the records of one log entry to an image, updates the hash, and
+ * tracks which topics have changed. The controller evaluates changes against a draft, and the other brokers replay the log through one. So
+ * both run the same code, and the hash in each log entry proves that they get the same result.
  *
- * Guards, asserted here because nothing may pass them, whoever wrote the record: a committed end never falls and never jumps, a leader
- * epoch never falls, a topic id names one topic for ever, WAL positions and producer ids only rise, an object is removed only without
- * references.
+ * The draft asserts these rules, whoever wrote the record:
+ * - A partition's committed end offset never decreases and never skips. If it is 100, the next committed range must begin at 100.
+ * - A leader epoch never decreases. After a move from epoch 4 to epoch 5, a commit under epoch 4 is invalid.
+ * - A topic id always names the same topic.
+ * - WAL positions and producer ids only increase.
+ * - An object is removed only when nothing refers to it.
  */
 
 import { assert } from "../base/assert.ts";
@@ -43,7 +46,7 @@ import type { TakeoverState } from "./takeovers/takeover-state.ts";
 import { undoSteps } from "./uncleaned.ts";
 
 export class ImageDraft {
-  /** Slot that the batch will take. */
+  /** The number of the metadata log entry that this draft will become. */
   readonly slot: number;
   readonly #base: ImageParts;
   readonly #hash: ImageHash;
@@ -103,12 +106,12 @@ export class ImageDraft {
     return this.#brokers.all();
   }
 
-  /** See `cluster-format.ts`. */
+  /** The cluster format, which says which features the cluster may store (`cluster-format.ts`). */
   get formatLevel(): number {
     return formatLevelOf(this.#features);
   }
 
-  /** It may belong to any registration of the broker. See `MemberState`. */
+  /** Returns the details of the broker's process. They may describe an earlier registration, so compare their `brokerEpoch`. */
   getMember(nodeId: number): MemberState | undefined {
     return this.#brokers.members.get(nodeId);
   }
@@ -133,7 +136,7 @@ export class ImageDraft {
     return this.#partitionCounts.get(walId) ?? 0;
   }
 
-  /** The finalised level, as the log has it. */
+  /** Returns the feature's finalized level, or undefined if the metadata log has none. */
   getFeature(name: string): number | undefined {
     return this.#features.get(name);
   }
@@ -166,7 +169,7 @@ export class ImageDraft {
     return this.#topics.allAndHidden();
   }
 
-  /** Partitions that belong to the broker, whichever of its WALs they depend on. */
+  /** Counts the partitions that are assigned to the broker, including those that still depend on one of its former WALs. */
   countPartitionsOf(nodeId: number): number {
     let count = 0;
     for (const [walId, ofWal] of this.#partitionCounts) if (this.#wals.get(walId)?.nodeId === nodeId) count += ofWal;
@@ -185,7 +188,7 @@ export class ImageDraft {
     return this.#objects.get(key);
   }
 
-  /** The next image. The draft must not be used afterwards. */
+  /** Returns the next image. The draft must not be used afterwards. */
   done(): ClusterImage {
     return new ClusterImage({
       clusterId: this.#base.clusterId,
@@ -334,13 +337,13 @@ export class ImageDraft {
     this.#brokers.set({ ...broker, lastSequence: 0, lastOutcomes: new Uint8Array(0) });
     this.#wals.register(walId, nodeId);
     this.#takeovers.closeSuspicion(nodeId);
-    // Its partitions may have come online or gone offline.
+    // A registration can take the broker's partitions online or offline, so their topics count as changed.
     for (const topic of this.#base.topicsById.values()) {
       if (topic.partitions.some((partition) => partition.ownerNodeId === nodeId)) this.#topics.changedIds.add(topic.topicId);
     }
   }
 
-  /** Partitions may still depend on a former WAL of the broker. */
+  /** Marks a broker as having left. No partition may depend on its current WAL, but some may still depend on a former one. */
   #endBroker(record: RecordBodies["broker-ended"]): void {
     this.#requireFormat();
     this.#brokers.end(record);
@@ -371,7 +374,7 @@ export class ImageDraft {
     this.#addPartitions(topicId, placements);
   }
 
-  /** Or a hidden fork. */
+  /** Deletes a topic, or the hidden copy of one that was kept for undeletion. */
   #deleteTopic(topicId: string): void {
     const topic = this.#topics.require(topicId);
     topic.partitions.forEach((partition, index) => {
@@ -382,7 +385,7 @@ export class ImageDraft {
     this.#topics.remove(topic);
   }
 
-  /** The ranges are those of the source in this image, which every reader has. */
+  /** Makes a new topic a clone of its source. The record lists no offset ranges, because every broker copies them from its own image. */
   #forkTopic({ topicId, sourceTopicId, endOffsets }: RecordBodies["topic-forked"], isUncleaned: boolean): void {
     this.#requireFormat(isUncleaned ? "uncleaned" : "merging");
     const source = this.#topics.require(sourceTopicId);
@@ -421,7 +424,7 @@ export class ImageDraft {
   #commitObject(record: RecordBodies["object-committed"]): void {
     const { objectKey, sizeBytes, nodeId, walId, walCommitted, ranges } = record;
     const object = this.#internObject(objectKey, sizeBytes, nodeId, walId);
-    // The older checkpoints of many partitions lie in one object: its entry is written once.
+    // Many partitions have their previous checkpoint in the same object. The references are summed, so that each object is updated once.
     const released = new Map<SegmentObject, number>();
     let references = 0;
     for (const range of ranges) references += this.#commitRange(object, range, released);
@@ -430,7 +433,10 @@ export class ImageDraft {
     if (walCommitted !== undefined) this.#wals.commit(walId, walCommitted);
   }
 
-  /** Returns how many references to the object it made, and adds that of the older checkpoint to `released`. */
+  /**
+   * Appends one uploaded offset range to its partition. Returns how many references `object` gains. If the range brings a new checkpoint,
+   * the object with the previous checkpoint is counted in `released`.
+   */
   #commitRange(object: SegmentObject, record: CommittedRangeRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index, leaderEpoch, baseOffset, endOffset, maxTimestampMs, sizeBytes } = record;
     const partition = this.#topics.requirePartition(topicId, index);
@@ -461,7 +467,7 @@ export class ImageDraft {
     const { objectKey, sizeBytes, nodeId, walId, replacedAtMs, replacements } = record;
     assert(this.#objects.get(objectKey) === undefined, `object ${objectKey} takes the place of others and is known`);
     const object = this.#internObject(objectKey, sizeBytes, nodeId, walId);
-    // An object holds ranges of many partitions: its entry is written once.
+    // An old object holds ranges of many partitions. Its lost references are summed, so that the object is updated once.
     const released = new Map<SegmentObject, number>();
     let references = 0;
     for (const replacement of replacements) references += this.#replaceRange(object, replacement, released);
@@ -469,7 +475,9 @@ export class ImageDraft {
     for (const [old, count] of released) this.#objects.release(old, count, replacedAtMs);
   }
 
-  /** Returns how many references to the new object it made, and adds those that it took to `released`. */
+  /**
+   * Replaces ranges of one partition. Returns how many references the new object gains, and counts the old objects' losses in `released`.
+   */
   #replaceRange(object: SegmentObject, replacement: ReplacementRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index } = replacement;
     const { partition, removed, added, movedFrom } = replaceRange(this.#topics.requirePartition(topicId, index), replacement, object);
@@ -481,7 +489,7 @@ export class ImageDraft {
     return (added === undefined ? 0 : 1) + (movedFrom === undefined ? 0 : 1);
   }
 
-  /** Applies a record that needs the cluster format of `feature`. */
+  /** Asserts that the cluster format allows `feature`, and then applies `edit` to one partition. */
   #editPartition(
     feature: FormatFeature,
     { topicId, partition: index }: { readonly topicId: string; readonly partition: number },
@@ -492,8 +500,10 @@ export class ImageDraft {
   }
 
   /**
-   * Ranges below the log start go, except those above the newest checkpoint: the producer state that they hold is nowhere else, so they stay until a
-   * checkpoint covers them or they are released.
+   * Raises a partition's log start offset, and drops the stored ranges below it. Ranges above the newest checkpoint of producer state stay,
+   * because that state is rebuilt from them. They are dropped once a checkpoint covers them, or by the record "ranges-released".
+   *
+   * For example, the checkpoint is at offset 80 and the log start rises to 100. A range [60, 80) is dropped, but a range [80, 100) stays.
    */
   #raiseLogStart({ topicId, partition: index, offset }: RecordBodies["log-start-offset"]): void {
     const partition = this.#topics.requirePartition(topicId, index);
@@ -508,7 +518,10 @@ export class ImageDraft {
     this.#dropRanges(topicId, index, offset);
   }
 
-  /** Drops ranges that end at or below `offset`. Returns how many of them lie in `counted`, whose references the caller counts. */
+  /**
+   * Drops the partition's ranges that end at or below `offset`, and releases their objects. The object `counted` is an exception. For it,
+   * the method only returns the number of dropped ranges, and the caller updates the reference count.
+   */
   #dropRanges(topicId: string, index: number, offset: number, counted?: SegmentObject): number {
     const partition = this.#topics.requirePartition(topicId, index);
     const ranges = partition.ranges.dropBelow(offset);

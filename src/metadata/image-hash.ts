@@ -1,8 +1,11 @@
-/** The hash of a metadata image while it changes: the sum of its entities' hashes, so that a change costs what it touches. */
+/**
+ * The hash of a metadata image that is being changed. It is the sum of the hashes of all entities, such as topics and objects. So a change
+ * subtracts the old entity's hash and adds the new one's, and need not visit the rest.
+ */
 import { type Entity, hashEntity } from "./entities.ts";
 
 export class ImageHash {
-  /** It is cut to 64 bits when it is read. */
+  /** The running sum. It is truncated to 64 bits only when it is read. */
   #value: bigint;
 
   constructor(value: bigint) {
@@ -13,7 +16,7 @@ export class ImageHash {
     return BigInt.asUintN(64, this.#value);
   }
 
-  /** Undefined: there is no such entity. */
+  /** Updates the hash for one changed entity. `before` is undefined for a new entity, and `after` is undefined for a removed one. */
   replace<Value>(entity: Entity<Value>, before: NoInfer<Value> | undefined, after: NoInfer<Value> | undefined): void {
     if (before !== undefined) this.#value -= hashEntity(entity, before);
     if (after !== undefined) this.#value += hashEntity(entity, after);

@@ -1,9 +1,9 @@
 /**
- * The cluster's metadata in memory after one entry (slot) of the metadata log. It is immutable. Each entry makes the next image through an
- * `ImageDraft`, sharing what did not change.
+ * An image is the cluster's metadata in memory after one entry (slot) of the metadata log. An image is immutable. Each entry produces the
+ * next image through an `ImageDraft`, and the two images share what did not change.
  *
- * `hash` is the sum (mod 2^64) of the hashes of all entities (entities.ts). Every log batch states the hash after it and every snapshot the hash
- * of what it holds; a difference is fatal, so "image = snapshot + log" is checked all the time.
+ * `hash` is the sum, modulo 2^64, of the hashes of all entities (entities.ts). Every log entry and every snapshot states the hash that the
+ * image must have after it. A mismatch is fatal, so a broker whose replay goes wrong notices at once.
  */
 
 import { allows, formatLevelOf, isOwnFeature } from "./cluster-format.ts";
@@ -37,31 +37,42 @@ export interface ImageParts {
   readonly counters: CounterState;
   readonly features: ReadonlyMap<string, number>;
   readonly brokersById: ReadonlyMap<number, BrokerState>;
-  /** By node id; with entries of replaced registrations. */
+  /** Maps a node id to the details of its process. An entry may describe an earlier registration of that node id. */
   readonly members: ReadonlyMap<number, MemberState>;
   readonly wals: ReadonlyMap<string, WalState>;
   readonly takeovers: TakeoverState;
   readonly configs: ResourceConfigs;
-  /** By topic id. */
   readonly topicsById: CowMap<TopicState>;
   readonly topicIdsByName: CowMap<string>;
-  /** Derived, not hashed. */
+  /** Indexes of the topics that have a dot in their names. They are derived from the topics, and are not part of the hash. */
   readonly dotted: DottedNames;
-  /** Hidden forks, by their own id. They refer to objects like topics, and are no topics in any other way. */
+  /**
+   * The hidden copies of topics that are kept for undeletion, by their own id. They keep objects alive, but clients do not see them as
+   * topics.
+   */
   readonly hiddenById: CowMap<TopicState>;
-  /** The ranges of topics and hidden forks, with the uncleaned ones. Derived, not hashed. */
+  /**
+   * The number of stored offset ranges of all topics, including those kept for undeletion or to undo log compaction. The count is derived,
+   * and is not part of the hash.
+   */
   readonly rangeCount: number;
-  /** By topic id: the partitions that the image's own slot has changed. Empty after a snapshot. Not hashed. */
+  /**
+   * Maps a topic id to the partitions that the image's last log entry has changed. The map is empty in an image that was loaded from a
+   * snapshot, and is not part of the hash.
+   */
   readonly changedPartitions: ReadonlyMap<string, ReadonlySet<number>>;
-  /** By object key. Without the members of pages. */
+  /** The objects in the bucket, by key. Old objects that have moved to a metadata page (`pages/README.md`) are not included. */
   readonly objects: ObjectMap;
-  /** Those of `objects` that nothing refers to. Derived, not hashed. */
+  /** The subset of `objects` that nothing refers to. It is derived, and is not part of the hash. */
   readonly garbage: CowMap<ObjectState>;
-  /** By WAL id: how many partitions depend on it. Without those that have none. Derived, not hashed. */
+  /**
+   * Maps a WAL id to the number of partitions that depend on that WAL. A WAL without partitions has no entry. The map is derived, and is
+   * not part of the hash.
+   */
   readonly partitionCounts: ReadonlyMap<string, number>;
 }
 
-/** The image before slot 1. */
+/** Returns the contents of an empty image, as it is before the first entry of the metadata log. */
 export function emptyParts(clusterId: string): ImageParts {
   return {
     clusterId,
@@ -90,7 +101,7 @@ export function emptyParts(clusterId: string): ImageParts {
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 
 export class ClusterImage implements ImageView {
-  /** For this module, which makes, hashes and stores images. Other modules use the queries below. */
+  /** The raw contents are meant for `metadata/`, which builds, hashes and stores images. Other modules use the methods below. */
   readonly parts: ImageParts;
   #kafkaFeatures: ReadonlyMap<string, number> | undefined;
 
@@ -102,7 +113,7 @@ export class ClusterImage implements ImageView {
     return this.parts.clusterId;
   }
 
-  /** The hash does not cover the id. */
+  /** Returns a copy of the image with another cluster id. The hash stays valid, because it does not cover the id. */
   withClusterId(clusterId: string): ClusterImage {
     return new ClusterImage({ ...this.parts, clusterId });
   }
@@ -115,7 +126,7 @@ export class ClusterImage implements ImageView {
     return this.parts.hash;
   }
 
-  /** 16 hex digits: what a WAL header keeps of the newest slot it has seen. */
+  /** The image's hash as 16 hex digits. A WAL header stores this text for the newest metadata log entry that its broker has seen. */
   get hashText(): string {
     return this.parts.hash.toString(16).padStart(16, "0");
   }
@@ -146,7 +157,10 @@ export class ClusterImage implements ImageView {
     return this.parts.topicsById.get(topicId);
   }
 
-  /** `ownerNodeId` is -1 while the partition is offline: its owner is gone or fenced, or has another WAL. */
+  /**
+   * Returns a partition's state. `ownerNodeId` is -1 while the partition is offline. That is the case if its leader is no longer
+   * registered, is fenced, or has registered with a different WAL.
+   */
   getPartition(topicId: string, partition: number): PartitionView | undefined {
     const state = this.getPartitionState(topicId, partition);
     if (state === undefined) return undefined;
@@ -188,7 +202,7 @@ export class ClusterImage implements ImageView {
     return this.parts.hiddenById.values() as Iterable<HiddenFork>;
   }
 
-  /** Everything that refers to objects. */
+  /** Yields all topics and all hidden copies of topics. Only these can refer to segment objects. */
   *topicsAndHidden(): Generator<TopicState> {
     yield* this.parts.topicsById.values();
     yield* this.parts.hiddenById.values();
@@ -202,7 +216,7 @@ export class ClusterImage implements ImageView {
     return Array.from({ length: Math.max(countIn(before), countIn(this)) }, (_, index) => index);
   }
 
-  /** With the uncleaned ones. */
+  /** Counts the stored offset ranges of the cluster, including those that are kept only to undo log compaction. */
   countRanges(): number {
     return this.parts.rangeCount;
   }
@@ -229,13 +243,13 @@ export class ClusterImage implements ImageView {
     return this.parts.partitionCounts.get(walId) ?? 0;
   }
 
-  /** What the broker's present registration says of its process; undefined when it says nothing (before cluster format 2). */
+  /** Returns the process details of the broker's current registration. Returns undefined if it has none, as before cluster format 2. */
   getMember(nodeId: number): MemberInfo | undefined {
     const state = this.parts.members.get(nodeId);
     return state !== undefined && state.brokerEpoch === this.getBroker(nodeId)?.brokerEpoch ? state.member : undefined;
   }
 
-  /** See `cluster-format.ts`. */
+  /** The cluster format, which says which features the cluster may store (`cluster-format.ts`). */
   get formatLevel(): number {
     return formatLevelOf(this.parts.features);
   }
@@ -244,7 +258,7 @@ export class ClusterImage implements ImageView {
     return this.parts.wals.get(walId);
   }
 
-  /** Undefined: the WAL has no remote side, or is unknown. */
+  /** Returns the state of a WAL that has a remote replica. Returns undefined if the WAL has no such replica, or is unknown. */
   getRemoteWal(walId: string): RemoteWal | undefined {
     return this.parts.takeovers.remoteWals.get(walId);
   }
@@ -253,7 +267,7 @@ export class ClusterImage implements ImageView {
     return this.parts.takeovers.remoteWals.values();
   }
 
-  /** The open suspicion against the broker's present registration. */
+  /** Returns the open report that the broker is unresponsive, if there is one for its current registration. */
   getSuspicion(nodeId: number): Suspicion | undefined {
     return this.parts.takeovers.suspicions.get(nodeId);
   }
@@ -268,7 +282,10 @@ export class ClusterImage implements ImageView {
     return this.parts.wals.values();
   }
 
-  /** Undefined if the object was never committed or written off, has been removed from the log, or is a member of a page. */
+  /**
+   * Returns a segment object with its reference count. Returns undefined if the image does not have the key. The object was then never
+   * recorded, has been removed, or has moved to a metadata page.
+   */
   getObject(key: string): ObjectState | undefined {
     return this.parts.objects.get(key);
   }
@@ -277,7 +294,7 @@ export class ClusterImage implements ImageView {
     return this.parts.objects.values();
   }
 
-  /** Whether a range or a checkpoint lies in the object. */
+  /** Returns whether any partition still uses an offset range or a checkpoint in the object. */
   isReferenced(key: string): boolean {
     return (this.getObject(key)?.references ?? 0) > 0;
   }
@@ -287,7 +304,7 @@ export class ClusterImage implements ImageView {
     return this.parts.garbage;
   }
 
-  /** Objects are numbered in the order in which the log learns of them. */
+  /** The number that the next object will get. Objects are numbered in the order in which the metadata log records them. */
   get nextObjectNumber(): number {
     return this.parts.counters.nextObjectNumber;
   }

@@ -6,10 +6,10 @@
 import type { ByteReader, ByteWriter } from "./byte-codec.ts";
 
 export interface Layout<Value> {
-  /** The size of the shortest value. A reader refuses a list that the remaining bytes cannot hold. */
+  /** The size of the shortest encoded value. With it, a reader rejects a list length that the remaining bytes cannot hold. */
   readonly minBytes: number;
   write(writer: ByteWriter, value: Value): void;
-  /** Throws DamagedBytes. */
+  /** Reads one value. Throws DamagedBytes if the bytes are invalid. */
   read(reader: ByteReader): Value;
 }
 
@@ -21,12 +21,12 @@ export const U32: Layout<number> = { minBytes: 4, write: (w, value) => w.u32(val
 export const I64: Layout<number> = { minBytes: 8, write: (w, value) => w.i64(value), read: (r) => r.i64() };
 export const FLAG: Layout<boolean> = { minBytes: 1, write: (w, value) => w.boolean(value), read: (r) => r.boolean() };
 export const STRING: Layout<string> = { minBytes: 1, write: (w, value) => w.string(value), read: (r) => r.string() };
-/** As STRING, for one of a few values. */
+/** This layout has the encoding of STRING. It is for strings with few distinct values, which then share one copy in memory. */
 export const SHARED_STRING: Layout<string> = { ...STRING, read: (r) => r.sharedString() };
 export const BYTES: Layout<Uint8Array> = { minBytes: 1, write: (w, value) => w.bytes(value), read: (r) => r.bytes() };
 export const UUID: Layout<string> = { minBytes: 16, write: (w, value) => w.uuid(value), read: (r) => r.uuid() };
 
-/** A flag, and the value if the flag is set. */
+/** Returns the layout of an optional value. It is a flag byte, followed by the value if the flag is set. */
 export function optional<Value>(layout: Layout<Value>): Layout<Value | undefined> {
   return {
     minBytes: 1,
@@ -38,7 +38,7 @@ export function optional<Value>(layout: Layout<Value>): Layout<Value | undefined
   };
 }
 
-/** The count as a varint, and the items. */
+/** Returns the layout of a list. It is the number of items as a varint, followed by the items. */
 export function list<Item>(item: Layout<Item>): Layout<readonly Item[]> {
   return {
     minBytes: 1,

@@ -1,24 +1,27 @@
-/** Lists the parts of segment objects that the metadata image refers to. Pure. */
+/** Lists the parts of segment objects that the metadata image still refers to. */
 import type { UsedPart } from "../storage/segment/live-bytes.ts";
 import type { StreamId } from "../storage/types.ts";
 import { findCheckpointEnd, findSourceId } from "./edits/topic-fork.ts";
 import type { TopicState } from "./entities.ts";
 import type { RangeEntry, SegmentObject } from "./range-run.ts";
 
-/** One reference. `fromOffset` is at least the log start, and above `endOffset` when the whole range is deleted. */
+/**
+ * One partition's reference to a part of a segment object. `fromOffset` is never below the log start offset. So it is above `endOffset` if
+ * the log start has passed the whole range.
+ */
 export interface ObjectUse extends UsedPart {
   readonly object: SegmentObject;
   /** The partition that has the reference. */
   readonly stream: StreamId;
-  /** Log compaction has replaced the range. It is kept for a restore, and cannot be moved. */
+  /** If true, log compaction has replaced the range. It is kept only to undo that compaction, and cannot move to another object. */
   readonly isUncleaned: boolean;
   readonly baseOffset: number;
-  /** As `fromOffset`, but with the deleted records that the partition's producer state is still rebuilt from. */
+  /** The first offset that must be kept. It can be below `fromOffset`, because producer state may be rebuilt from deleted records. */
   readonly neededFrom: number;
   readonly maxTimestampMs: number;
 }
 
-/** Visits the references of one partition. */
+/** Calls `visit` for each offset range of one partition, and for its checkpoint. */
 export function forEachUse(topic: TopicState, partition: number, visit: (use: ObjectUse) => void): void {
   const { ranges, checkpoint, uncleaned = [], logStartOffset } = topic.partitions[partition]!;
   const stream = { topicId: topic.topicId, partition };

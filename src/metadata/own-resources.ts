@@ -1,60 +1,61 @@
 /**
- * Resource types of `config` records that Kafka does not have (its own are below 64). Every release reads such records, so they need no format of their own. Clients
- * never see them: the APIs about settings know Kafka's types only. Each is read and written through a `MetadataMap`.
+ * Weir stores much of its own state as `config` records, with resource types that Kafka does not have. Kafka's types are below 64. Every
+ * release can read such records, so a new type needs no new cluster format. Clients never see the records, because the config APIs accept
+ * only Kafka's types. Each type is read and written through a `MetadataMap`.
  */
 export const OwnResourceType = {
-  /** By node id: notes of registrations (`maps/broker-notes.ts`). */
+  /** Stores small facts about each broker by node id, such as that it stopped with an empty WAL (`maps/broker-notes.ts`). */
   BROKER_NOTE: 200,
-  /** By resource: its ACLs (`security/acl-store.ts`). */
+  /** Stores the ACLs of each Kafka resource (`security/acl-store.ts`). */
   ACL: 201,
-  /** By user name: credentials (`security/credential-store.ts`). */
+  /** Stores the credentials of each user, by user name (`security/credential-store.ts`). */
   USER: 202,
-  /** By user, client id or address: quotas (`security/quota-entity.ts`). */
+  /** Stores quotas by user, client id or address (`security/quota-entity.ts`). */
   CLIENT_QUOTA: 203,
-  /** By token id (`security/token-store.ts`). */
+  /** Stores delegation tokens by token id (`security/token-store.ts`). */
   DELEGATION_TOKEN: 204,
-  /** One resource: broker epochs whose uncommitted objects are to be deleted (`maps/ended-epochs.ts`). */
+  /** Stores the ended broker epochs whose uncommitted objects must still be deleted (`maps/ended-epochs.ts`). */
   ENDED_EPOCHS: 205,
-  /** By topic id and chunk of partitions: the replica lists that clients have assigned (`replica-assignments.ts`). */
+  /** Stores the replica lists that clients have assigned to partitions (`replica-assignments.ts`). */
   REPLICA_ASSIGNMENT: 206,
-  /** By WAL id: where a WAL was that its broker no longer uses (`maps/wal-places.ts`). */
+  /** Stores the last location of each WAL that its broker no longer uses (`maps/wal-places.ts`). */
   FORMER_WAL: 207,
-  /** By WAL id: how far its sides have been swept (`takeovers/sweep-notes.ts`). */
+  /** Stores for each WAL which of its obsolete replicas have been deleted (`takeovers/sweep-notes.ts`). */
   WAL_SWEEP: 208,
-  /** By node id: why a broker receives no partitions (`balance/marks.ts`). */
+  /** Stores why a broker is cordoned, which keeps new partitions away from it (`balance/marks.ts`). */
   BROKER_MARK: 209,
-  /** By topic id and chunk of partitions: what the balancer must not move (`balance/pins.ts`). */
+  /** Stores which partitions the balancer must not move (`balance/pins.ts`). */
   PIN: 210,
-  /** One resource: the reserved schema ids, and a count of permanent deletions (`registry-notes.ts`). */
+  /** Stores the schema registry's highest reserved id and its count of permanent deletions (`registry-notes.ts`). */
   SCHEMA_REGISTRY: 211,
-  /** One resource: which boots are those of one machine (`maps/reboots.ts`). */
+  /** Stores which boot ids belong to the same machine (`maps/reboots.ts`). */
   REBOOT: 214,
-  /** One resource: the addresses whose next broker begins with the mark `unwritable` (`balance/quarantines.ts`). */
+  /** Stores the addresses of brokers that could not write to the bucket. Their successors start cordoned (`balance/quarantines.ts`). */
   QUARANTINE: 215,
-  /** One resource: below which count the object keys of each broker epoch are settled (`maps/settled-counts.ts`). */
+  /** Stores for each broker epoch up to which sequence number its objects are known not to be orphans (`maps/settled-counts.ts`). */
   SETTLED_COUNT: 216,
-  /** By broker epoch: the zone's bucket that its parcels lie in (`maps/parcel-buckets.ts`). */
+  /** Stores for each broker epoch the zonal bucket that holds its temporary relay objects (`maps/parcel-buckets.ts`). */
   PARCEL_BUCKET: 217,
-  /** By name: links to other clusters (`links/link-maps.ts`). */
+  /** Stores the links to other clusters, by name (`links/link-maps.ts`). */
   LINK: 218,
-  /** By topic id: the topics that are or were copies (`links/link-maps.ts`). */
+  /** Stores the state of each topic that a cluster link copies or has copied (`links/link-maps.ts`). */
   LINKED_TOPIC: 219,
-  /** By group id: the groups whose offsets a link copies (`links/link-maps.ts`). */
+  /** Stores the state of each consumer group whose offsets a cluster link copies (`links/link-maps.ts`). */
   LINKED_GROUP: 220,
-  /** By link and resource: the ACLs and quotas that a link has added (`links/linked-permissions.ts`). */
+  /** Stores which ACLs and quotas each cluster link has added (`links/linked-permissions.ts`). */
   LINKED_RIGHT: 225,
-  /** By node id: recent events, and the last failure (`events/event-maps.ts`). */
+  /** Stores the recent events and the last failure of each broker (`events/event-maps.ts`). */
   EVENT: 230,
-  /** By table name: the built-in Iceberg catalog (`maps/table-pointers.ts`). */
+  /** Stores the built-in Iceberg catalog, by table name (`maps/table-pointers.ts`). */
   TABLE_POINTER: 231,
-  /** By topic id: the name and the catalog that its table began with (`maps/table-bindings.ts`). */
+  /** Stores for each topic the name and the catalog with which its Iceberg table was created (`maps/table-bindings.ts`). */
   TABLE_BINDING: 232,
-  /** By location: the folders of dropped tables, until they are emptied (`table/catalog/dropped-tables.ts`). */
+  /** Stores the folders of dropped Iceberg tables until they are emptied (`table/catalog/dropped-tables.ts`). */
   DROPPED_TABLE: 233,
-  /** By topic id: the names of its sources, and its last growth (`maps/topic-history.ts`). */
+  /** Stores for each topic which topics it was cloned from, and when it last gained partitions (`maps/topic-history.ts`). */
   TOPIC_HISTORY: 237,
-  /** By topic id and chunk of partitions: since when records are kept for its table (`maps/table-holds.ts`). */
+  /** Stores for each partition since when expired records are kept because its Iceberg table lacks them (`maps/table-holds.ts`). */
   TABLE_HOLD: 239,
-  /** By name: tenants (`maps/tenants.ts`). */
+  /** Stores the tenants, by name (`maps/tenants.ts`). */
   TENANT: 240,
 } as const;

@@ -1,32 +1,37 @@
 /**
- * The committed ranges of one partition, in offset order, as columns. Immutable: a run is a window [from, to) over columns that it shares with
- * its successors; appending writes behind every older window, so older readers never see it. Dropped ranges leave the columns once they outnumber
- * those that are left: memory follows what is retained.
+ * A run is the immutable list of one partition's committed offset ranges, in offset order. Each range names the object with its records.
+ *
+ * A run is a window [from, to) over arrays that later versions of the run share. For example, a run covers the indexes 0 to 4. An append
+ * writes index 5 and returns a run that covers 0 to 5, so a reader of the old run sees no change. The arrays are copied when the dropped
+ * ranges outnumber the remaining ones, so memory use follows what is retained.
  */
 import { AssertionFailure, assert } from "../base/assert.ts";
 import { findFirstIndex } from "../base/collections/lists.ts";
 
-/** Identity of a segment object in the image. */
+/** Describes an object in the bucket that holds records, as the metadata image knows it. */
 export interface SegmentObject {
-  /** Short name within the image: snapshots and hashes refer to objects by it. */
+  /** A number that identifies the object within the image. Snapshots and hashes use it instead of the longer key. */
   readonly number: number;
   readonly key: string;
   readonly sizeBytes: number;
   readonly nodeId: number;
   readonly walId: string;
-  /** Only of a page. An entity of its own. */
+  /** This field is set only if the object is a metadata page, which lists other objects. Snapshots store it as a separate entity. */
   readonly page?: PageNote | undefined;
 }
 
-/** What the image knows of a page without reading it (`pages/README.md`). The sums include the members of its members. */
+/**
+ * The summary that the image keeps of a metadata page, which is an object that lists other objects (`pages/README.md`). A page may list
+ * further pages, and the totals include their contents.
+ */
 export interface PageNote {
-  /** 1 if no member is a page. */
+  /** The depth is 1 if the page lists only segment objects, 2 if it lists a page of depth 1, and so on. */
   readonly depth: number;
-  /** The hash of its list. */
+  /** The hash of the page's list of objects. */
   readonly hash: string;
   readonly objectCount: number;
   readonly storedBytes: number;
-  /** One of the objects has blocks that were left uncompressed. */
+  /** If true, at least one of the listed objects has blocks that were uploaded without compression. */
   readonly hasYielded: boolean;
 }
 
@@ -38,17 +43,19 @@ export interface RangeEntry {
   readonly object: SegmentObject;
 }
 
-/** What lies below `offset` of a range that begins below it. */
+/** Returns the part of `range` below `offset`, with a size that is estimated in proportion. The range must begin below `offset`. */
 export function cutRange(range: RangeEntry, offset: number): RangeEntry {
   if (range.endOffset <= offset) return range;
   const share = (offset - range.baseOffset) / (range.endOffset - range.baseOffset);
   return { ...range, endOffset: offset, sizeBytes: Math.ceil(range.sizeBytes * share) };
 }
 
-/** Base offset, end offset, greatest timestamp and size. */
+/** Each range takes four numbers, which are its base offset, end offset, greatest timestamp and size. */
 const NUMBERS_PER_RANGE = 4;
 
-/** A cluster has millions of ranges, so none of them is an object. */
+/**
+ * Stores offset ranges in two flat arrays. A cluster has millions of ranges, so a JavaScript object for each would take too much memory.
+ */
 class Columns {
   readonly numbers: number[];
   readonly objects: SegmentObject[];
@@ -83,7 +90,7 @@ class Columns {
     };
   }
 
-  /** A copy without unused room. */
+  /** Returns a copy of the ranges [from, to), whose arrays have no unused capacity. */
   slice(from: number, to: number): Columns {
     return new Columns(this.numbers.slice(from * NUMBERS_PER_RANGE, to * NUMBERS_PER_RANGE), this.objects.slice(from, to));
   }
@@ -110,7 +117,7 @@ export class RangeRun {
     return this.#to - this.#from;
   }
 
-  /** Ranges in memory, with the dropped ones. */
+  /** The number of ranges that the underlying arrays hold, including dropped ones that were not freed yet. */
   get heldCount(): number {
     return this.#columns.length;
   }
@@ -124,7 +131,7 @@ export class RangeRun {
     for (let index = this.#from; index < this.#to; index++) yield this.#columns.at(index);
   }
 
-  /** Cheaper than the iterator, for walks over all ranges. */
+  /** Calls `visit` for each range. This is cheaper than the iterator. */
   forEach(visit: (entry: RangeEntry) => void): void {
     for (let index = this.#from; index < this.#to; index++) visit(this.#columns.at(index));
   }
@@ -134,7 +141,7 @@ export class RangeRun {
     const last = this.#to - 1;
     if (this.count > 0 && this.#columns.endAt(last) > entry.baseOffset)
       throw new AssertionFailure(`range at ${entry.baseOffset} overlaps the one before`);
-    // EMPTY is shared by all; a longer column means that another successor of this run exists.
+    // The arrays are copied first if this is the shared EMPTY run, or if another version of this run has already appended to them.
     const isShared = this.#columns.length !== this.#to || this === RangeRun.EMPTY;
     const run: RangeRun = isShared ? this.#copy() : this;
     run.#columns.push(entry);
@@ -145,12 +152,12 @@ export class RangeRun {
     return new RangeRun(this.#columns.slice(this.#from, this.#to), 0, this.count);
   }
 
-  /** The same ranges in as little memory as they need. */
+  /** Returns a run with the same ranges, whose arrays have no unused capacity. */
   compact(): RangeRun {
     return this.count === 0 ? RangeRun.EMPTY : this.#copy();
   }
 
-  /** The ranges that make up exactly [baseOffset, endOffset); undefined when the borders of none lie there. */
+  /** Returns the ranges that cover exactly [baseOffset, endOffset), or undefined if either offset is not a range boundary. */
   findExactly(baseOffset: number, endOffset: number): readonly RangeEntry[] | undefined {
     const from = this.#firstEndingAbove(baseOffset);
     const to = this.#firstEndingAbove(endOffset);
@@ -164,12 +171,12 @@ export class RangeRun {
     return from < to && this.get(from).baseOffset === baseOffset && this.get(to - 1).endOffset === endOffset;
   }
 
-  /** With `entry` in the place of the ranges that make up exactly its offsets. */
+  /** Returns a run in which `entry` replaces the ranges that cover exactly the same offsets. */
   replace(entry: RangeEntry): RangeRun {
     return this.splice(entry.baseOffset, entry.endOffset, [entry]);
   }
 
-  /** With `entries` in the place of the ranges that make up exactly [baseOffset, endOffset). */
+  /** Returns a run in which `entries` replace the ranges that cover exactly [baseOffset, endOffset). */
   splice(baseOffset: number, endOffset: number, entries: readonly RangeEntry[]): RangeRun {
     const from = this.#firstEndingAbove(baseOffset);
     const to = this.#firstEndingAbove(endOffset);
@@ -180,7 +187,7 @@ export class RangeRun {
     return new RangeRun(columns, 0, columns.length);
   }
 
-  /** Without the ranges that lie wholly below `offset`. */
+  /** Returns a run without the ranges that lie entirely below `offset`. */
   dropBelow(offset: number): RangeRun {
     const from = this.#from + this.#firstEndingAbove(offset);
     if (from === this.#to) return RangeRun.EMPTY;
@@ -189,7 +196,7 @@ export class RangeRun {
     return from > run.count ? run.#copy() : run;
   }
 
-  /** What lies below `offset`: a range that contains it is cut there. */
+  /** Returns a run with only the offsets below `offset`. A range that contains `offset` is cut there. */
   below(offset: number): RangeRun {
     const to = this.#from + this.#firstEndingAbove(offset);
     const whole = to === this.#from ? RangeRun.EMPTY : new RangeRun(this.#columns, this.#from, to);
@@ -198,13 +205,13 @@ export class RangeRun {
     return whole.append(cutRange(next, offset));
   }
 
-  /** The range that contains `offset`, else the first above it. */
+  /** Returns the range that contains `offset`, or else the first range above that offset. */
   find(offset: number): RangeEntry | undefined {
     const index = this.#firstEndingAbove(offset);
     return index === this.count ? undefined : this.get(index);
   }
 
-  /** Index of the first range with end > offset; `count` when none. */
+  /** Returns the index of the first range that ends above `offset`, or `count` if there is none. */
   #firstEndingAbove(offset: number): number {
     return findFirstIndex(this.#from, this.#to, (index) => this.#columns.endAt(index) > offset) - this.#from;
   }

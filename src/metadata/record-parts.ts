@@ -1,18 +1,18 @@
-/** Parts that several records and entities of the metadata have in common, and their one binary form (`layout.ts`). */
+/** The structures that several metadata records and snapshot entities share, with their binary encoding (`layout.ts`). */
 import { FLAG, I64, type Layout, optional, readList, STRING, struct, U32, UUID, VARINT, type ValueOf } from "./layout.ts";
 
-/** `cluster-metadata.ts` explains these two. */
+/** HIDDEN and RETENTION encode `HiddenState` and `TopicRetention`, whose fields `cluster-metadata.ts` explains. */
 export const HIDDEN = struct({ cause: STRING, hiddenAtMs: I64, slot: VARINT, sizeBytes: VARINT, oldestMs: optional(I64) });
 export const RETENTION = struct({ policy: STRING, ms: STRING, bytes: STRING });
 
 export const LISTENER = struct({ name: STRING, host: STRING, port: VARINT, securityProtocol: STRING });
 export type Listener = ValueOf<typeof LISTENER>;
 
-/** `count` consecutive partitions owned by one broker, their tails in its WAL. */
+/** Assigns `count` consecutive partitions to one broker. That broker's WAL `walId` holds their records until they are uploaded. */
 export const PLACEMENT = struct({ nodeId: VARINT, walId: STRING, count: VARINT });
 export type Placement = ValueOf<typeof PLACEMENT>;
 
-/** `WalPosition` of storage, as stored. */
+/** The stored form of a position in a WAL (`WalPosition` in `storage/`). */
 export const WAL_POSITION = struct({ lsn: VARINT, predecessorChecksum: U32, walEpoch: VARINT });
 export type StoredWalPosition = ValueOf<typeof WAL_POSITION>;
 
@@ -27,7 +27,7 @@ const COMMITTED_FIELDS = struct({
   hasCheckpoint: FLAG,
 });
 
-/** Read by hand, because every broker reads every range of the cluster. */
+/** The reader of a committed offset range is written by hand for speed, because every broker reads every range of the cluster. */
 export const COMMITTED_RANGE: typeof COMMITTED_FIELDS = {
   ...COMMITTED_FIELDS,
   read: (r) => ({
@@ -44,7 +44,8 @@ export const COMMITTED_RANGE: typeof COMMITTED_FIELDS = {
 export type CommittedRangeRecord = ValueOf<typeof COMMITTED_RANGE>;
 
 /**
- * The ranges that make up exactly [baseOffset, endOffset) of a partition become one range of the new object. An empty one moves the checkpoint alone.
+ * Replaces the stored ranges that cover exactly [baseOffset, endOffset) of a partition by one range in a new object. If the two offsets are
+ * equal, only the partition's checkpoint moves to the new object.
  */
 export const REPLACEMENT = struct({
   topicId: UUID,
@@ -53,31 +54,34 @@ export const REPLACEMENT = struct({
   endOffset: VARINT,
   maxTimestampMs: I64,
   sizeBytes: VARINT,
-  /** The new object holds the partition's newest checkpoint as well. */
+  /** If true, the partition's newest checkpoint of producer state also moves to the new object. */
   hasCheckpoint: FLAG,
 });
 export type ReplacementRecord = ValueOf<typeof REPLACEMENT>;
 
-/** What the others need to know of a broker's process, to reach it and to take over its WAL. */
+/** Describes a broker's process, so that other brokers can connect to it and can recover its WAL after a failure. */
 const MEMBER_INFO = struct({
-  /** The newest cluster format that it reads. */
+  /** The newest cluster format that the broker's release can read. */
   formatLevel: VARINT,
-  /** The boot id of its machine; empty: unknown. */
+  /** The boot id of the broker's machine. It is empty if it is unknown. */
   machineId: STRING,
-  /** `file:/absolute/path`, `block:/dev/...` or `memory:`. */
+  /** The location of the broker's WAL, which is `file:/absolute/path`, `block:/dev/...` or `memory:`. */
   walPlace: STRING,
   processId: VARINT,
-  /** When the process started, in ticks after boot, and its process id namespace: tells it from others with its process id. Empty: unknown. */
+  /**
+   * The start time of the process in ticks after boot, and its PID namespace. Together they tell the process from others with the same PID.
+   * The text is empty if they are unknown.
+   */
   processStart: STRING,
-  /** Where it listens to other brokers; port 0: nowhere. */
+  /** The host and port at which the process listens for other brokers. Port 0 means that it has no such listener. */
   peerHost: STRING,
   peerPort: VARINT,
-  /** SHA-256 of its certificate, hexadecimal; empty: none. */
+  /** The SHA-256 of the process's TLS certificate, in hexadecimal. It is empty if the process has no certificate. */
   fingerprint: STRING,
 });
 export type MemberInfo = ValueOf<typeof MEMBER_INFO>;
 
-/** Describes the broker's registration `brokerEpoch`, which may have been replaced since (see `ClusterImage.getMember`). */
+/** Describes the process that registered under `brokerEpoch`. The broker may have registered again since (`ClusterImage.getMember`). */
 export const MEMBER = struct({ nodeId: VARINT, brokerEpoch: VARINT, member: MEMBER_INFO });
 
 /** A list of names and values. It is sorted by name, so that equal configurations have equal bytes. */

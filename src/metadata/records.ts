@@ -1,12 +1,13 @@
 /**
- * The records of the metadata log and their binary form: the only place that knows their numbers and layouts.
+ * The records of the metadata log and their binary encoding. No other file knows their type numbers and layouts.
  *
- * A record lies in a batch as: type varint, version varint, body length varint, body. The body is its fields, in the order of `RECORDS` (`layout.ts`).
+ * A record is stored as three varints (type, version and body length), followed by the body. The body has the fields in the order in which
+ * `RECORDS` declares them (`layout.ts`).
  *
- * Types from 18 on are written only under the cluster format that `cluster-format.ts` names for them: release 0.1.0 refuses them.
+ * Types from 18 on are written only under the cluster format that `cluster-format.ts` names for them, because release 0.1.0 rejects them.
  *
- * A reader refuses a type or version that it does not know: the log is not to be half understood. What replay derives from a record never changes either, since
- * the image's hash covers it.
+ * A reader rejects a type or version that it does not know, so that it never acts on a log that it only partly understands. The effect of a
+ * record on the image never changes either, because each log entry states the hash of the resulting image.
  */
 import { type ByteReader, ByteWriter, DamagedBytes } from "./byte-codec.ts";
 import {
@@ -28,7 +29,7 @@ import { PAGE_LIST, PAGE_NOTE } from "./pages/page-members.ts";
 import { COMMITTED_RANGE, CONFIGS, HIDDEN, LISTENER, MEMBER, PLACEMENT, REPLACEMENT, RETENTION, WAL_POSITION } from "./record-parts.ts";
 import { ACCUSATION, RECOVERING_BROKER, SIDE } from "./takeovers/takeover-state.ts";
 
-/** The version of every record type so far. Its readers stay for ever. */
+/** Every record type is at version 1 so far. All future releases must keep reading this version. */
 const VERSION = 1;
 
 function record<Body extends Fields>(number: number, fields: Body) {
@@ -38,37 +39,45 @@ function record<Body extends Fields>(number: number, fields: Body) {
 const PARTITION = { topicId: UUID, partition: VARINT };
 const FORKED_TOPIC = { topicId: UUID, sourceTopicId: UUID, endOffsets: list(VARINT) };
 
-/** They change `takeovers/takeover-state.ts`. */
+/** These records change the state of failovers between machines (`takeovers/takeover-state.ts`). */
 const TAKEOVER_RECORDS = {
-  /** Replaces the side that was listed before. */
+  /** Names the current remote replica (side) of a WAL. It replaces the replica that was named before. */
   "side-listed": record(29, { walId: STRING, side: SIDE }),
   "broker-suspected": record(30, ACCUSATION),
   "suspicion-closed": record(31, { nodeId: VARINT }),
-  /** Follows the registration of the evacuator. */
+  /** Begins the recovery of a failed broker's WAL. The recovering process has registered in that broker's name just before this record. */
   "takeover-begun": record(32, { walId: STRING, recoveringBroker: optional(RECOVERING_BROKER) }),
   "wal-retired": record(33, { walId: STRING }),
-  /** No partition and no registration refers to the WAL. The image forgets it. */
+  /** Removes a WAL from the image. No partition and no broker registration may refer to that WAL any more. */
   "wal-removed": record(34, { walId: STRING }),
 };
 
 const WRITTEN_PAGE = { objectKey: STRING, sizeBytes: VARINT, nodeId: VARINT, walId: SHARED_STRING, note: PAGE_NOTE };
 const SHARED_PARTITION = { topicIds: list(UUID), partition: VARINT };
 
-/** They move objects between the image and pages (`pages/README.md`). */
+/** These records move the entries of old objects from the in-memory image to lists in the bucket (pages), and back (`pages/README.md`). */
 const PAGE_RECORDS = {
-  /** In each of the topics, one range in the new page takes the place of those that make up [baseOffset, endOffset). Their objects leave the image. */
+  /**
+   * Moves the ranges that cover [baseOffset, endOffset) of a partition to a new metadata page. In each listed topic, one range that points
+   * to the page replaces them. Their objects are then listed in the page instead of the image.
+   */
   "ranges-paged": record(35, { ...WRITTEN_PAGE, ...SHARED_PARTITION, baseOffset: VARINT, endOffset: VARINT }),
-  /** These objects have no references, and leave the image. The new page has none either. */
+  /**
+   * Moves replaced objects, which nothing refers to any more, from the image to a new metadata page. Nothing refers to that page either.
+   */
   "replaced-paged": record(36, { ...WRITTEN_PAGE, memberKeys: list(STRING) }),
-  /** The members return, and their ranges take the place of the page's in each of the topics. The page becomes an ordinary object without references. */
+  /**
+   * Moves the objects that a metadata page lists back into the image. In each listed topic, their ranges replace the page's range. The page
+   * itself becomes an ordinary object without references.
+   */
   "paged-in": record(37, { objectKey: STRING, ...SHARED_PARTITION, members: PAGE_LIST }),
-  /** As "paged-in", for a page that cannot be read. The list was rebuilt, and may leave offsets out. */
+  /** Has the effect of "paged-in", for a metadata page that cannot be read. Its list of objects was rebuilt, and may lack some offsets. */
   "page-repaired": record(43, { objectKey: STRING, ...SHARED_PARTITION, baseOffset: VARINT, members: PAGE_LIST }),
 };
 
 const RECORDS = {
   "controller-elected": record(1, { nodeId: VARINT, epoch: VARINT, incarnation: UUID }),
-  /** Without listeners it is the sign-off of a broker that stopped (`controller/sole-broker.ts`). */
+  /** Registers a broker. A registration without listeners says that the broker has stopped (`controller/sole-broker.ts`). */
   "broker-registered": record(2, { nodeId: VARINT, incarnation: UUID, walId: STRING, rack: optional(STRING), listeners: list(LISTENER) }),
   "wal-opened": record(3, { walId: STRING, nodeId: VARINT, walEpoch: VARINT, sealedLsn: VARINT }),
   "topic-created": record(4, {
@@ -87,30 +96,39 @@ const RECORDS = {
     sizeBytes: VARINT,
     nodeId: VARINT,
     walId: SHARED_STRING,
-    /** undefined in all but the last part of a commit that was split. */
+    /** The position up to which the WAL is now uploaded. If a commit is split into several records, only the last one has the position. */
     walCommitted: optional(WAL_POSITION),
     ranges: list(COMMITTED_RANGE),
   }),
   "objects-removed": record(9, { objectKeys: list(STRING) }),
   "object-written-off": record(10, { objectKey: STRING, nodeId: VARINT, walId: STRING }),
   "log-start-offset": record(11, { ...PARTITION, offset: VARINT }),
-  /** Without a value, the default applies again. */
+  /** Sets a topic setting. A record without a value resets the setting to its default. */
   "topic-config": record(12, { topicId: UUID, name: STRING, value: optional(STRING) }),
   "producer-id-block": record(13, { firstId: VARINT, count: VARINT, nodeId: VARINT }),
   "feature-level": record(14, { name: STRING, level: VARINT }),
   "change-outcome": record(15, { nodeId: VARINT, brokerEpoch: VARINT, sequence: VARINT, outcomes: BYTES }),
-  /** A setting of a resource that is no topic: brokers, groups, client metrics. `resourceType` as in ConfigResource.Type. No value removes it. */
+  /**
+   * Sets a setting of a resource other than a topic, such as a broker or a group. `resourceType` is Kafka's ConfigResource.Type, or one of
+   * `own-resources.ts`. A record without a value removes the setting.
+   */
   config: record(16, { resourceType: VARINT, resourceName: STRING, name: STRING, value: optional(STRING) }),
-  /** Ranges that end at or below `offset`, itself not above the log start, are dropped though no checkpoint covers them. */
+  /**
+   * Drops the stored ranges that end at or below `offset`, even if no checkpoint of producer state covers them. `offset` must not be above
+   * the log start offset.
+   */
   "ranges-released": record(17, { ...PARTITION, offset: VARINT }),
-  /** From here on the log may hold what releases of a lower level cannot read. */
+  /** Raises the cluster format. Later entries may hold records that older releases cannot read. */
   "cluster-format": record(18, { level: VARINT }),
-  /** Follows the registration of that epoch. */
+  /** Describes a broker's process. The record follows the broker's registration, and has the same broker epoch. */
   "broker-member": { number: 19, layout: MEMBER },
-  /** The process of that registration has ended or is about to, and no partition depends on its WAL. */
+  /** Records that a broker has left. Its process has ended or is about to end, and no partition depends on its WAL. */
   "broker-ended": record(20, { nodeId: VARINT, brokerEpoch: VARINT, reason: STRING }),
   "broker-removed": record(21, { nodeId: VARINT }),
-  /** The new object takes the place of others. Those that nothing refers to afterwards are kept for a while: the time is the writer's. */
+  /**
+   * Commits an object that merging or log compaction has written in place of older ones. An old object that loses its last reference is
+   * kept for a while, counted from `replacedAtMs`. That time comes from the writer's clock.
+   */
   "ranges-replaced": record(22, {
     objectKey: STRING,
     sizeBytes: VARINT,
@@ -119,21 +137,26 @@ const RECORDS = {
     replacedAtMs: I64,
     replacements: list(REPLACEMENT),
   }),
-  /** Log compaction has been up to `endOffset`. */
+  /** Records that log compaction has processed the partition up to `endOffset`. */
   "partition-cleaned": record(23, { ...PARTITION, endOffset: VARINT }),
-  /** The topic, created just before, begins with what the source has in objects now: each partition up to its end offset. */
+  /** Makes a topic that was just created a clone of the source topic. Each partition shares the source's objects up to its end offset. */
   "topic-forked": record(24, FORKED_TOPIC),
-  /** No fork ends below `offset`: log compaction has removed records because of others that lie before it, or are committed before it. */
+  /**
+   * Forbids clones of the partition that end below `offset`. Log compaction has removed records in favor of newer ones, which were written
+   * or committed only just below `offset`. A shorter clone could have neither the old record nor the new one.
+   */
   "fork-limit": record(25, { ...PARTITION, offset: VARINT }),
-  /** The ranges that make up [baseOffset, endOffset) are about to be replaced. They become a step of `uncleaned.ts`. */
+  /**
+   * Keeps the ranges that cover [baseOffset, endOffset), which are about to be replaced, so that compaction can be undone (`uncleaned.ts`).
+   */
   "uncleaned-kept": record(26, { ...PARTITION, baseOffset: VARINT, endOffset: VARINT, replacedAtMs: I64 }),
-  /** The steps that were made up to that slot are dropped. */
+  /** Drops the ranges that were kept to undo log compaction, if they were replaced in log entry `lastSlot` or earlier. */
   "uncleaned-released": record(27, { ...PARTITION, lastSlot: VARINT }),
-  /** As "topic-forked", from the source as it would be without its steps. */
+  /** Clones a topic as "topic-forked" does, but undoes the source's log compaction as far as the replaced ranges are still kept. */
   "topic-restored": record(28, FORKED_TOPIC),
-  /** The topic is deleted, and becomes a hidden fork under its id. */
+  /** Deletes a topic, but keeps it under the same id as a hidden copy that can be undeleted. */
   "topic-hidden": record(40, { topicId: UUID, hidden: HIDDEN }),
-  /** A new hidden fork, with what the source has in objects now. */
+  /** Creates a hidden copy of a topic that still exists. The copy keeps all records that the topic has uploaded so far. */
   "hidden-forked": record(41, { topicId: UUID, sourceTopicId: UUID, hidden: HIDDEN }),
   "retention-noted": record(42, { topicId: UUID, retention: RETENTION }),
   ...TAKEOVER_RECORDS,
@@ -149,13 +172,13 @@ const TYPE_BY_NUMBER: ReadonlyMap<number, RecordType> = new Map(
   (Object.keys(RECORDS) as RecordType[]).map((type) => [RECORDS[type].number, type]),
 );
 
-/** A record type or version that this release does not know. */
+/** This error reports a record type or version that this release does not know. */
 export class UnknownRecord extends Error {
   override readonly name = "UnknownRecord";
 }
 
 export function writeRecord(writer: ByteWriter, record: MetadataRecord): void {
-  // Type and body belong together by construction of MetadataRecord; the compiler cannot follow the index access.
+  // MetadataRecord guarantees that the body matches the type, but the compiler cannot infer that from the indexed access.
   const { number, layout }: { number: number; layout: Layout<unknown> } = RECORDS[record.type];
   const body = new ByteWriter();
   layout.write(body, record);
@@ -164,7 +187,7 @@ export function writeRecord(writer: ByteWriter, record: MetadataRecord): void {
   writer.bytes(body.view());
 }
 
-/** Throws UnknownRecord or DamagedBytes. */
+/** Reads one record. Throws UnknownRecord for an unknown type or version, and DamagedBytes for invalid bytes. */
 export function readRecord(reader: ByteReader): MetadataRecord {
   const number = reader.varint();
   const version = reader.varint();

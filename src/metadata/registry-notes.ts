@@ -4,23 +4,26 @@ import { type ConfigSource, MetadataMap, NUMBER } from "./maps/metadata-map.ts";
 import { OwnResourceType } from "./own-resources.ts";
 
 export const SCHEMAS_TOPIC = "_schemas";
-/** The copy of its source's `_schemas` that a link with a tenant makes. */
+/** Returns the name of the topic into which a tenant's cluster link copies the source cluster's `_schemas`. */
 export const toTenantSchemasTopic = (tenant: string): string => `${tenant}.${SCHEMAS_TOPIC}`;
-/** A lost source may have assigned ids that were not copied, and records carry them. */
+/**
+ * After a cluster link fails over, the registry skips this many schema ids. The lost source may have assigned ids that were not copied yet,
+ * and records may carry those ids.
+ */
 export const IDS_SKIPPED_AT_FAILOVER = 10_000;
-/** The topic setting by which `_schemas` belongs to Weir's registry. */
+/** When this topic setting is true, `_schemas` belongs to Weir's built-in schema registry. */
 export const REGISTRY_SETTING = "weir.schema.registry";
 
-/** False for a `_schemas` that another registry writes. */
+/** Returns whether the topic is the `_schemas` of Weir's built-in registry. It is false for a `_schemas` that another registry writes. */
 export function isRegistryTopic({ name, configs }: Pick<TopicView, "name" | "configs">): boolean {
   return name === SCHEMAS_TOPIC && configs.get(REGISTRY_SETTING)?.trim().toLowerCase() === "true";
 }
 
 /**
- * The first two only rise.
- * - reserved-id: no higher schema id was assigned. It outlives the deletion of a schema and the loss of a WAL.
- * - purges: counts permanent deletions. What a broker has cached of the registry is void when it changes.
- * - ids-to-skip: set by the failover of a link. The next id lies so many above the highest one, and clears the note.
+ * The counters that the schema registry keeps in the metadata log. The first two only increase.
+ * - "reserved-id": No higher schema id was ever assigned. The value survives the deletion of a schema and the loss of a WAL.
+ * - "purges": This is the number of permanent deletions. When it changes, brokers discard what they have cached of the registry.
+ * - "ids-to-skip": The failover of a cluster link sets this value. The next schema id skips so many ids, and the value is then cleared.
  */
 export type RegistryNote = "reserved-id" | "purges" | "ids-to-skip";
 

@@ -1,11 +1,13 @@
 /**
- * The replica lists that clients have assigned to partitions. Nothing is copied to a replica. A list is kept so that a tool reads back what it was granted
- * (`api/topics/replicas.ts`), and so that its first broker keeps the partition (`cluster/balance/holdings.ts`). Most partitions have none.
+ * The replica lists that clients have assigned to partitions. Weir copies no data to these replicas. It keeps a list so that a tool reads
+ * back what it has assigned (`api/topics/replicas.ts`), and so that the list's first broker stays the leader
+ * (`cluster/balance/holdings.ts`). Most partitions have no list.
  *
- * A list is stored as node ids, such as `2,3,1`, and -1 stands for any broker. A reassignment that changes the owner stores `LIST;TERM;LIST_BEFORE`, such as `2,3;7;1,2`.
+ * A list is stored as node ids, such as `2,3,1`, where -1 stands for any broker. A reassignment that changes the leader is stored as
+ * `NEW_LIST;LEADER_EPOCH;OLD_LIST`. OLD_LIST is empty if the partition had no list.
  *
- * LIST_BEFORE, which is empty if there was none, is in force as long as the partition has that leader epoch. So the slot that moves the
- * partition also puts the new list in force, whichever release writes it.
+ * For example, `2,3;7;1,2` means that the replicas are 1,2 while the leader epoch is 7, and 2,3 afterwards. So the log entry that moves the
+ * partition also activates the new list, whichever release writes that entry.
  */
 import type { ConfigChange } from "./cluster-metadata.ts";
 import { type ConfigSource, MetadataMap } from "./maps/metadata-map.ts";
@@ -13,13 +15,13 @@ import { BY_PARTITION, type PartitionKey } from "./maps/partition-key.ts";
 import { OwnResourceType } from "./own-resources.ts";
 import type { MetadataRecord } from "./records.ts";
 
-/** In a list: a replica for which no broker was named. */
+/** In a replica list, this value stands for a replica for which the client has named no broker. */
 export const ANY_BROKER = -1;
 
 export interface Assignment {
-  /** Undefined: the partition has the replication factor of its topic, on any brokers. */
+  /** The assigned replica list. If it is undefined, the partition has its topic's replication factor, on any brokers. */
   readonly replicas: readonly number[] | undefined;
-  /** The list that comes into force when the partition gets its next owner. */
+  /** The replica list that takes effect when the partition gets its next leader. */
   readonly target?: readonly number[];
 }
 
@@ -30,7 +32,9 @@ export interface AssignmentEdit extends Assignment {
   readonly leaderEpoch: number;
 }
 
-/** With a `target`, it is in force as it is while the partition has this leader epoch. After that, the target is the list. */
+/**
+ * The stored form of an assignment. If it has a `target`, then `replicas` applies during `leaderEpoch`, and `target` applies afterwards.
+ */
 type StoredAssignment = Assignment & { readonly leaderEpoch?: number };
 
 const UNASSIGNED: StoredAssignment = { replicas: undefined };
@@ -47,17 +51,19 @@ export const ASSIGNMENTS = new MetadataMap<PartitionKey, StoredAssignment>({
       return { replicas: before === "" ? undefined : parseList(before), target: parseList(list), leaderEpoch: Number(leaderEpoch) };
     },
   },
-  // Metadata reads every list for each answer.
+  // The parsed lists are cached, because every Metadata response reads them all.
   keepsParsed: true,
 });
 
-/** `leaderEpoch`: the partition's present one. */
+/** Returns the replica assignment that applies to a partition now. `leaderEpoch` is the partition's current leader epoch. */
 export function getAssignment(source: ConfigSource, topicId: string, partition: number, leaderEpoch: number): Assignment {
   const stored = ASSIGNMENTS.get(source, [topicId, partition]) ?? UNASSIGNED;
   return stored.target === undefined || stored.leaderEpoch === leaderEpoch ? stored : { replicas: stored.target };
 }
 
-/** The changes that store these assignments, without those that are stored already. Of two edits of one partition the last counts. */
+/**
+ * Returns the changes that store these assignments, and omits those that are stored already. If a partition has two edits, the last wins.
+ */
 export function planAssignments(source: ConfigSource, edits: readonly AssignmentEdit[]): ConfigChange[] {
   return ASSIGNMENTS.planChanges(
     source,
@@ -65,7 +71,7 @@ export function planAssignments(source: ConfigSource, edits: readonly Assignment
   );
 }
 
-/** For new partitions, from `firstPartition` on. */
+/** Returns the records that store the replica lists of new partitions, which are numbered from `firstPartition` on. */
 export function assignmentRecords(topicId: string, firstPartition: number, lists: readonly (readonly number[])[]): MetadataRecord[] {
   return lists.map((replicas, index) => ASSIGNMENTS.record([topicId, firstPartition + index], { replicas }));
 }

@@ -1,18 +1,24 @@
-/** Settings of resources that are no topics, as the image holds them. Pure. */
+/** The settings of resources other than topics, such as brokers and groups, as the metadata image holds them. */
 import type { ResourceConfig } from "./entities.ts";
 import type { RecordBodies } from "./records.ts";
 
-/** By resource type and name; no type without resources. The map of a type stays the same one as long as nothing of the type changes. */
+/**
+ * Maps a resource type and a resource name to the settings. A type without resources has no entry. The inner Map of a type stays the same
+ * object until one of its resources changes.
+ */
 export type ResourceConfigs = ReadonlyMap<number, ReadonlyMap<string, ResourceConfig>>;
 
 export interface ChangedResource {
   readonly configs: ResourceConfigs;
-  /** undefined: it has no settings. */
+  /** The resource before the change, or undefined if it had no settings. Likewise, `after` is undefined if no setting is left. */
   readonly before: ResourceConfig | undefined;
   readonly after: ResourceConfig | undefined;
 }
 
-/** What `base` holds stays as it is; the resources of a type are copied once for all changes to it. */
+/**
+ * Applies one `config` record to `current`, without modifying `base`, which belongs to the previous image. The resources of a type are
+ * copied at their first change. Later changes in the same log entry modify that copy in place.
+ */
 export function changeResource(
   current: ResourceConfigs,
   base: ResourceConfigs,

@@ -1,16 +1,19 @@
 /**
- * What is needed to undo log compaction. A partition keeps the ranges that compaction has replaced, in *steps*, until the controller
- * releases the oldest ones. Pure.
+ * Keeps what is needed to undo log compaction. Each time that compaction replaces offset ranges of a partition, the partition keeps the old
+ * ranges as a *step*. The controller later releases the oldest steps.
  *
- * Invariants
- * - A step refers to its objects as the log's own ranges do. Nothing is ever restored from garbage.
- * - A replacement joins ranges and never divides one. A merge that touches the offsets of a step is a step too. So the oldest ranges fit together without a gap or an
- *   overlap: they are the log before its oldest step, with everything that was appended since.
+ * For example, compaction replaces the ranges [0, 50) and [50, 100) by one range [0, 100). The two old ranges become a step. Producers then
+ * add [100, 120). Undoing the step gives [0, 50), [50, 100) and [100, 120).
+ *
+ * Two invariants make this work:
+ * - A step holds references to its objects, as the log's current ranges do. So nothing is ever restored from an object that is garbage.
+ * - A replacement joins ranges and never splits one, and a merge that touches the offsets of a step becomes a step too. So the oldest
+ *   ranges always fit together without a gap or an overlap.
  */
 import type { PartitionState, UncleanedStep } from "./entities.ts";
 import { type RangeEntry, RangeRun } from "./range-run.ts";
 
-/** Whether a replacement of ranges from `baseOffset` on touches the offsets of a step. */
+/** Returns whether replacing the ranges from `baseOffset` on would touch offsets whose log compaction can still be undone. */
 export function touchesUncleaned({ uncleaned = [] }: PartitionState, baseOffset: number): boolean {
   return uncleaned.some(({ ranges }) => baseOffset < ranges.at(-1)!.endOffset);
 }
@@ -23,7 +26,9 @@ export function withSteps({ uncleaned: _, ...partition }: PartitionState, steps:
   return steps.length === 0 ? partition : { ...partition, uncleaned: steps };
 }
 
-/** The partition as it would be without its steps. What retention or DeleteRecords have removed stays removed. */
+/**
+ * Returns the partition with its log compaction undone, as far as possible. Records that retention or DeleteRecords removed stay removed.
+ */
 export function undoSteps(partition: PartitionState): PartitionState {
   const oldest = partition.uncleaned?.[0];
   if (oldest === undefined) return partition;
@@ -34,7 +39,7 @@ export function undoSteps(partition: PartitionState): PartitionState {
   const { committedEndOffset } = partition;
   let ranges = RangeRun.EMPTY;
   for (let offset = partition.ranges.find(0)?.baseOffset ?? committedEndOffset; offset < committedEndOffset; ) {
-    // The repair of a lost page may have cut offsets out.
+    // No range may begin at this offset if a lost metadata page was repaired with offsets missing. The next range is used then.
     const range = byBase.get(offset) ?? byBase.get(Math.min(...byBase.keys().filter((base) => base > offset)));
     if (range === undefined) break;
     ranges = ranges.append(range);
@@ -43,7 +48,7 @@ export function undoSteps(partition: PartitionState): PartitionState {
   return { ...withSteps(partition, []), ranges, compactedEndOffset: oldest.compactedEndOffset, forkLimitOffset: oldest.forkLimitOffset };
 }
 
-/** Below it no aborted record is left, neither in the log nor in a step. It never falls. */
+/** Returns the offset below which no aborted record is left, even in ranges that are kept to undo compaction. It never decreases. */
 export function findPurgedEnd({ uncleaned, compactedEndOffset = 0 }: PartitionState): number {
   return uncleaned?.[0]?.compactedEndOffset ?? compactedEndOffset;
 }
