@@ -6,19 +6,19 @@ export interface Commit {
   readonly kind: CommitKind;
   readonly lsn: Lsn;
   readonly ringBlock: number;
-  /** Blocks it may grow to without wrapping ring or device. */
+  /** The most blocks that this commit may grow to. The limit also keeps it from crossing the end of the memory ring or of the device. */
   readonly maxBlocks: number;
-  /** When it was opened, by the monotonic clock, and how many bytes the WAL had released until then. */
+  /** When the commit was opened, by the monotonic clock. `releasedBeforeBytes` is how many bytes the WAL had acknowledged by then. */
   readonly openedMs: number;
   readonly releasedBeforeBytes: number;
   blockCount: number;
   usedBytes: number;
   entryCount: number;
-  /** Ring position after it. */
+  /** The position in the memory ring directly after this commit, in blocks. */
   ringEnd: number;
   isOpen: boolean;
   isSubmitted: boolean;
-  /** By the monotonic clock. */
+  /** When the commit's write to the device began, by the monotonic clock. */
   submittedMs: number;
   isDurable: boolean;
   checksum: number;

@@ -1,11 +1,15 @@
 /**
- * Protects against stale responses from a zombie broker: proves that no failover had fenced this broker's WAL when a request arrived. Only
- * then may the broker respond from its memory. There are two proofs:
+ * Protects against stale responses from a zombie broker. It proves that no failover had fenced this broker's WAL when a request arrived.
+ * Only then may the broker respond from its memory. Either of two events is a proof:
  *
- * - a call of `confirm` that began after the arrival has succeeded
- * - a commit that was submitted after the arrival has been released
+ * - A fencing check (a call of the option `confirm`) began after the request arrived, and has succeeded.
+ * - The write of a WAL commit began after the request arrived, and has succeeded.
  *
- * Both compare counters, so they hold for a machine that was paused with its clocks. The clock only limits waits and the rate of calls.
+ * For example, check 7 is running when a request arrives. Its success proves nothing, because a failover may have happened between its
+ * start and the request. The request waits for check 8.
+ *
+ * Both proofs compare counters and not times, so they also hold on a machine that was paused together with its clocks. The clock only
+ * limits the waits and the rate of checks.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { RateMeter } from "../../base/rates/rate-meter.ts";
@@ -14,18 +18,18 @@ import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { Lsn } from "../types.ts";
 import type { Wal } from "./wal.ts";
 
-/** The moment at which a request arrived, or any later one. */
+/** Marks the moment at which a request arrived, by two counters and not by a clock. A mark that was taken later is safe too. */
 export interface Arrival {
-  /** How many calls had begun. */
+  /** How many fencing checks had begun when the request arrived. Only a later check can confirm the request. */
   readonly callCount: number;
   readonly submittedLsn: Lsn;
 }
 
 export interface ConfirmationsOptions {
   readonly wal: Pick<Wal, "submittedLsn" | "onReleased">;
-  /** Resolves only if the WAL was not sealed when the call began. Rejects with a Trouble. */
+  /** The fencing check. It resolves only if no failover had fenced the WAL when the call began, and otherwise rejects with a Trouble. */
   readonly confirm: () => Promise<void>;
-  /** True: a call sends requests to the bucket now, so the rate of calls is limited. */
+  /** Returns true if a fencing check currently sends billed requests to the bucket. The rate of checks is then limited. */
   readonly isBilled: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -33,12 +37,18 @@ export interface ConfirmationsOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** Below the 5 s that a broker waits for another one, and that the documentation recommends for clients. */
+/**
+ * How long a request waits for proof that this broker is not fenced. It is below the 5 s that one broker waits for another, which is also
+ * the timeout that the documentation recommends for clients.
+ */
 export const CONFIRM_WITHIN_MS = 3_000;
-/** On average over BILLED_WINDOW_S. A call is two GETs, so clients that ask in a loop cause 20 GETs a second. */
+/**
+ * The most fencing checks a second that may go to the bucket, on average over BILLED_WINDOW_S. A check costs two GETs, so clients that send
+ * requests in a loop cause 20 GETs a second.
+ */
 export const BILLED_CALLS_PER_S = 10;
 export const BILLED_WINDOW_S = 10;
-/** A call without a response for so long does not hold up the next one, because its connection may be dead. */
+/** If a fencing check has no response after this time, the next check may begin, because the first one's connection may be dead. */
 const SLOW_CALL_MS = 500;
 const MAX_OPEN_CALLS = 4;
 const RETRY_MS = 100;
@@ -50,17 +60,20 @@ interface Waiter {
 
 export class Confirmations {
   readonly #options: ConfirmationsOptions;
-  /** A connection has a limited number of open requests, and each of them waits at most once. */
+  /**
+   * The requests that wait for proof that this broker is not fenced. The set is bounded, because each connection has a limited number of
+   * open requests.
+   */
   readonly #waiters = new Set<Waiter>();
   readonly #billed: RateMeter;
   readonly #calls: Counter;
   readonly #timeouts: Counter;
   #callCount = 0;
   #openCalls = 0;
-  /** The number of the newest call that has succeeded. */
+  /** The sequence number of the newest fencing check that has succeeded. */
   #confirmedCall = 0;
   #releasedLsn = 0;
-  /** No call begins while it runs. */
+  /** No new fencing check begins while this timer runs. */
   #pause: TimerHandle | undefined;
   #lastFailure: string | undefined;
 
@@ -81,7 +94,10 @@ export class Confirmations {
     return { callCount: this.#callCount, submittedLsn: this.#options.wal.submittedLsn };
   }
 
-  /** Resolves with false if there is no proof within CONFIRM_WITHIN_MS. Never rejects. */
+  /**
+   * Resolves with true once it is proved that this broker was not fenced at `arrival`. Resolves with false if there is no proof within
+   * CONFIRM_WITHIN_MS. It never rejects.
+   */
   confirm(arrival: Arrival = this.noteArrival()): Promise<boolean> {
     if (this.#isConfirmed(arrival)) return Promise.resolve(true);
     const { promise, resolve } = Promise.withResolvers<boolean>();
@@ -175,8 +191,9 @@ export function declareConfirmationMetrics(metrics: Metrics) {
 }
 
 /**
- * Gives a response that comes from state which this broker owns, once it is confirmed. Otherwise rejects with a Trouble.
- * `isSafeIfStale`: this answer does no harm even if the broker was taken over, so it is given at once.
+ * Builds a response from this broker's own state, and returns it once it is proved that no failover had fenced the broker. Without that
+ * proof it rejects with a retriable Trouble. A response for which `isSafeIfStale` is true does no harm even from a fenced broker, so it is
+ * returned at once.
  */
 export async function answerConfirmed<Answer>(
   confirmations: Pick<Confirmations, "noteArrival" | "confirm">,

@@ -1,29 +1,29 @@
 /**
- * What the kernel says of a block device's cache, and how often it has flushed it (Documentation/ABI/stable/sysfs-block and
- * Documentation/block/stat.rst). Tells what a durable write costs on this device.
+ * Reads from Linux's sysfs whether a block device has a write cache, and how often the cache was flushed. That shows what a durable write
+ * costs on the device. See the kernel's Documentation/ABI/stable/sysfs-block and Documentation/block/stat.rst.
  */
 import { existsSync, readFileSync, statSync } from "node:fs";
 
 export interface DeviceQueue {
   /** "write back": the device has a volatile cache, which a durable write must get through. "write through": it has none. */
   readonly writeCache: string;
-  /** A write can get through the cache by itself (forced unit access), without a flush. */
+  /** True if the device supports forced unit access (FUA), which makes a single write durable without flushing the whole cache. */
   readonly hasFua: boolean;
-  /** Flushes since the device was attached. Undefined before Linux 5.5. */
+  /** The number of cache flushes since the device was attached. It is undefined before Linux 5.5. */
   readonly flushes: number | undefined;
 }
 
-/** Place of "flush I/Os" among the numbers in `stat`. */
+/** The index of the column "flush I/Os" in the device's `stat` file in sysfs. */
 const FLUSHES = 15;
 
-/** Undefined for a file, and where /sys does not tell. */
+/** Reads the cache properties of the block device at `path`. Returns undefined for a regular file, or if /sys does not have them. */
 export function readDeviceQueue(path: string): DeviceQueue | undefined {
   try {
     const found = statSync(path);
     if (!found.isBlockDevice()) return undefined;
     const [major, minor] = [(found.rdev >>> 8) & 0xfff, (found.rdev & 0xff) | ((found.rdev >>> 12) & 0xfff00)];
     const folder = `/sys/dev/block/${major}:${minor}`;
-    // A partition has the queue of its disk, which also counts its flushes.
+    // A disk partition has no queue of its own in sysfs, so the cache settings and the flush count come from its parent disk.
     const disk = existsSync(`${folder}/partition`) ? `${folder}/..` : folder;
     const read = (name: string): string => readFileSync(`${disk}/${name}`, "utf8").trim();
     const flushes = read("stat").split(/\s+/)[FLUSHES];
@@ -37,12 +37,15 @@ export function readDeviceQueue(path: string): DeviceQueue | undefined {
   }
 }
 
-/** "write_cache write back, fua 0", in the kernel's own words. */
+/** Describes the device's cache with the kernel's own names, for example "write_cache write back, fua 0". */
 export function describeQueue({ writeCache, hasFua }: DeviceQueue): string {
   return `write_cache ${writeCache}, fua ${hasFua ? 1 : 0}`;
 }
 
-/** Flushes for each of `writes` between two looks at the same device; undefined where they are not counted. */
+/**
+ * Returns the average number of cache flushes per write between two readings of one device. Returns undefined if the kernel does not count
+ * flushes, or if there were no writes.
+ */
 export function countFlushes(before: DeviceQueue | undefined, after: DeviceQueue | undefined, writes: number): number | undefined {
   if (before?.flushes === undefined || after?.flushes === undefined || writes === 0) return undefined;
   return (after.flushes - before.flushes) / writes;

@@ -10,9 +10,9 @@ import type { WalDevice } from "./wal-device.ts";
 const BACKOFF = { firstPauseMs: 10, maxPauseMs: 1_000 };
 
 export interface WriteEvents {
-  /** A write failed and will be repeated. `failingWrites` >= 1. */
+  /** Is called when a write has failed and will be retried. `failingWrites` counts the writes that are failing now, including this one. */
   onFailing(reason: string, failingWrites: number): void;
-  /** No write is failing any more. */
+  /** Is called when all failing writes have succeeded at last. `repeats` is the number of retries that they needed. */
   onWorking(repeats: number): void;
   onGivenUp(trouble: Trouble): void;
 }
@@ -39,14 +39,15 @@ export class DurableWriter {
   }
 
   /**
-   * Calls `onDurable` once when `bytes` are durable at `deviceOffset`; never after the writer stopped. `bytes` must not change until then.
+   * Writes `bytes` at `deviceOffset`, and calls `onDurable` once they are durable. The caller must not change `bytes` until then.
+   * `onDurable` is never called after the writer has stopped.
    */
   write(bytes: Uint8Array, deviceOffset: number, onDurable: () => void): void {
     this.#inFlight += 1;
     this.#attempt(bytes, deviceOffset, onDurable, undefined, 0);
   }
 
-  /** Nothing is reported any more. */
+  /** Stops the writer. It retries nothing more, and does not report the outcome of writes that are still in flight. */
   stop(): void {
     this.#stopped = true;
   }

@@ -7,26 +7,26 @@ import type { WalHeader } from "./wal-format.ts";
 
 type PassedOn = "device" | "crc32c" | "clock" | "logger" | "metrics" | "volume" | "prewrites" | "side" | "isRingOnly" | "changesSides";
 
-/** The header of `side` is durable already. */
+/** The options of `GroupCommitWal`. If the WAL has a remote replica (`side`), that replica's header must be durable already. */
 export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
   readonly ring: MemoryRing;
-  /** As durable on the device: claimed, with the epoch of this opening. */
+  /** The WAL's header as it is stored on the device. It already names this broker as the owner, and has the new epoch. */
   readonly header: WalHeader;
-  /** Everything below is in objects. */
+  /** All records below this position are already in objects in the bucket. */
   readonly trimmed: WalPosition;
-  /** Where the chain goes on. */
+  /** The position at which the next commit is appended. */
   readonly head: WalPosition;
   readonly writeDepth: number;
-  /** The limit for a commit of several batches. */
+  /** The largest size, in blocks, of a commit that groups several batches. */
   readonly maxCommitBlocks: number;
-  /** The limit for any commit. */
+  /** The largest size, in blocks, of any commit, including one that holds a single large batch. */
   readonly largestCommitBlocks: number;
   readonly failAfterMs: number;
 }
 
 /**
- * Bytes beyond the durable LSN at most, when the largest commit has so many blocks: at most one of those that are longer than usual is
- * under way.
+ * Returns the most bytes that the WAL may be writing beyond its durable LSN. That is `writeDepth + 1` ordinary commits, plus one commit of
+ * `largest` blocks. Recovery searches that far beyond a broken commit.
  */
 export function inFlightBytesOf(
   { writeDepth, maxCommitBlocks }: Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks">,

@@ -2,22 +2,25 @@
  * The write-ahead log, with group commit. Appends are collected in an open commit at the head of the ring buffer. Commits are written to
  * the device, and acknowledged (*released*) strictly in LSN order.
  *
- * A commit is sealed:
- * - if no write is in progress: at the end of the event-loop turn that appended, so an idle broker acknowledges after one device write
- * - if fewer writes are in progress than the depth allows: when GATHER_BYTES are collected, and before the turn ends if it is large
- * - otherwise: when a write completes, or when the next entry does not fit
+ * The moment at which the open commit is closed and written depends on the writes in flight:
+ * - With no write in flight, it is written at the end of the event-loop turn. So an idle broker acknowledges after one device write.
+ * - With fewer writes in flight than allowed, it is written once it has GATHER_BYTES. A large commit does not wait for the end of the turn.
+ * - Otherwise it is written when another write completes. It is closed earlier if the next entry does not fit.
  *
- * It stays open for longer while the volume has no room for another write (`volume/volume-budget.ts`), or a remote side would not send it
- * yet. With such a side, a commit is released when both the device and `sides/remote-sides.ts` have it.
+ * A commit stays open for longer while the volume is at its limit (`volume/volume-budget.ts`), or while the remote replica would not send
+ * it yet. With a remote replica, a commit is released only when both the device and the replica have it.
  *
- * A batch that is larger than such a commit has a commit of its own. The first one waits until the header allows longer commits. A WAL
- * without such batches keeps little of its device free, and a recovery scans little behind its end.
+ * A batch that is too large for an ordinary commit gets a commit of its own. The first such batch waits until the header allows longer
+ * commits. A WAL that never sees one can keep less of its device free, and its recovery scans less.
  *
- * States of a commit: open -> closed (padded, its end LSN is fixed) -> submitted (header with predecessor, durable LSN and checksum, in LSN
- * order) -> durable -> released. `#commits` contains the commits that are not released, in LSN order. Only the last one can be open.
+ * A commit goes through these states:
+ * 1. Open: it accepts appends. Only the last commit can be open.
+ * 2. Closed: it is padded to whole blocks, and its end LSN is fixed.
+ * 3. Submitted: its header and checksum are filled in, and its write has begun. Commits are submitted in LSN order.
+ * 4. Durable: the device has it.
+ * 5. Released: it and all earlier commits are durable, so it leaves `#commits`.
  *
- * Neighbours: `wal.ts` (the interface), `reservations.ts` (space), `durable-writer.ts` (retries), `../ring/` (memory), `wal-format.ts`
- * (bytes).
+ * See also `wal.ts` (the interface), `reservations.ts` (space), `durable-writer.ts` (retries), `../ring/` (memory) and `wal-format.ts`.
  */
 import { assert } from "../../base/assert.ts";
 import type { TimerHandle } from "../../base/clock.ts";
@@ -50,7 +53,7 @@ import {
 } from "./wal-format.ts";
 import { WalMetrics } from "./wal-metrics.ts";
 
-/** With a write in flight, another is begun only for at least this much. */
+/** While a write is in flight, the open commit gets a write of its own only once it has collected this many bytes. */
 const GATHER_BYTES = 64 * 1024;
 
 const RESOLVED: Promise<void> = Promise.resolve();
@@ -71,33 +74,42 @@ export class GroupCommitWal implements Wal {
   readonly sides: RemoteSides | undefined;
   readonly maxCommitBytes: number;
   readonly maxPayloadBytes: number;
-  /** How far behind the head commits can be read. The ring loses less than one commit where it wraps. */
+  /**
+   * How many of the newest blocks can still be read back. That is the device's capacity. Without a disk it is at most the memory ring's
+   * capacity minus one largest commit, which the ring may waste where it wraps.
+   */
   readonly #keptBlocks: number;
 
-  /** The longest commit that the header allows: what a recovery looks for. */
+  /** The largest commit, in blocks, that the WAL's header allows now. Recovery does not look for a longer one. */
   #allowedBlocks: number;
-  /** How far behind the durable LSN a recovery looks for the end of a damaged place. */
+  /**
+   * The most bytes that may be in flight beyond the durable LSN, as the header states. Recovery searches only that far beyond a broken
+   * commit.
+   */
   #allowedInFlightBytes: number;
   #allowing: Promise<void> | undefined;
-  /** The longest commit that may lie before the trimmed position, where the next recovery looks for it. */
+  /**
+   * An upper bound for the length of any commit in this WAL. So many blocks stay free, because recovery needs to find the last commit
+   * before the trimmed position.
+   */
   #longestBlocks: number;
-  /** Not released yet. */
+  /** How many commits with a single large batch are not acknowledged yet. */
   #largeCommits = 0;
   readonly #commits: Commit[] = [];
   #headLsn: Lsn;
   #trimLsn: Lsn;
-  /** End of the last released commit. */
+  /** The position after the last commit that may be acknowledged (is released). */
   #released: WalPosition;
-  /** Checksum of the last submitted commit. */
+  /** The checksum of the last commit whose write has begun. The next commit stores it, which chains the commits together. */
   #chainChecksum: number;
-  /** End of the last submitted commit. */
+  /** The end LSN of the last commit whose write has begun. */
   #submittedLsn: Lsn;
   #isPumpDeferred = false;
   #isPumpQueued = false;
   #paceTimer: TimerHandle | undefined;
   #onCommitTime: ((tookMs: number) => void) | undefined;
   #onDelivered: Parameters<Wal["onDelivered"]>[0] | undefined;
-  /** Both without padding, since the opening. */
+  /** The bytes that were appended since the WAL was opened. Neither this counter nor `#releasedBytes` includes padding. */
   #appendedBytes = 0;
   #releasedBytes = 0;
   #failure: Trouble | undefined;
@@ -158,9 +170,10 @@ export class GroupCommitWal implements Wal {
       onGivenUp: (trouble) => this.#fail(trouble),
     });
     this.#reservations = new Reservations({
-      // Lost where a commit would wrap: less than one commit; and the block of a skip.
+      // A commit cannot wrap around the end of the ring, which wastes less than one commit. A skip commit needs a block of the ring too.
       ringBlocks: () => options.ring.capacityBlocks - Math.min(this.#allowedBlocks, options.largestCommitBlocks) - 2,
-      // The same, and the commit before the trimmed position is never overwritten: the next recovery looks for it.
+      // Space for two commits stays free on the device. One covers the waste where a commit would wrap. The other protects the last commit
+      // before the trimmed position, which the next recovery looks for.
       deviceBlocks: () => Math.min(options.header.capacityBlocks - 2 * this.#allowedBlocks, this.#keptBlocks),
       maxPayloadBytes: this.maxPayloadBytes,
       heldRingBlocks: () => this.#ring.heldBlocks,
@@ -343,7 +356,7 @@ export class GroupCommitWal implements Wal {
     await this.#options.device.close();
   }
 
-  /** Whether one of the entries may be longer than any that the header allows. */
+  /** Whether a payload of this size needs a longer commit than the WAL's header allows now. The header must then be updated first. */
   #needsLongerCommits(bytes: number): boolean {
     const blocks = blocksFor(COMMIT_HEADER_BYTES + ENTRY_HEADER_BYTES + bytes);
     return this.#allowedBlocks < this.#options.largestCommitBlocks && blocks > this.#allowedBlocks;
@@ -364,7 +377,7 @@ export class GroupCommitWal implements Wal {
     return this.#allowing;
   }
 
-  /** The open commit if it has room for `bytes` more, else a new one. */
+  /** Returns the open commit if `bytes` more fit into it. Otherwise it opens a new commit. */
   #openCommitFor(bytes: number): Commit {
     const last = this.#commits.at(-1);
     if (last?.isOpen) {
@@ -395,7 +408,7 @@ export class GroupCommitWal implements Wal {
     return commit;
   }
 
-  /** Blocks from the head to the end of the data area. */
+  /** Returns the number of blocks between the WAL's head and the end of the device's data area, where the WAL wraps around. */
   #deviceLeft(): number {
     return this.capacityBlocks - (this.#headLsn % this.capacityBlocks);
   }
@@ -420,11 +433,12 @@ export class GroupCommitWal implements Wal {
 
   #pumpAfterAppend(commit: Commit): void {
     if (commit.usedBytes >= OPERATION_BYTES) this.#pumpAfterEvent();
-    // While the timer of the pace runs, the end of this turn would only find that the commit must wait.
+    // Normally the commit is submitted at the end of this event-loop turn. That attempt is skipped if the commit must wait anyway, and the
+    // pacing timer is already set to submit it.
     if (this.#paceTimer === undefined || this.#commits.at(-2)?.isSubmitted === false || !this.#isPaced(commit)) this.#deferPump();
   }
 
-  /** The device then writes while the rest of this turn's sockets are read. */
+  /** Submits commits right after the current event, so that the device writes while the event loop reads the other sockets of this turn. */
   #pumpAfterEvent(): void {
     if (this.#isPumpQueued) return;
     this.#isPumpQueued = true;
@@ -443,7 +457,7 @@ export class GroupCommitWal implements Wal {
     });
   }
 
-  /** Submits what the seal rule allows. */
+  /** Starts the writes of the waiting commits in LSN order, and stops at the first commit that must still wait. */
   #pump(): void {
     for (const commit of this.#commits) {
       if (this.#failure !== undefined || this.#writer.inFlight >= this.#options.writeDepth) return;
@@ -456,7 +470,10 @@ export class GroupCommitWal implements Wal {
     }
   }
 
-  /** The volume has no room for the write yet, or the remote side would not send it yet. */
+  /**
+   * Whether the commit must wait, because the volume is at its limit or the remote replica would not send it yet. If so, a timer is set to
+   * try again.
+   */
   #isPaced(commit: Commit): boolean {
     const { clock } = this.#options;
     const sideMs = commit.isOpen ? (this.sides?.getWaitMs(commit.usedBytes) ?? 0) : 0;
@@ -470,8 +487,11 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * A long commit waits while the one before it is on its way: a scan looks for what follows a damaged place no further than the header
-   * says. With a remote side every commit waits so, because the device's write depth does not bound what that side lacks.
+   * Whether the commit must wait because too many bytes would be in flight. Recovery searches only `maxInFlightBytes` beyond a broken
+   * commit, so it would miss a commit that was written further ahead.
+   *
+   * Without a remote replica, only large commits need this check, because the limit on concurrent writes bounds the ordinary ones. With a
+   * remote replica every commit needs it, because the replica can lag behind the device by any number of writes.
    */
   #isTooFarAhead(commit: Commit): boolean {
     const isBoundByDepth = this.sides === undefined && commit.blockCount <= this.#options.maxCommitBlocks;
@@ -522,7 +542,7 @@ export class GroupCommitWal implements Wal {
     this.#pump();
   }
 
-  /** Releases the prefix that the device and the remote side both have, commit by commit. */
+  /** Releases commits for acknowledgement in LSN order. It stops at the first commit that the device or the remote replica still lacks. */
   #releaseInOrder(isSideLast: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
     let oldest: Commit | undefined;
@@ -576,7 +596,7 @@ export class GroupCommitWal implements Wal {
   }
 }
 
-/** A rejection that does not end the process when nobody looks at it. */
+/** Returns a rejected promise that does not end the process with an unhandled rejection if the caller ignores it. */
 function rejected<T>(reason: unknown): Promise<T> {
   const promise = Promise.reject<T>(reason);
   promise.catch(() => undefined);

@@ -1,18 +1,17 @@
 /**
- * Reports a WAL device that hangs: it neither finishes an operation nor fails it. Amazon Linux lets the kernel wait for an NVMe volume
- * without end, so a broken volume looks like this. Nothing else would say why producing has stopped.
+ * Reports a WAL device that hangs, which means that an operation neither finishes nor fails. A broken volume looks like this on Amazon
+ * Linux, where the kernel waits for an NVMe volume for ever. Without this report, nothing would say why produce requests have stopped.
  *
- * The watch stands above the device interface, so it sees every implementation, and all that the WAL does with its
- * device: opening, header, recovery, commits and reads. It ends nothing by itself. What hangs may still succeed, and
- * a process cannot end either before the kernel gives back its writes.
+ * The watch wraps the device interface, so it sees every operation of every kind of device. It only reports, and aborts nothing. A hanging
+ * operation may still succeed, and the process could not exit anyway before the kernel returns its writes.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { WalDevice } from "./wal-device.ts";
 
 /**
- * Far above what a healthy volume needs, and well below a producer's timeout. The alert rule and docs/alerts.md
- * use the same number.
+ * A device operation counts as hanging after this time. It is far above what a healthy volume needs, and well below a producer's timeout.
+ * The alert rule and docs/alerts.md use the same number.
  */
 export const HANG_MS = 5_000;
 
@@ -26,17 +25,17 @@ interface Operation {
 export interface HangWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Left out by commands, which nobody scrapes. */
+  /** Command-line tools leave this out, because nobody scrapes their metrics. */
   readonly metrics?: Metrics;
 }
 
 export class HangWatch {
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** Oldest first. */
+  /** The device operations that have begun and not finished, oldest first. */
   readonly #unfinished = new Set<Operation>();
   #timer: TimerHandle | undefined;
-  /** The operation that was reported. */
+  /** The operation that was logged as hanging. It is cleared when the device responds again. */
   #reported: Operation | undefined;
 
   constructor({ clock, logger, metrics }: HangWatchOptions) {
@@ -54,19 +53,19 @@ export class HangWatch {
     );
   }
 
-  /** For /readyz; undefined while the device finishes what it is given. */
+  /** Describes the hanging operation for the /readyz endpoint. It is undefined while no operation hangs. */
   get problem(): string | undefined {
     const [oldest] = this.#unfinished;
     return oldest === undefined || this.#ageOf(oldest) < HANG_MS ? undefined : this.#describe(oldest);
   }
 
-  /** The age of the oldest unfinished operation. 0: there is none. */
+  /** The age of the oldest unfinished device operation, or 0 if there is none. */
   get hangMs(): number {
     const [oldest] = this.#unfinished;
     return oldest === undefined ? 0 : this.#ageOf(oldest);
   }
 
-  /** The same device, watched. */
+  /** Wraps the device, so that its reads, writes and flushes are watched for hangs. */
   watch(device: WalDevice): WalDevice {
     return {
       get description() {
@@ -92,7 +91,9 @@ export class HangWatch {
     }
   }
 
-  /** One timer, set only while something is unfinished: a busy device costs one call in HANG_MS. */
+  /**
+   * Logs an error if the oldest device operation hangs. All operations share one timer, so a busy device costs about one call in HANG_MS.
+   */
   readonly #look = (): void => {
     this.#timer = undefined;
     const [oldest] = this.#unfinished;
@@ -106,7 +107,7 @@ export class HangWatch {
     this.#logger.error("wal.device-hung", this.#describe(oldest), { operation: oldest.kind, unfinished: this.#unfinished.size });
   };
 
-  /** The device responds again when nothing old is left. */
+  /** Logs that the device responds again, once no unfinished operation is older than HANG_MS. */
   #noteProgress(reported: Operation): void {
     const [oldest] = this.#unfinished;
     if (oldest !== undefined && this.#ageOf(oldest) >= HANG_MS) return;

@@ -20,7 +20,10 @@ export class HeaderNotes {
     this.#header = header;
   }
 
-  /** Resolves when a note of this slot or a higher one is durable. Rejects with the device's Trouble; the note is then forgotten. */
+  /**
+   * Records a metadata log entry's number (`slot`) and hash in the WAL's header. Resolves when the header durably names this entry or a
+   * later one. If the write fails, it rejects with the device's Trouble and is not retried.
+   */
   note(slot: number, hash: string): Promise<void> {
     const newest = this.#next?.metadataSlot ?? this.#header.metadataSlot;
     if (newest === undefined || slot > newest.slot) this.#next = { ...this.#next, metadataSlot: { slot, hash } };
@@ -29,7 +32,10 @@ export class HeaderNotes {
     return this.#writing;
   }
 
-  /** Resolves when both copies say it: the next recovery must know before a longer commit is written. Rejects with the device's Trouble. */
+  /**
+   * Writes higher limits for the size of commits to both header copies. They must be durable before a longer commit is written, because
+   * recovery relies on them. Rejects with the device's Trouble if a write fails.
+   */
   async allowCommits(limits: Pick<WalHeader, "maxCommitBlocks" | "maxInFlightBytes">): Promise<void> {
     for (let copy = 0; copy < HEADER_COPIES; copy++) {
       this.#next = { ...this.#next, ...limits };

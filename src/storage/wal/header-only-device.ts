@@ -19,7 +19,7 @@ export class HeaderOnlyDevice implements WalDevice {
     if (deviceOffset < this.#headers.length) this.#headers.set(bytes, deviceOffset);
   }
 
-  /** Everything behind the header is blank. */
+  /** Returns the stored header blocks, and zeros for everything after them. */
   async read(deviceOffset: number, lengthBytes: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(lengthBytes);
     bytes.set(this.#headers.subarray(deviceOffset, deviceOffset + lengthBytes));

@@ -7,14 +7,16 @@ import { decodeHeader, encodeHeader, HEADER_COPIES, SIDES_HEADER_VERSION, type W
 export type ReadHeaderResult =
   | {
       readonly kind: "valid";
-      readonly header: WalHeader /** The other copy is neither valid nor blank. */;
+      readonly header: WalHeader;
+      /** True if one of the two header copies is damaged, so that `header` comes from the other one. */
       readonly oneCopyDamaged: boolean;
     }
   | { readonly kind: "blank" };
 
 /**
- * Rejects with Trouble "wal-newer-format" when either copy was written by a later version, "wal-header-damaged" when a copy bears our magic
- * and none is whole. "blank" only when neither copy is ours.
+ * Reads both copies of the WAL's header, and returns the newest intact one. The result is "blank" only if neither copy has Weir's magic
+ * bytes. Rejects with Trouble "wal-newer-format" if a later version wrote either copy. Rejects with "wal-header-damaged" if a copy has the
+ * magic bytes but neither is intact.
  */
 export async function readHeader(device: Pick<WalDevice, "description" | "read">, crc32c: Crc32c): Promise<ReadHeaderResult> {
   const bytes = await device.read(0, HEADER_COPIES * WAL_BLOCK_BYTES);
@@ -44,8 +46,11 @@ export async function readHeader(device: Pick<WalDevice, "description" | "read">
 export const DEVICE_TAKEN = "wal-device-taken";
 
 /**
- * Resolves if the device still holds this opening of the WAL. Every opening raises the epoch, also one by an evacuator on another machine.
- * Reads of a block device bypass the page cache. Rejects with Trouble DEVICE_TAKEN, or with the failure of the read.
+ * Checks that nobody else has opened the WAL since this broker did. Every opening raises the epoch in the header, also during a failover on
+ * another machine. For example, this broker opened epoch 4 and now reads epoch 5, so it has lost the volume. Reads of a block device bypass
+ * the page cache, so the header is never stale.
+ *
+ * Rejects with Trouble DEVICE_TAKEN if the volume is lost, or with the error of the read.
  */
 export async function confirmHeader(
   device: Pick<WalDevice, "description" | "read">,
@@ -64,19 +69,24 @@ export async function confirmHeader(
   });
 }
 
-/** Something that a later release wrote is rejected; it is neither skipped nor called damaged. */
+/** Builds the error for WAL data that a later release wrote. Such data is rejected, and never skipped or reported as damage. */
 export function newerFormat(device: Pick<WalDevice, "description">, what: string): Trouble {
   return mistake("wal-newer-format", `WAL ${device.description} ${what}`, "run the version that wrote it, or a later one");
 }
 
-/** Writes the next generation, to the copy whose turn it is; returns the header as written. */
+/**
+ * Writes the header with its generation raised by one. The two copies on the device are overwritten in turn. Returns the header as written.
+ */
 export async function writeNextHeader(device: WalDevice, crc32c: Crc32c, header: WalHeader): Promise<WalHeader> {
   const next = { ...header, generation: header.generation + 1 };
   await device.write(encodeHeader(next, crc32c), (next.generation % HEADER_COPIES) * WAL_BLOCK_BYTES);
   return next;
 }
 
-/** Writes both copies, one after the other: for what must not be forgotten when one copy is lost (claim, epoch). */
+/**
+ * Writes both header copies, one after the other. Use it for changes that must survive the loss of one copy, such as the owner and the
+ * epoch.
+ */
 export async function writeBothHeaders(device: WalDevice, crc32c: Crc32c, header: WalHeader): Promise<WalHeader> {
   return writeNextHeader(device, crc32c, await writeNextHeader(device, crc32c, header));
 }

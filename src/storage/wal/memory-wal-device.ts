@@ -1,4 +1,4 @@
-/** A WAL device in memory: `wal=memory:` and tests. "Durable" as long as the process; a write lands as a whole. */
+/** A WAL device in memory, for `wal=memory:` and for tests. Its data lasts only as long as the process, and a write is never torn. */
 import { assert } from "../../base/assert.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 
@@ -7,7 +7,7 @@ export class MemoryWalDevice implements WalDevice {
   readonly capacityBytes: number;
   readonly #bytes: Uint8Array;
 
-  /** Begins with a copy of `image` when one is given. */
+  /** Creates a device that is filled with zeros, or that begins with a copy of `image` if one is given. */
   constructor(capacityBytes: number, image?: Uint8Array) {
     assert(capacityBytes > 0 && capacityBytes % WAL_BLOCK_BYTES === 0, `capacity is not whole blocks: ${capacityBytes}`);
     this.description = `memory: (${capacityBytes} bytes)`;

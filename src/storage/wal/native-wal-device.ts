@@ -13,40 +13,47 @@ import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 
 export interface OpenNativeWalOptions {
   readonly path: string;
-  /** `block` rejects a regular file and the other way round, so that a mistyped path is not taken for a device. Undefined takes either. */
+  /**
+   * What `path` must be: a regular file or a block device. The other kind is rejected, which catches a mistyped path. Undefined accepts
+   * both.
+   */
   readonly kind?: "file" | "block";
-  /** Make a missing file, with its folder, of this size (a multiple of WAL_BLOCK_BYTES). Never for `block`. */
+  /**
+   * If the file is missing, it is created with this size, a multiple of WAL_BLOCK_BYTES. Its folder is created too. A block device ignores
+   * this.
+   */
   readonly createSizeBytes?: number;
-  /** Writes in flight at most; 1..64. */
+  /** The most writes that may be in flight at once, from 1 to 64. */
   readonly writeDepth: number;
-  /** Default `auto`. An `aio` that does not work here is rejected. */
+  /** How writes are sent to the kernel. The default is `auto`. With `aio`, opening fails if Linux AIO does not work on this machine. */
   readonly writeMethod?: WriteMethod;
-  /** Look, do not touch: no lock, no write. For `weir wal inspect` and `verify`. */
+  /** Opens the device without locking it and without write access, as `weir wal inspect` and `weir wal verify` need. */
   readonly readOnly?: boolean;
 }
 
 /**
- * Resolves when the first block has been read, or cannot be. Opening and inspecting a device read it on the event
- * loop's thread: on one that hangs, no signal would be handled and nothing logged. This read waits on another thread,
- * so it comes first.
+ * Waits until the device responds, by reading its first block on another thread. It also resolves if the read fails.
+ *
+ * Call it before opening or inspecting the device, because those calls read on the event loop's thread. A hanging device would block that
+ * thread, so the process would handle no signal and log nothing.
  */
 export async function awaitWalDevice(addon: Pick<Addon, "mapRing">, path: string): Promise<void> {
-  // O_NONBLOCK: what is no device at all, such as a pipe, does not hold this up.
+  // O_NONBLOCK keeps the open call from blocking if the path is no device at all, but for example a named pipe.
   const openWith = (flags: number): ReturnType<typeof open> => open(path, constants.O_RDONLY | constants.O_NONBLOCK | flags);
   try {
-    // Without O_DIRECT where the file system has none: then the cache may answer the read, but not the sync.
+    // Some file systems do not support O_DIRECT. The page cache may then serve the read, but the sync below still reaches the device.
     await using file = await openWith(constants.O_DIRECT).catch(() => openWith(0));
-    // Opening a file syncs it, too.
+    // Opening a WAL file later syncs it, which could hang too. So the sync is tried here first.
     await file.datasync();
     await file.read(addon.mapRing(WAL_BLOCK_BYTES), 0, WAL_BLOCK_BYTES, 0);
   } catch {
-    // Whoever opens the device finds the same and can say what it means.
+    // The error is ignored here. The code that opens the device next gets the same error, and reports it with a remedy.
   }
 }
 
 /**
- * Opens and, unless read-only, locks. Throws Trouble: wal-device-busy, wal-device-mounted, wal-device-missing, wal-device-denied,
- * wal-device-unsuitable, wal-device-full, wal-device-io, wal-aio-refused.
+ * Opens the WAL device, and locks it unless `readOnly` is set. On failure it throws a Trouble with one of these codes: wal-device-busy,
+ * wal-device-mounted, wal-device-missing, wal-device-denied, wal-device-unsuitable, wal-device-full, wal-device-io, wal-aio-refused.
  */
 export function openNativeWalDevice(addon: Addon, options: OpenNativeWalOptions): NativeWalDevice {
   const { path, kind, createSizeBytes, writeDepth, writeMethod = "auto", readOnly = false } = options;
@@ -69,7 +76,10 @@ function refuseOtherKind(path: string, kind: "file" | "block" | undefined): void
   throw new Trouble({ ...unsuitable, message: `wal=${kind}:${path} cannot be opened: it is not ${expected}` });
 }
 
-/** What lies on `path` and who uses it, without opening it for writing. Throws the same Troubles; a missing path is no error. */
+/**
+ * Reports what `path` contains and who uses it, without opening it for writing. A missing path is no error. Other failures throw the same
+ * Troubles as `openNativeWalDevice`.
+ */
 export function inspectWalDevice(addon: Addon, path: string): DeviceInspection {
   try {
     return addon.inspectDevice(path);
@@ -184,7 +194,7 @@ const verdicts: Readonly<Record<string, Verdict>> = {
   ENXIO: missing,
   ENODEV: missing,
   NOT_A_DEVICE: unsuitable,
-  // A loop device or a network block device has no bytes until it is attached.
+  // A loop device or a network block device has size 0 until it is attached, so this error may go away by itself.
   TOO_SMALL: { ...unsuitable, mayBeLate: true },
   EISDIR: unsuitable,
   AIO_REFUSED: noAio,
@@ -196,7 +206,10 @@ const verdicts: Readonly<Record<string, Verdict>> = {
   EFBIG: full,
 };
 
-/** Errors of the addon and of node:fs carry a `code`; anything else is a bug and passes as it is. `opened`: the path, if its opening has failed. */
+/**
+ * Turns an error of the native addon or of node:fs into a Trouble with a remedy. An error without a `code` is a bug, and is returned
+ * unchanged. `opened` is the device's path, and is given only if opening it has failed.
+ */
 function toTrouble(error: unknown, what: string, opened?: string): unknown {
   if (error instanceof Trouble || !isCoded(error)) return error;
   const verdict = verdicts[error.code] ?? failed;

@@ -1,10 +1,11 @@
 /**
- * Opens a WAL: header, claim, recovery scan, new epoch, in this order:
+ * Opens a WAL in four steps:
  *
- * 1. the newest valid header copy; reject what is foreign, newer, damaged, or at odds with the metadata log;
- * 2. the scan from the committed position;
- * 3. flush: what the scan saw may so far have been only in the device's cache;
- * 4. claim and WAL epoch + 1, both header copies, durable; only then may anything be appended.
+ * 1. Read the newest valid copy of the header. Reject a WAL that belongs to another broker, has a newer format, has no intact header, or
+ *    contradicts the metadata log.
+ * 2. Scan the commits from the committed position on, below which all records are in the bucket.
+ * 3. Flush the device, because the scan may have read commits that were only in its volatile cache.
+ * 4. Write this broker as the owner, and the WAL epoch plus 1, to both header copies. Appends are allowed only once both are durable.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -30,18 +31,24 @@ import {
 
 const DEFAULT_WRITE_DEPTH = 4;
 const DEFAULT_FAIL_AFTER_MS = 30_000;
-/** A large batch fits the ring wherever the last commit ended, and leaves room for others. */
+/** A large batch may take at most a third of the memory ring. It then fits wherever the last commit ended, and leaves space for others. */
 const MAX_COMMIT_RING_FRACTION = 3;
-/** What a remote side may lack, beside one large batch. */
+/** The most bytes that may be in flight to the WAL's remote replica, in addition to one large batch. */
 const REMOTE_IN_FLIGHT_BYTES = 64 * 1024 * 1024;
 
-/** A WAL that holds nothing yet begins here. */
+/** The position at which a new, empty WAL begins. */
 export const BLANK_POSITION: WalPosition = { lsn: 0 as Lsn, predecessorChecksum: 0, walEpoch: 0 };
 
-/** What a new header says beyond the defaults, which are an unclaimed WAL on the whole device, without a remote side. */
+/**
+ * Optional fields for the header of a new WAL. By default the WAL has a random id, no owner and no remote replica, and uses the whole
+ * device.
+ */
 export type WalLayout = Partial<Pick<WalHeader, "walId" | "claimedBy" | "regionBlocks">>;
 
-/** Overwrites the header with that of a new WAL. Regions for replicas stay as they are. Rejects with Trouble "wal-device-too-small". */
+/**
+ * Formats the device as a new, empty WAL by overwriting its header. Replicas of other brokers' WALs on the device are not touched. Rejects
+ * with Trouble "wal-device-too-small" if a WAL does not fit.
+ */
 export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Random, layout: WalLayout = {}): Promise<WalHeader> {
   const capacityBlocks = capacityBlocksOf((layout.regionBlocks ?? 0) * WAL_BLOCK_BYTES || device.capacityBytes);
   if (capacityBlocks === 0) {
@@ -49,7 +56,7 @@ export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Rando
     const message = `WAL ${device.description} has ${device.capacityBytes} bytes; at least ${neededBytes} are needed`;
     throw mistake("wal-device-too-small", message);
   }
-  // Fence and scratch blocks too, so that nothing of an earlier use is taken for a fence.
+  // The reserved blocks between the header and the data area are zeroed too, so that old data there is never mistaken for a fence.
   await device.write(new Uint8Array((DATA_START_BLOCK - 2) * WAL_BLOCK_BYTES), 2 * WAL_BLOCK_BYTES);
   return writeBothHeaders(device, crc32c, {
     walId: randomUuid(random),
@@ -65,7 +72,10 @@ export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Rando
   });
 }
 
-/** See the file's header. Rejects with Troubles that name what is wrong and the remedy; the device is then as it was. */
+/**
+ * Opens and recovers the WAL, in the steps that the top of this file lists. If the WAL is not accepted, the device stays unchanged, and the
+ * Trouble names the cause and a remedy.
+ */
 export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
   const { device, crc32c, clock, logger } = options;
   const header = await readOrFormat(options);
@@ -130,7 +140,10 @@ function assertOwn(options: OpenWalOptions, header: WalHeader): void {
   throw mistake("wal-foreign", message, "give this broker its own device, or set node.id and the object store of the WAL's owner");
 }
 
-/** The WAL remembers how far the metadata log was; a log that is not there yet is an older copy of the bucket, or another one. */
+/**
+ * Rejects a bucket that is an older copy, or the wrong one. For example, the WAL's header has seen metadata log entry 500, but the log in
+ * the bucket ends at entry 480, or has another entry 500.
+ */
 function assertSlotNotBehind(options: OpenWalOptions, header: WalHeader): void {
   const seen = header.metadataSlot;
   if (seen === undefined || seen.slot < options.metadataSlot) return;
@@ -171,7 +184,10 @@ type CommitLimits = Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks" | 
 
 type ScanLimits = Pick<WalHeader, "maxInFlightBytes" | "maxCommitBlocks">;
 
-/** A device-only WAL raises them again when its first large batch comes. */
+/**
+ * Returns the size limits for the header of a WAL without a remote replica. They never shrink, because older commits may still be on the
+ * device. The WAL raises them again when its first large batch arrives.
+ */
 function raiseLimits(header: WalHeader, limits: CommitLimits): ScanLimits {
   return {
     maxInFlightBytes: Math.max(header.maxInFlightBytes, inFlightBytesOf(limits, limits.maxCommitBlocks)),
@@ -179,7 +195,10 @@ function raiseLimits(header: WalHeader, limits: CommitLimits): ScanLimits {
   };
 }
 
-/** The header of a remote side is written once, so it allows the largest commit from the start. */
+/**
+ * Returns the size limits for the header of a WAL with a remote replica. They allow the largest commit from the start, because the
+ * replica's header is written only once.
+ */
 function fixLimits(ring: MemoryRing, { largestCommitBlocks }: CommitLimits): ScanLimits {
   const inFlightBlocks = Math.min(REMOTE_IN_FLIGHT_BYTES / WAL_BLOCK_BYTES, Math.floor(ring.capacityBlocks / MAX_COMMIT_RING_FRACTION));
   return { maxInFlightBytes: (inFlightBlocks + largestCommitBlocks) * WAL_BLOCK_BYTES, maxCommitBlocks: largestCommitBlocks };

@@ -1,10 +1,13 @@
 /**
- * Reads record batches back from the WAL device. Adjacent ones come with one read, because a read costs as much as transferring tens of
- * KiB. The promises and buffers of single reads were also most of a broker's growth while it uploaded a backlog.
+ * Reads record batches back from the WAL device. Batches that lie close together are fetched with one read (a *span*), because a read costs
+ * as much as transferring tens of KiB. Fewer reads also need fewer promises and buffers while a broker uploads a backlog.
  *
- * Invariants: every payload is checked against its entry header before anybody sees it; at most READ_DEPTH spans of one call lie in memory,
- * and each is freed at once, unless `readOne` hands it on; all calls together read READING_BYTES at a time, however many partitions are
- * opened or read at once; when a call has settled, nothing of it is under way.
+ * These rules hold:
+ * - Every payload is checked against its entry header before the caller sees it.
+ * - One call has at most READ_DEPTH spans in memory, or SIDE_READ_DEPTH for a WAL replica. Each span is freed at once, unless `readOne`
+ *   hands it to the caller.
+ * - All calls together read at most READING_BYTES at a time, however many partitions are read.
+ * - When a call has resolved or rejected, none of its reads is still running.
  */
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -14,31 +17,40 @@ import type { OwnPayload, PayloadPlace, ReadPurpose, TakePayload } from "./wal.t
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import { decodeEntryHeader, deviceOffsetOf, ENTRY_HEADER_BYTES, type WalHeader } from "./wal-format.ts";
 
-/** A span with several payloads is at most this long. Rounded to whole blocks, it is still one operation for EBS. */
+/** The largest read that combines several payloads. Even when it is rounded to whole blocks, EBS counts it as one operation. */
 const SPAN_BYTES = 256 * 1024 - WAL_BLOCK_BYTES;
-/** For a catch-up on a volume that is fast or has no writes. A usual fetch of 1 MiB is then one read. */
+/**
+ * The largest combined read for a consumer that catches up, if the volume is fast or has no writes. A usual fetch of 1 MiB is then one
+ * read.
+ */
 const LONG_SPAN_BYTES = 5 * 256 * 1024 - WAL_BLOCK_BYTES;
-/** What is read needlessly between two payloads rather than with a read of its own. */
+/** Two payloads share one read if at most this many unneeded bytes lie between them. */
 export const GAP_BYTES = 32 * 1024;
 const READ_DEPTH = 2;
-/** For a sealed side, where a read may be a request to a bucket. */
+/** The number of parallel reads when a failover reads a WAL replica. It is high because each read may be a request to a bucket. */
 const SIDE_READ_DEPTH = 32;
 const READING_BYTES = 32 * 1024 * 1024;
-/** A shorter read counts as much, so that at most 1,024 are under way: the device's queue is limited too. */
+/**
+ * A read is charged at least this much against the memory limit. That allows at most 1,024 reads at once, which protects the device's
+ * queue.
+ */
 const MIN_CLAIM_BYTES = 32 * 1024;
 
 export interface PayloadReaderOptions {
   readonly device: Pick<WalDevice, "read" | "description">;
   readonly header: WalHeader;
   readonly crc32c: Crc32c;
-  /** Resolves when the volume has room for the read. */
+  /** Is called before each read, and resolves when the volume's IOPS and throughput limits allow that read. */
   readonly admit?: ((bytes: number, purpose: ReadPurpose) => Promise<void> | undefined) | undefined;
   readonly isShortRead?: (bytes: number) => boolean;
-  /** Throws Trouble "wal-range-gone" when the entry (its header included) is not on the device any more. */
+  /** Throws Trouble "wal-range-gone" if newer commits have overwritten any part of the entry, including its header. */
   readonly assertNotReused: (place: PayloadPlace) => void;
 }
 
-/** places[first..end), in one piece of the device. Addresses are bytes of the WAL's endless space. */
+/**
+ * One read from the device. It covers the requested payloads from index `first` up to, but not including, `end`. Its addresses count bytes
+ * since the start of the WAL, and do not wrap.
+ */
 interface Span {
   readonly first: number;
   end: number;
@@ -54,7 +66,7 @@ export class PayloadReader {
     this.#options = options;
   }
 
-  /** As `Wal.readAll`. */
+  /** Reads and verifies the payloads at `places`, and passes each one to `take`. `Wal.readAll` describes the contract. */
   async readAll(places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<void> {
     const isLong = purpose === "catch-up" && this.#options.isShortRead?.(LONG_SPAN_BYTES) === true;
     const spans = planSpans(places, this.#options.header.capacityBlocks * WAL_BLOCK_BYTES, isLong ? LONG_SPAN_BYTES : SPAN_BYTES);
@@ -76,16 +88,16 @@ export class PayloadReader {
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  /** As `Wal.readOne`. */
+  /** Reads and verifies one payload, and hands the read buffer to the caller. */
   async readOne(place: PayloadPlace): Promise<OwnPayload> {
     const [span] = planSpans([place], this.#options.header.capacityBlocks * WAL_BLOCK_BYTES, SPAN_BYTES) as [Span];
     const memory = await this.#readSpan(span, [place], () => {}, "catch-up");
     return { payload: memory.subarray(ENTRY_HEADER_BYTES), memory };
   }
 
-  /** Resolves to the checked bytes of the span, for the caller to free. */
+  /** Reads one range of the device, and verifies the payloads in it. The caller must free the returned buffer. */
   async #readSpan(span: Span, places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<Uint8Array> {
-    // Before memory is claimed: catch-up reads that wait must not keep it from uploads.
+    // The read waits for the volume before it claims memory. Otherwise waiting consumer reads could hold the memory that uploads need.
     await this.#options.admit?.(blocksOf(span) * WAL_BLOCK_BYTES, purpose);
     const lease = await this.#reading.acquire(Math.max(span.endAddress - span.startAddress, MIN_CLAIM_BYTES));
     try {
@@ -116,7 +128,10 @@ export class PayloadReader {
     }
   }
 
-  /** The entry at bytes[start..) is the one that the caller knows. */
+  /**
+   * Throws Trouble "wal-damaged" unless the entry at `start` has the expected partition, leader epoch, base offset and length, and valid
+   * checksums.
+   */
   #check({ location, stream, leaderEpoch, baseOffset }: PayloadPlace, bytes: Uint8Array, start: number): void {
     const { crc32c, device } = this.#options;
     const header = decodeEntryHeader(bytes, start, crc32c);
@@ -139,7 +154,7 @@ function blocksOf({ startAddress, endAddress }: Span): number {
   return Math.ceil(endAddress / WAL_BLOCK_BYTES) - Math.floor(startAddress / WAL_BLOCK_BYTES);
 }
 
-/** The address of the entry's header. */
+/** Returns where the entry's header begins, in bytes since the start of the WAL. */
 function addressOf({ location }: PayloadPlace): number {
   return location.lsn * WAL_BLOCK_BYTES + location.offset - ENTRY_HEADER_BYTES;
 }

@@ -1,11 +1,12 @@
 /**
- * Writes zeros ahead of the head during the first lap of a WAL file (docs/decisions/0003). The first durable write into an allocated block
- * also changes the file system's metadata, which doubles the device operations of a small commit. One large write pays that for many
- * commits.
+ * Writes zeros ahead of the WAL's head during the first pass over a WAL file (docs/decisions/0003). The first durable write into an
+ * allocated block also changes the file system's metadata, which doubles the device operations of a small commit. One large write of zeros
+ * pays that cost once for many commits.
  *
- * Invariants:
- * - Zeros are written only above the head and only in the first lap, where nothing acknowledged can lie.
- * - A commit is not submitted while zeros are being written to one of its blocks (`isInTheWay`). The zeros could land after it.
+ * Two rules keep the zeros from destroying records:
+ * - Zeros are written only ahead of the head, and only in the first pass, where no acknowledged record can be.
+ * - A commit waits while zeros are being written to one of its blocks (`isInTheWay`). For example, zeros are in flight to blocks 200 to
+ *   327. A commit for blocks 198 to 201 waits, because the zeros could reach the disk after it.
  */
 import { assert } from "../../base/assert.ts";
 import type { Lsn } from "../types.ts";
@@ -13,18 +14,21 @@ import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import { deviceOffsetOf, type WalHeader } from "./wal-format.ts";
 
 const PIECE_BLOCKS = 128;
-/** A piece begins at least so far above the head, so that it is finished before a commit needs its place. */
+/** Zeros are written at least this many blocks ahead of the WAL's head, so that they usually finish before a commit needs those blocks. */
 const DISTANCE_BLOCKS = 64;
 const AHEAD_BLOCKS = 512;
-/** Zeros double the bytes that are written. That pays only while commits are small. */
+/**
+ * Zeros are written ahead only while commits have at most this many blocks. Zeros double the bytes written, which pays only for small
+ * commits.
+ */
 const SMALL_COMMIT_BLOCKS = 8;
-/** A WAL that is hardly used is left alone. */
+/** Zeros are written ahead only after this many small commits in a row, so a WAL that is hardly used gets none. */
 const SMALL_COMMITS_IN_A_ROW = 16;
 
 export interface PrewriterOptions {
   readonly device: Pick<WalDevice, "write">;
   readonly header: WalHeader;
-  /** Where the first lap begins, for a WAL replica. Default: 0. */
+  /** The LSN at which the first pass over the file begins. The default is 0, but a WAL replica may begin later. */
   readonly firstLsn?: Lsn;
   readonly onBegun: (bytes: number) => void;
   readonly onSettled: () => void;
@@ -34,7 +38,7 @@ export class Prewriter {
   readonly #options: PrewriterOptions;
   #zeros: Uint8Array | undefined;
   #smallCommits = 0;
-  /** End of the last piece. */
+  /** The LSN at which the latest write of zeros ends. */
   #writtenLsn = 0;
   #piece: { readonly lsn: number; readonly settled: Promise<void> } | undefined;
   #hasFailed = false;
@@ -43,12 +47,14 @@ export class Prewriter {
     this.#options = options;
   }
 
-  /** Whether a commit that ends at `endLsn` must wait for `onSettled`. */
+  /** Whether a commit that ends at `endLsn` could overlap the zeros that are being written. Such a commit must wait for `onSettled`. */
   isInTheWay(endLsn: Lsn): boolean {
     return this.#piece !== undefined && endLsn > this.#piece.lsn;
   }
 
-  /** A commit of `blocks` was submitted. Everything that has been appended lies below `headLsn`. */
+  /**
+   * Is called after each commit is submitted, and may start the next write of zeros. Everything that was appended must lie below `headLsn`.
+   */
   noteCommit(blocks: number, headLsn: Lsn): void {
     this.#smallCommits = blocks <= SMALL_COMMIT_BLOCKS ? this.#smallCommits + 1 : 0;
     if (this.#smallCommits < SMALL_COMMITS_IN_A_ROW || this.#piece !== undefined || this.#hasFailed) return;
@@ -75,7 +81,8 @@ export class Prewriter {
     const settled = device
       .write(zeros, deviceOffsetOf(lsn, header))
       .catch(() => {
-        // Nothing depends on the zeros. If the device is failing, the commits report it.
+        // A failed write of zeros is harmless, so it only turns the prewriter off. If the device is failing, the writes of commits report
+        // that.
         this.#hasFailed = true;
       })
       .then(() => {

@@ -1,9 +1,10 @@
 /**
- * Tells a WAL device with a bad block from one that is lost. When reads have only failed for a while, the header is read. If it is this
- * WAL's, the failed reads are retried. If it is another one, or unreadable for `failAfterMs`, the broker must stop, even if it is idle:
- * what it acknowledged could never be uploaded.
+ * Distinguishes a WAL device with a bad block from a device that is lost. When all reads have failed for 5 s, the WAL's header is read:
+ * - If the header is this WAL's, only some blocks are bad, and the callers keep retrying their reads.
+ * - If the header is another WAL's, or stays unreadable for `failAfterMs`, the device is lost. The broker must stop even if it is idle,
+ *   because it could never upload the records that it has acknowledged.
  *
- * Nothing is read while reads succeed, or while there are none: what lies on the device alone is read for its upload within
+ * The watch does not probe an idle device. It need not, because records that exist only on the device are read for their upload within
  * `upload.interval.ms`.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
@@ -13,29 +14,29 @@ import { readHeader } from "./header-store.ts";
 import type { WalDevice } from "./wal-device.ts";
 import type { WalHeader } from "./wal-format.ts";
 
-/** Reads fail for so long before the header is looked at, and between two looks. */
+/** The WAL's header is checked when reads have failed for this long, and then again at this interval. */
 const LOOK_EVERY_MS = 5_000;
 
 export interface ReadWatchOptions {
   readonly device: WalDevice;
-  /** As durable on the device: of this opening. */
+  /** The header that this broker wrote when it opened the WAL. The device must still have the same WAL id and epoch. */
   readonly header: WalHeader;
   readonly crc32c: Crc32c;
   readonly clock: Clock;
   readonly failAfterMs: number;
-  /** The header cannot be read either: said once, until `onReadable`. */
+  /** Is called when even the WAL's header cannot be read. It is not called again until after `onReadable`. */
   readonly onUnreadable: (reason: string) => void;
-  /** A read succeeds again, the header's or another one. */
+  /** Is called when any read succeeds again after the WAL's header was unreadable. */
   readonly onReadable: () => void;
-  /** Once; nothing is watched any more. */
+  /** Is called once, when the device counts as lost. The watch has stopped by then. */
   readonly onLost: (trouble: Trouble) => void;
 }
 
 export class ReadWatch {
   readonly #options: ReadWatchOptions;
-  /** When reads began to fail; undefined: the last one succeeded. */
+  /** When reads began to fail. It is undefined if the last read succeeded. */
   #failingSinceMs: number | undefined;
-  /** A read has failed since the header was looked at. */
+  /** True if a read has failed since the last check of the WAL's header began. */
   #hasFailedAgain = false;
   #isHeaderUnreadable = false;
   #timer: TimerHandle | undefined;
@@ -49,7 +50,7 @@ export class ReadWatch {
     return this.#options.device.description;
   }
 
-  /** The device's read; how it ends is noted. */
+  /** Reads from the device, and records whether the read succeeded or failed. */
   async read(deviceOffset: number, lengthBytes: number): Promise<Uint8Array> {
     try {
       const bytes = await this.#options.device.read(deviceOffset, lengthBytes);
@@ -100,8 +101,8 @@ export class ReadWatch {
       this.#lose(`reads fail, and the device now holds ${found} instead of WAL ${header.walId} of epoch ${header.walEpoch}`);
       return;
     }
-    // A bad place: whoever reads it says so, and tries again. The device is looked at again for as long as that fails and nothing else is
-    // read.
+    // The header is intact, so only some blocks are bad. The callers report their failed reads and retry them. The header is checked again
+    // for as long as those reads fail and no other read succeeds.
     this.#noteReadable();
     this.#failingSinceMs = this.#hasFailedAgain ? clock.monotonicMs() : undefined;
     if (this.#hasFailedAgain) this.#lookLater();

@@ -1,11 +1,12 @@
 /**
- * Reserves space in the WAL and its memory buffer before an append, in order of arrival. It counts the worst case, each entry alone in a
- * commit, so a reserved append never waits. The unused rest is returned at the append.
+ * Reserves space on the WAL device and in its memory ring before an append, in order of arrival. A reservation assumes the worst case, in
+ * which each entry is alone in a commit. So an append with a reservation never waits. It returns the space that it did not need.
  *
- * Invariant: held + reserved + slack <= capacity, for ring and device both. The slack covers what is lost where a commit would wrap.
+ * For both the ring and the device, used + reserved + slack never exceeds the capacity. The slack covers the space that is wasted because a
+ * commit cannot wrap around the end.
  *
- * Few large batches, which have a commit of their own, are in flight at a time: whatever is appended behind one is acknowledged
- * after it.
+ * A large batch gets a commit of its own. Only two large batches are in flight at a time, because everything that is appended after them
+ * has to wait for them.
  */
 import { assert } from "../../base/assert.ts";
 import { nonRetryable, type Trouble } from "../../base/trouble.ts";
@@ -15,20 +16,22 @@ import type { Reservation } from "../types.ts";
 import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 import { COMMIT_HEADER_BYTES, ENTRY_HEADER_BYTES } from "./wal-format.ts";
 
-/** One is being written, and one waits, so that the device need not. */
+/** The most large batches in flight at once. With two, the next batch is ready when the device finishes the first. */
 const MAX_LARGE_BATCHES = 2;
 
 export interface RoomLimits {
-  /** Blocks that reservations may take of the ring and of the device at most, slack left out. */
+  /**
+   * The most blocks that appends and reservations together may take in the memory ring. `deviceBlocks` is the same limit for the device.
+   */
   ringBlocks(): number;
   deviceBlocks(): number;
   readonly maxPayloadBytes: number;
-  /** A longer payload is a large batch. */
+  /** A payload above this size counts as a large batch, which gets a commit of its own. */
   readonly smallPayloadBytes: number;
-  /** Blocks in use now, without reservations. */
+  /** The blocks of the memory ring that appended data occupies now. Reservations are not counted. */
   heldRingBlocks(): number;
   heldDeviceBlocks(): number;
-  /** Large batches that are appended and not durable. */
+  /** How many large batches are appended and not yet durable. */
   heldLargeBatches(): number;
 }
 
@@ -41,7 +44,10 @@ interface Waiter {
   reject(reason: unknown): void;
 }
 
-/** Blocks that `entries` entries with `bytes` of payload together take at most. */
+/**
+ * Returns the most blocks that `entries` entries can take if their payloads total `bytes`. At worst, each entry is alone in a padded
+ * commit.
+ */
 export function worstCaseBlocks(bytes: number, entries: number): number {
   return entries === 0 ? 0 : entries + Math.ceil((bytes + entries * (COMMIT_HEADER_BYTES + ENTRY_HEADER_BYTES)) / WAL_BLOCK_BYTES);
 }
@@ -62,7 +68,9 @@ class RoomReservation implements Reservation {
     this.#entriesLeft = entries;
   }
 
-  /** Turns the room for one entry back to the pool right before the entry takes its blocks. */
+  /**
+   * Gives up the reserved space of one entry. It is called directly before the append, which then takes the blocks that it really needs.
+   */
   spend(payloadBytes: number): void {
     assert(!this.#released, "append under a released reservation");
     assert(this.#entriesLeft > 0 && payloadBytes <= this.#bytesLeft, "reservation exceeded", payloadBytes, this.#bytesLeft);
@@ -104,7 +112,9 @@ export class Reservations {
     return this.#reservedBlocks;
   }
 
-  /** The first waiter waits for device room (uploads), not only for ring memory (writes). */
+  /**
+   * True if the next waiting reservation lacks space on the device, which only an upload can free. A lack of ring memory does not count.
+   */
   get isWaitingForDevice(): boolean {
     const next = this.#line.next(this.#mayGo);
     return next !== undefined && !this.#deviceFits(next.blocks);
@@ -149,7 +159,7 @@ export class Reservations {
     this.#reservedLarge -= 1;
   }
 
-  /** To be called whenever room appears. */
+  /** Grants the waiting reservations that fit now, in order. Call it whenever space was freed. */
   admitWaiting(): void {
     for (let next = this.#line.next(this.#mayGo); next !== undefined && this.#fits(next.blocks); next = this.#line.next(this.#mayGo)) {
       this.#line.remove(next);
@@ -157,7 +167,7 @@ export class Reservations {
     }
   }
 
-  /** All waiters and later callers get `trouble`. */
+  /** Rejects all waiting and all future reservations with `trouble`. */
   close(trouble: Trouble): void {
     this.#closed ??= trouble;
     for (const waiter of this.#line.clear()) waiter.reject(this.#closed);
@@ -179,7 +189,7 @@ export class Reservations {
 
   readonly #mayGo = ({ isLarge }: Waiter): boolean => this.#fitsShare(isLarge);
 
-  /** Now, without overtaking anybody. */
+  /** Whether a new reservation can be granted at once: it fits, and no waiting reservation has to go first. */
   #mayHave(blocks: number, isLarge: boolean): boolean {
     return this.#line.letsPass(isLarge, this.#mayGo) && this.#fitsShare(isLarge) && this.#fits(blocks);
   }

@@ -1,19 +1,24 @@
 /**
- * Crash recovery of the WAL: follows the chain of commits and stops at the first break, so that neither old data nor a write beyond a hole
- * can return. Then it looks behind the break, as far as writes can have been in flight. If a later commit states that the break's position
- * was durable, that is damage, and the scan continues behind it.
+ * Crash recovery of the WAL. Each commit stores the checksum of the one before it, so the commits form a chain. The scan follows that chain
+ * up to the first break. Then it searches beyond the break, as far as writes can have been in flight.
  *
- * A commit continues the chain when: its place says its own LSN (no stale lap), WAL id matches, it names the checksum of its predecessor,
- * its epoch is not below the chain's and not above the header's, it keeps inside the data area, and its own checksum holds over every
- * written byte.
+ * Each commit also states the LSN below which everything was durable when it was written. That tells damage from the end of the log.
+ * Suppose that the commit at LSN 10 is unreadable, and the commit at LSN 12 is intact:
+ * - If commit 12 states a durable LSN of 10, both writes were in flight at the crash. Neither was acknowledged, so the log ends at 10.
+ * - If commit 12 states a durable LSN of 12, commit 10 was durable and is now damaged. The scan reports that, and continues at 12.
  *
- * A copy that its holder has closed says where it ends. The scan then stops there, and every break before that place is damage.
+ * A commit continues the chain only if all of this is true:
+ * - Its LSN is the expected one, so it is not left over from an earlier pass over the device.
+ * - It has this WAL's id, and the checksum of its predecessor.
+ * - Its epoch is not below its predecessor's, and not above the header's.
+ * - It ends inside the data area, and its own checksum matches.
  *
- * What it has read is kept in the ring, as far as that has room. The streams that are opened next, and the first upload, need all of it
- * again.
+ * The header of a closed WAL replica states where the replica ends. The scan stops there, and every break before that end is damage.
  *
- * Known limit: a flip in one of the last commits (those submitted before the next one became durable) cannot be distinguished from a torn
- * write. Only another side can tell (`sides/side-survey.ts`).
+ * The scanned commits are kept in the memory ring as far as they fit, because opening the partitions and the first upload need them again.
+ *
+ * There is one known limit. Damage to the very last commits looks like a torn write, because no later commit states that they were durable.
+ * Only a comparison with another replica can tell (`sides/side-survey.ts`).
  */
 import { assert } from "../../base/assert.ts";
 import { freeNow } from "../../base/buffer-pool.ts";
@@ -51,28 +56,33 @@ export interface ScanOptions {
   readonly crc32c: Crc32c;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Absent: only the entries' places are wanted. */
+  /** The memory ring in which the scan keeps the commits that it reads. Without it, the scan only reports where the entries are. */
   readonly ring?: MemoryRing;
 }
 
 export interface ScanResult {
   readonly entries: readonly RecoveredEntry[];
-  /** Where the chain goes on. */
+  /** The position after the last valid commit. The next commit is appended there. */
   readonly end: WalPosition;
-  /** Above `end` if remains of further commits lie there. They are torn writes, or damage. */
+  /**
+   * This LSN is above `end` if the scan saw remains of further commits after the end of the log. Such remains are torn writes or damage.
+   */
   readonly remainsEndLsn: number;
-  /** The commits prove that everything below it was released. */
+  /** The durable LSN that the last valid commit states. Everything below it may have been acknowledged to producers. */
   readonly releasedLsn: number;
   readonly commitCount: number;
   readonly damage: DamageReport | undefined;
 }
 
-/** A commit at its place, or why there is none. */
+/** The result of reading at one LSN: a valid commit, or the reason why there is none. */
 type CommitAt = { readonly header: CommitHeader; readonly bytes: Buffer } | { readonly reason: string };
 
 export class WalScanner {
   readonly #options: ScanOptions;
-  /** The window in memory: blocks from LSN #windowLsn; freed when the next is read, so nobody keeps a view of it across a read. */
+  /**
+   * The blocks that were last read from the device, beginning at `#windowLsn`. The next read frees this buffer, so no view of it may be
+   * kept across a read.
+   */
   #window: Buffer = Buffer.alloc(0);
   #windowLsn = 0;
   #startedMs = 0;
@@ -92,7 +102,7 @@ export class WalScanner {
     const gaps: { fromLsn: Lsn; toLsn: Lsn; reason: string }[] = [];
     let position = from;
     let [commitCount, releasedLsn] = [0, 0];
-    // One lap and no further: the place of the scan's start is never overwritten by what follows it.
+    // The scan goes around the circular device at most once, because the WAL never overwrites the position at which the scan starts.
     const lastLsn = Math.min(from.lsn + header.capacityBlocks, endLsn ?? Number.POSITIVE_INFINITY);
     for (;;) {
       const found = await this.#readCommit(position, lastLsn);
@@ -115,18 +125,22 @@ export class WalScanner {
     return { entries, end: position, remainsEndLsn: this.#remainsEndLsn, releasedLsn, commitCount, damage };
   }
 
-  /** Whether a scan from the committed position has met the history that the metadata log knows. An old snapshot of a volume has not. */
+  /**
+   * Whether the device holds the history that the metadata log knows, up to the position `committed`. It is false for an old snapshot of
+   * the volume, which ends before that position.
+   */
   async continues(committed: WalPosition, { commitCount }: ScanResult): Promise<boolean> {
     const { side, claimedBy, walEpoch } = this.#options.header;
     if (committed.lsn === 0 || commitCount > 0) return true;
-    // A remote side lacks the commit before its first one.
+    // A remote replica that begins exactly at the committed position cannot have the commit before it, so its header is compared instead.
     if (side?.first.lsn === committed.lsn && side.first.predecessorChecksum === committed.predecessorChecksum) return true;
     return claimedBy !== undefined && committed.walEpoch <= walEpoch && this.holdsCommitBefore(committed);
   }
 
   /**
-   * The device holds the commit that ends at `position`, by its header. Looks back as far as a commit was ever allowed to be long. What
-   * lies there is never overwritten while `position` is the committed one, so its absence means another history than the metadata log's.
+   * Whether the device holds the commit that ends at `position`, with the expected checksum and epoch. The search goes back by the length
+   * of the longest allowed commit. The WAL never overwrites the last commit before the committed position. If that commit is missing, the
+   * device has another history than the metadata log.
    */
   async holdsCommitBefore(position: WalPosition): Promise<boolean> {
     const { header } = this.#options;
@@ -140,14 +154,20 @@ export class WalScanner {
     return false;
   }
 
-  /** A commit of this WAL, of whatever lap, begins the data area: each lap begins with one. False: nothing was ever appended. */
+  /**
+   * Whether anything was ever appended to this WAL. The first data block tells, because every pass over the device begins with a commit
+   * there.
+   */
   async wasEverWritten(): Promise<boolean> {
     const { header, crc32c } = this.#options;
     const block = await this.#blocks(0, 1);
     return (decodeCommitHeader(block) ?? decodeNewerCommit(block, crc32c))?.walId === header.walId;
   }
 
-  /** A whole commit of this WAL that belongs at block `place` of the data area, of whatever lap: for `weir wal verify`. */
+  /**
+   * Returns the header of the intact commit of this WAL at block `place` of the data area, if there is one. The commit may be from any pass
+   * over the circular device. `weir wal verify` uses this.
+   */
   async readCommitAtPlace(place: number): Promise<CommitHeader | undefined> {
     const { header: wal, crc32c } = this.#options;
     const header = this.#decodeHeader(await this.#blocks(place, 1), place);
@@ -160,7 +180,7 @@ export class WalScanner {
     return resemblesCommit(await this.#blocks(position.lsn, 1), this.#options.header.walId, position);
   }
 
-  /** The commit that continues the chain at `position`, verified in full. */
+  /** Reads the commit at `position`, and verifies both its own checksum and that it follows the previous commit. */
   async #readCommit(position: WalPosition, lastLsn: number): Promise<CommitAt> {
     const found = await this.#readCommitAt(position.lsn, lastLsn);
     if ("reason" in found) return found;
@@ -169,7 +189,7 @@ export class WalScanner {
     return found;
   }
 
-  /** A whole commit of this WAL at `lsn`, whatever it follows. */
+  /** Reads and verifies the commit at `lsn`, without checking which commit it follows. */
   async #readCommitAt(lsn: number, lastLsn: number): Promise<CommitAt> {
     const { header: wal, crc32c } = this.#options;
     if (lsn >= lastLsn) return { reason: "the whole WAL was scanned" };
@@ -187,7 +207,10 @@ export class WalScanner {
     return { header, bytes };
   }
 
-  /** Throws Trouble "wal-newer-format" for a commit that a later release wrote to this place of this WAL. */
+  /**
+   * Decodes a commit header. Throws Trouble "wal-newer-format" if a later release wrote this commit in a format that this build cannot
+   * read.
+   */
   #decodeHeader(block: Buffer, lsn: number): CommitHeader | undefined {
     const header = decodeCommitHeader(block);
     if (header !== undefined) return header;
@@ -198,9 +221,12 @@ export class WalScanner {
   }
 
   /**
-   * Where the chain goes on behind a damaged stretch that begins at `broken`; undefined when nothing proves that there was anything. The
-   * proof is a whole commit of no earlier epoch that states a durable LSN above the break. From it back, the earliest commit whose chain
-   * leads to it is taken.
+   * Searches beyond an unreadable commit at `broken`, and returns the position at which the scan should continue. Returns undefined if
+   * nothing proves damage, so that `broken` is the end of the log.
+   *
+   * The proof is an intact commit, of the same or a later epoch, that states a durable LSN above the break. The scan continues at the
+   * earliest commit whose chain leads to that proof. For example, the break is at LSN 10, commits 11 and 12 are intact, and commit 12
+   * states that everything below 11 was durable. The scan continues at 11.
    */
   async #findBehind(broken: WalPosition, lastLsn: number): Promise<WalPosition | undefined> {
     const { header: wal } = this.#options;
@@ -228,8 +254,8 @@ export class WalScanner {
   }
 
   /**
-   * The first place from `lsn` on that the window does not show to hold no commit. Nearly all blocks behind the end of the log are passed
-   * over so.
+   * Returns the first LSN from `lsn` on at which a commit might begin, as far as the blocks in memory show. This cheap test skips nearly
+   * all blocks after the end of the log.
    */
   #skipBlank(lsn: number): number {
     const windowEnd = this.#windowLsn + this.#window.length / WAL_BLOCK_BYTES;
@@ -239,8 +265,8 @@ export class WalScanner {
   }
 
   /**
-   * Blocks [lsn, lsn + count) from the window; else the window is read again, in one large piece from `readFrom` on. None of it crosses the
-   * end of the data area.
+   * Returns `count` blocks from `lsn` on. If they are not in memory, one large read fetches them, beginning at `readFrom`. The blocks must
+   * not cross the end of the data area.
    */
   async #blocks(lsn: number, count: number, readFrom = lsn): Promise<Buffer> {
     const { device, header } = this.#options;
@@ -256,13 +282,15 @@ export class WalScanner {
     return this.#window.subarray(at, at + count * WAL_BLOCK_BYTES);
   }
 
-  /** Frees the window: what came from it is not looked at any more. It is read again where that is wanted. */
+  /** Frees the read buffer, which makes all views of it invalid. The scanner stays usable, and reads from the device again when needed. */
   close(): void {
     freeNow(this.#window);
     this.#window = Buffer.alloc(0);
   }
 
-  /** The commit's checksum holds, so an entry that makes no sense is a bug of the writer. */
+  /**
+   * Adds the entries of a commit to `into`. The commit's checksum has matched, so an invalid entry is a bug of the writer and not damage.
+   */
   #collectEntries(commit: CommitHeader, bytes: Buffer, into: RecoveredEntry[]): void {
     const { device, crc32c, ring } = this.#options;
     const ringBlock = commit.entryCount === 0 ? -1 : (ring?.keep(bytes) ?? -1);
@@ -301,7 +329,7 @@ function positionAfter(commit: CommitHeader): WalPosition {
   return { lsn: (commit.lsn + commit.blockCount) as Lsn, predecessorChecksum: commit.checksum, walEpoch: commit.walEpoch };
 }
 
-/** Streams of which an entry behind a gap does not go on where the one before the gap stopped. */
+/** Finds the partitions whose offsets jump across a damaged range, for example from 99 before the range to 120 after it. */
 function findDiscontinuities(entries: readonly RecoveredEntry[], gaps: DamageReport["gaps"]): DamageReport["streams"] {
   const found: { stream: RecoveredEntry["stream"]; expectedOffset: number; foundOffset: number }[] = [];
   const lastBefore = new Map<string, RecoveredEntry>();

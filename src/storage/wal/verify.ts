@@ -1,10 +1,12 @@
 /**
- * Reads a whole WAL without knowing where the metadata log stands, for `weir wal verify`: every commit of the data area in place order,
- * joined into runs by LSN and predecessor. The run of the highest epoch that ends last is the log's end; what is missing before it, in the
- * lap that the device can still hold and below what the log states to have been durable, is damage. Commits beyond the log's end are
- * leftovers of writes that a crash cut off from the chain.
+ * Checks a whole WAL for `weir wal verify`, without the metadata log. It reads every commit on the device, and joins commits that follow
+ * each other into runs. The run with the highest epoch, and then the highest LSN, is the newest.
  *
- * In a replica only the commits between its first position and its end count. Its region may still have others from an earlier side.
+ * A gap between two runs is damage if a commit states that the gap was durable. Otherwise the log ends at the gap, and the later commits
+ * are leftovers of writes that a crash interrupted. Runs that are more than the device's capacity behind the newest one are leftovers too.
+ *
+ * In a WAL replica, only the commits between its first position and its end count. The same space may still hold commits of an earlier
+ * replica.
  */
 import { type ScanOptions, WalScanner } from "./scan.ts";
 import type { CommitHeader, WalHeader } from "./wal-format.ts";
@@ -15,10 +17,10 @@ export interface VerifiedGap {
 }
 
 export interface VerifyReport {
-  /** Undefined: no commit at all. */
+  /** A summary of the valid commits in the WAL. It is undefined if the device holds no commit. */
   readonly log:
     | {
-        /** The oldest commit that the device still holds in an unbroken chain (or behind a gap) up to the end. */
+        /** The LSN of the oldest commit of the log that is still on the device. Damaged ranges may lie between it and the end. */
         readonly firstLsn: number;
         readonly endLsn: number;
         readonly firstEpoch: number;
@@ -79,7 +81,7 @@ export async function verifyWal(options: ScanOptions): Promise<VerifyReport> {
   };
 }
 
-/** A closed copy says where it ends. */
+/** Reports damage if the commits of a closed WAL replica stop before the end that its header states. */
 function findMissingEnd({ side }: WalHeader, last: Run | undefined): VerifiedGap[] {
   if (side?.endLsn === undefined) return [];
   const fromLsn = last?.endLsn ?? side.first.lsn;
@@ -94,7 +96,10 @@ function isNewer(run: Run, other: Run): boolean {
   return run.lastEpoch > other.lastEpoch || (run.lastEpoch === other.lastEpoch && run.endLsn > other.endLsn);
 }
 
-/** Memory grows with the number of breaks, not of commits. */
+/**
+ * Reads all commits, and joins those that follow each other into runs. Only a summary of each run is kept, so a large WAL needs little
+ * memory.
+ */
 async function collectRuns(options: ScanOptions): Promise<Run[]> {
   const scanner = new WalScanner(options);
   const runs: Run[] = [];

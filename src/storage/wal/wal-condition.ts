@@ -26,7 +26,7 @@ export class WalCondition {
     return this.#isFull;
   }
 
-  /** Called after each change of `state.kind`. */
+  /** Adds a listener that is called whenever the WAL's health changes, for example from "serving" to "full". */
   onChange(listener: (state: WalState) => void): void {
     this.#listeners.push(listener);
   }
@@ -66,7 +66,7 @@ export class WalCondition {
     this.#update();
   }
 
-  /** Final. */
+  /** Marks the WAL as failed. It never leaves that state. */
   noteFailed(trouble: Trouble): void {
     this.#failure = trouble;
     this.#update();

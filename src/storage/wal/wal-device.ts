@@ -2,19 +2,23 @@
 export const WAL_BLOCK_BYTES = 4096;
 
 export interface WalDevice {
-  /** One line for logs: path, kind, write strategy. */
+  /** Describes the device for log messages, with its path, its kind and the way it is written. */
   readonly description: string;
-  /** Usable bytes, a multiple of WAL_BLOCK_BYTES. */
+  /** The usable size of the device in bytes. It is a multiple of WAL_BLOCK_BYTES. */
   readonly capacityBytes: number;
   /**
-   * Durable write. `bytes.length` and `deviceOffset` are multiples of WAL_BLOCK_BYTES. `bytes` must not change until it settles. Resolves
-   * only when durable; writes in flight may complete in any order. Rejects with a Trouble; what then lies in the range is unknown, and the
-   * caller writes the same bytes again at the same place or fences itself.
+   * Writes `bytes`, and resolves only when they are durable. Their length and `deviceOffset` must be multiples of WAL_BLOCK_BYTES. The
+   * caller must not change `bytes` until the promise settles. Concurrent writes may complete in any order.
+   *
+   * A failed write rejects with a Trouble, and leaves unknown content in the range. The caller must then write the same bytes to the same
+   * place again, or stop acknowledging for good.
    */
   write(bytes: Uint8Array, deviceOffset: number): Promise<void>;
-  /** Private copy of the range. Any alignment. Rejects with a Trouble. */
+  /**
+   * Reads a range into a new buffer that belongs to the caller. The range need not be aligned. Rejects with a Trouble if the read fails.
+   */
   read(deviceOffset: number, lengthBytes: number): Promise<Uint8Array>;
-  /** Makes everything read so far durable too (a scan may have seen bytes that only the device's cache held). */
+  /** Flushes the device's cache. Recovery needs this, because it may have read commits that were only in that cache and not yet durable. */
   flush(): Promise<void>;
   close(): Promise<void>;
 }

@@ -1,17 +1,19 @@
 /**
- * What lies on a WAL device, byte by byte. This file owns the format; nothing else knows an offset. All integers are little-endian; a
- * 64-bit field holds a number below 2^53 (asserted when written, checked when read). Reserved bytes are zero.
+ * The format of a WAL device, byte by byte. No other file knows these offsets. All integers are little-endian. A 64-bit field holds a
+ * number below 2^53, which is asserted when it is written and checked when it is read. Reserved bytes are zero.
  *
- * Later versions: the header's version rises first, in both copies, before the first commit of a higher version or entry of a new kind is
- * written, because earlier releases check only the header. Reserved fields of the header stay unused under version 1: each release writes
- * the whole header. A commit of a later version keeps its first 48 bytes as below and has at byte 76 the CRC32C of the bytes before,
- * without its checksum (bytes 12 to 15). So a reader knows it for what it is, neither the end of the log nor damage. New kinds of commits
- * need a later version too.
+ * A later version of the format must follow these rules:
+ * - Earlier releases check only the header. So the version rises in both header copies before the first commit of a higher version, or the
+ *   first entry of a new kind, is written.
+ * - Reserved fields of the header stay unused under version 1, because each release rewrites the whole header and would erase them.
+ * - A commit of a later version keeps the first 48 bytes as drawn below. At byte 76 it has the CRC32C of the bytes before, without bytes 12
+ *   to 15. An older reader then recognizes it as newer, and does not mistake it for damage or for the end of the log.
+ * - A new kind of commit needs a later version too.
  *
  * Device, in blocks of 4096 bytes:
  *
  *   block 0, 1   two header copies, written in turn (generation mod 2), each durable before the next
- *   block 2      fence block: the epoch of a taker (a device that two machines can reach); zero here
+ *   block 2      fence block: reserved; formatting fills it with zeros
  *   block 3      scratch: what the device probe may write to
  *   block 4..15  reserved
  *   block 16..   data area of `capacityBlocks`: LSN n lies at block dataStartBlock + n mod capacityBlocks
@@ -36,7 +38,7 @@
  *   104  2   length of the cluster id, then up to 62 bytes of it (ASCII)
  *   168  2   length of the hash of that slot, then up to 86 bytes of it (ASCII); length 0: no slot seen yet
  *
- * Version 2 continues:
+ * Version 2 adds these fields. A "side" is a replica of the WAL, and its "holder" is the broker that stores it:
  *
  *   256  8   blocks of a region; the device then has four, the first for this WAL and the others for replicas of other WALs; 0: no regions
  *   264  8   side number, in the header of a remote side; 0 on the owner's device
@@ -45,7 +47,7 @@
  *   288  4   CRC32C of the commit before it
  *   292  1   1: this side is a replica that its holder has closed, and the next field counts
  *   293  3   reserved
- *   296  8   LSN up to which that copy is complete; nothing behind it was answered as durable
+ *   296  8   LSN up to which that copy is complete; nothing behind it was acknowledged as durable
  *
  * Commit (whole blocks; begins at LSN n; never crosses the end of the data area):
  *
@@ -56,7 +58,7 @@
  *   12   4   CRC32C of the written blocks with this field zero: names this commit in the chain
  *   16   16  WAL id
  *   32   8   WAL epoch
- *   40   8   LSN: its own place in the endless address space (what tells laps apart)
+ *   40   8   LSN: its block number since the WAL began, which tells it from commits of earlier passes over the device
  *   48   4   blocks it takes
  *   52   4   bytes used (header and entries, without padding)
  *   56   4   entries
@@ -72,7 +74,7 @@
  *   5    3   reserved
  *   8    16  topic id
  *   24   4   partition
- *   28   4   leader epoch (leader epoch)
+ *   28   4   leader epoch
  *   32   8   base offset
  *   40   8   last offset
  *   48   8   max timestamp, ms, signed (the only field that may be negative)
@@ -86,19 +88,19 @@ import { writeUuidBytes } from "../../base/uuid-bytes.ts";
 import type { Lsn, StreamId, WalPosition } from "../types.ts";
 import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 
-/** The version of commits, and of the header of a device-only WAL. */
+/** The format version of all commits, and of the header of a WAL that has no remote replica. */
 export const WAL_FORMAT_VERSION = 1;
-/** The version of the headers of a WAL with a remote side. It is the newest. */
+/** The header version of a WAL that has a remote replica. It is the newest version that this build can read. */
 export const SIDES_HEADER_VERSION = 2;
 export const HEADER_COPIES = 2;
 export const DATA_START_BLOCK = 16;
-/** A device with regions has one for its own WAL, and the others for WAL replicas. */
+/** A device that stores replicas of other brokers' WALs is divided into this many regions. The first region holds the device's own WAL. */
 export const REGION_COUNT = 4;
-/** The smallest device that is worth formatting: 64 blocks of data. */
+/** A device is too small to be a WAL if its data area would have fewer blocks of 4 KiB than this. */
 export const MIN_CAPACITY_BLOCKS = 64;
 export const COMMIT_HEADER_BYTES = 80;
 export const ENTRY_HEADER_BYTES = 64;
-/** A commit is at most this part of ring and device. */
+/** A commit may take at most a quarter of the device. A commit of several batches may also take at most a quarter of the memory ring. */
 export const MAX_COMMIT_FRACTION = 4;
 
 const HEADER_MAGIC = "WEIRWAL1";
@@ -113,7 +115,7 @@ const TWO_32 = 0x1_0000_0000;
 const ZERO_4 = new Uint8Array(4);
 
 export interface WalHeader {
-  /** 22-character base64url of 16 bytes. */
+  /** The WAL's id: 16 bytes, as 22 characters of base64url. */
   readonly walId: string;
   readonly generation: number;
   readonly claimedBy: { readonly clusterId: string; readonly nodeId: number } | undefined;
@@ -123,9 +125,15 @@ export interface WalHeader {
   readonly maxInFlightBytes: number;
   readonly maxCommitBlocks: number;
   readonly metadataSlot: { readonly slot: number; readonly hash: string } | undefined;
-  /** Absent for a device-only WAL. 0: the device has no regions for copies. */
+  /**
+   * The size in blocks of each region, if the device is divided to store other brokers' WAL replicas, and 0 if it is not divided. The field
+   * is absent if the WAL has no remote replica.
+   */
   readonly regionBlocks?: number;
-  /** Only in the header of a remote side. `endLsn`: where a closed replica or a fenced bucket side ends. */
+  /**
+   * Only the header of a remote replica has this field. It holds the replica's number and the position of its first commit. `endLsn` is
+   * where the replica ends, once it is closed or fenced.
+   */
   readonly side?: { readonly number: number; readonly first: WalPosition; readonly endLsn?: Lsn };
 }
 
@@ -138,8 +146,8 @@ export function headerVersionOf(header: WalHeader): number {
 }
 
 /**
- * "blank": not one of ours (no magic). "damaged": ours, but the checksum fails or a field makes no sense. "newer": of a later format
- * version.
+ * The result of decoding one copy of the WAL's header. "blank" means that the block lacks Weir's magic bytes. "damaged" means that the
+ * checksum fails or a field is invalid. "newer" means that a later format version wrote it.
  */
 export type DecodedHeader =
   | { readonly kind: "valid"; readonly header: WalHeader }
@@ -165,7 +173,7 @@ export interface EntryFields {
   readonly kind: number;
   readonly stream: StreamId;
   readonly leaderEpoch: number;
-  /** Offsets that the payload covers, both ends included. */
+  /** The first offset of the record batch. `lastOffset` is its last offset, inclusive. */
   readonly baseOffset: number;
   readonly lastOffset: number;
   readonly maxTimestampMs: number;
@@ -176,24 +184,24 @@ export interface EntryHeader extends EntryFields {
   readonly payloadChecksum: number;
 }
 
-/** Blocks that hold `bytes`. */
+/** Returns how many blocks of 4 KiB are needed for `bytes`. */
 export function blocksFor(bytes: number): number {
   return Math.ceil(bytes / WAL_BLOCK_BYTES);
 }
 
-/** Byte offset on the device of an LSN. The one place that knows the lap arithmetic. */
+/** Returns the byte offset of an LSN on the device. LSNs wrap around: with 1,000 data blocks, LSNs 5 and 1,005 have the same offset. */
 export function deviceOffsetOf(lsn: number, layout: { readonly capacityBlocks: number; readonly dataStartBlock: number }): number {
   const place = assertSafe(lsn, "LSN") % layout.capacityBlocks;
   return assertSafe((layout.dataStartBlock + place) * WAL_BLOCK_BYTES, "device offset");
 }
 
-/** Data blocks that a device of this size has room for; 0 when it is too small to be a WAL. */
+/** Returns how many data blocks fit on a device of this size, or 0 if the device is too small to be a WAL. */
 export function capacityBlocksOf(deviceBytes: number): number {
   const blocks = Math.floor(deviceBytes / WAL_BLOCK_BYTES) - DATA_START_BLOCK;
   return blocks < MIN_CAPACITY_BLOCKS ? 0 : blocks;
 }
 
-/** A header copy as one block. */
+/** Encodes one copy of the WAL's header as a block of 4 KiB. */
 export function encodeHeader(header: WalHeader, crc32c: Crc32c): Uint8Array {
   const block = Buffer.alloc(WAL_BLOCK_BYTES);
   block.write(HEADER_MAGIC, 0, "latin1");
@@ -273,8 +281,8 @@ function readSideFields(block: Buffer): Pick<WalHeader, "regionBlocks" | "side">
 }
 
 /**
- * Writes the header of a commit at target[at, ..) and its checksum over the `writtenBytes` that go to the device, which must be in place
- * and padded already. Returns the checksum.
+ * Writes a commit's header into `target` at offset `at`, and returns the commit's checksum. The checksum covers all `writtenBytes` that go
+ * to the device, so the entries and the padding must be in place already.
  */
 export function sealCommit(
   target: Buffer,
@@ -302,12 +310,15 @@ export function sealCommit(
   return checksum;
 }
 
-/** False for most blocks that are no commit's first, at the cost of one comparison. */
+/** Tests by a single byte whether a commit could begin at `at`. A scan uses this to skip most other blocks cheaply. */
 export function mayBeginCommit(bytes: Uint8Array, at: number): boolean {
   return bytes[at] === COMMIT_MAGIC.charCodeAt(0);
 }
 
-/** Whether the block is what a torn write or one damaged field has left of the commit at `position`. A commit of an earlier lap is not. */
+/**
+ * Whether the block looks like the remains of the commit that is expected at `position`, after a torn write or damage. At least two of its
+ * WAL id, LSN and predecessor checksum must match. An old commit from an earlier pass over the device does not match.
+ */
 export function resemblesCommit(bytes: Uint8Array, walId: string, position: WalPosition): boolean {
   const block = asBuffer(bytes);
   const isOurs = block.toString("latin1", 0, 8) === COMMIT_MAGIC;
@@ -316,8 +327,8 @@ export function resemblesCommit(bytes: Uint8Array, walId: string, position: WalP
 }
 
 /**
- * The header at the start of `block` as it stands, unverified; undefined when it cannot be one. Check its checksum with
- * `commitChecksumMatches`.
+ * Decodes the commit header at the start of `bytes`, or returns undefined if there is none. It does not verify the checksum, so call
+ * `commitChecksumMatches` before trusting the commit.
  */
 export function decodeCommitHeader(bytes: Uint8Array): CommitHeader | undefined {
   const block = asBuffer(bytes);
@@ -346,14 +357,17 @@ export function decodeCommitHeader(bytes: Uint8Array): CommitHeader | undefined 
   };
 }
 
-/** What every version of a commit says in the same place. */
+/** The fields that can be read from a commit of a later format version, because every version keeps them at the same offsets. */
 export interface NewerCommit {
   readonly version: number;
   readonly walId: string;
   readonly lsn: number;
 }
 
-/** Undefined when `block` does not begin with a whole header of a later version. */
+/**
+ * Recognizes a commit that a later format version wrote. Returns undefined if `bytes` does not begin with an intact header of such a
+ * commit.
+ */
 export function decodeNewerCommit(bytes: Uint8Array, crc32c: Crc32c): NewerCommit | undefined {
   const block = asBuffer(bytes);
   if (block.length < WAL_BLOCK_BYTES || block.toString("latin1", 0, 8) !== COMMIT_MAGIC) return undefined;
@@ -364,7 +378,10 @@ export function decodeNewerCommit(bytes: Uint8Array, crc32c: Crc32c): NewerCommi
   return block.readUInt32LE(NEWER_CHECKSUM_AT) === checksum ? { version, walId: readId(block, 16), lsn } : undefined;
 }
 
-/** Bytes of a commit that are really written: a skip commit writes one block however long it is. */
+/**
+ * Returns how many bytes of a commit are written to the device. A skip commit, which only marks the rest of the data area as unused, writes
+ * one block however many it covers.
+ */
 export function writtenBytesOf(header: { readonly kind: CommitKind; readonly blockCount: number }): number {
   return header.kind === "skip" ? WAL_BLOCK_BYTES : header.blockCount * WAL_BLOCK_BYTES;
 }
@@ -374,22 +391,27 @@ export function usedBytesOf(bytes: Uint8Array): number {
   return asBuffer(bytes).readUInt32LE(52);
 }
 
-/** The commit keeps inside the data area when it begins at block `place` of it, and is no longer than any commit of ours. */
+/** Whether a commit that begins at block `place` of the data area ends inside that area, and is no larger than a quarter of it. */
 export function fitsAt(commit: CommitHeader, place: number, wal: WalHeader): boolean {
   return commit.blockCount <= wal.capacityBlocks / MAX_COMMIT_FRACTION && place + commit.blockCount <= wal.capacityBlocks;
 }
 
-/** For a commit that arrives in parts: its checksum is this one, continued over its entries and its padding. */
+/**
+ * Begins the checksum of a commit that arrives in parts, by covering its header. The caller continues it over the entries and the padding.
+ */
 export function checksumOfCommitHeader(bytes: Uint8Array, crc32c: Crc32c): number {
   return checksumOf(asBuffer(bytes), COMMIT_HEADER_BYTES, crc32c);
 }
 
-/** `bytes` begins with the commit and holds all that is written of it. */
+/** Verifies a commit's checksum. `bytes` must begin with the commit and contain all of it, including the padding. */
 export function commitChecksumMatches(bytes: Uint8Array, header: CommitHeader, crc32c: Crc32c): boolean {
   return checksumOf(asBuffer(bytes), writtenBytesOf(header), crc32c) === header.checksum;
 }
 
-/** Writes an entry's header at target[at, at + 64). The payload, at target[at + 64, ..), must be in place already. */
+/**
+ * Writes an entry's header of 64 bytes into `target` at offset `at`. The payload must already follow it, because the header has its
+ * checksum.
+ */
 export function encodeEntryHeader(target: Buffer, at: number, entry: EntryFields, payloadBytes: number, crc32c: Crc32c): void {
   assert(entry.kind >= 0 && entry.kind <= 255, "entry kind out of range", entry.kind);
   assert(Number.isSafeInteger(entry.maxTimestampMs), "max timestamp is not a safe integer", entry.maxTimestampMs);
@@ -408,7 +430,7 @@ export function encodeEntryHeader(target: Buffer, at: number, entry: EntryFields
   target.writeUInt32LE(crc32c(target, at + 4, payloadAt), at);
 }
 
-/** The entry header at bytes[at, at + 64); undefined when its checksum does not match or a field makes no sense. */
+/** Decodes the entry header at offset `at`. Returns undefined if the header's checksum does not match or a field is invalid. */
 export function decodeEntryHeader(bytes: Uint8Array, at: number, crc32c: Crc32c): EntryHeader | undefined {
   const source = asBuffer(bytes);
   if (at + ENTRY_HEADER_BYTES > source.length) return undefined;
@@ -444,7 +466,7 @@ function writeU64(target: Buffer, at: number, value: number, name: string): void
   target.writeUInt32LE(Math.floor(value / TWO_32), at + 4);
 }
 
-/** Undefined at or above 2^53: nothing that we wrote. */
+/** Reads a 64-bit number. Returns undefined if it is 2^53 or more, because Weir never writes such a number. */
 function readU64(source: Buffer, at: number): number | undefined {
   const value = source.readUInt32LE(at + 4) * TWO_32 + source.readUInt32LE(at);
   return Number.isSafeInteger(value) ? value : undefined;

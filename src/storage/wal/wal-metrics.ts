@@ -1,4 +1,4 @@
-/** Metrics of one WAL, declared once. */
+/** Declares the metrics of a WAL: write latency, commit sizes, used space and waiting requests. */
 import type { Counter, Histogram, Metrics } from "../../telemetry/telemetry.ts";
 
 const WRITE_SECONDS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 5];

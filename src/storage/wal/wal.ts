@@ -1,11 +1,14 @@
 /**
- * The interface of the write-ahead log: reserve, append, wait for durability, read back, trim. `open-wal.ts` opens one,
+ * The interface of the write-ahead log (WAL): reserve space, append, wait for durability, read back, trim. `open-wal.ts` opens a WAL,
  * `group-commit-wal.ts` implements it, and `wal-format.ts` has its format on disk.
  *
- * Invariants that callers may rely on:
- * - Release is strictly in LSN order; nothing is released while an earlier byte is not durable.
- * - What was appended is never un-appended: the same bytes are written again at the same LSN, or the WAL fails for good.
- * - A ring range may be reused once it is durable, uploaded or not; a device range only after `trimTo` passed it.
+ * Appends are copied into a ring buffer in memory (the ring), and written to the device in groups (commits). A log sequence number (LSN)
+ * counts the 4 KiB blocks since the WAL began. A commit is *released* when its records may be acknowledged.
+ *
+ * Callers may rely on these rules:
+ * - Commits are released strictly in LSN order. If the write at LSN 12 finishes before the write at LSN 10, it waits for that write.
+ * - An append is never undone. A failed write is retried with the same bytes at the same LSN, or the WAL fails for good.
+ * - Ring memory may be reused once its commit is released, even before the upload. Device space is reused only after `trimTo`.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -18,32 +21,38 @@ import type { WalSide } from "./sides/wal-side.ts";
 import type { WalDevice } from "./wal-device.ts";
 import type { EntryFields } from "./wal-format.ts";
 
-/** Kind of an entry that holds a batch of a stream. Other kinds (0..255) are the caller's; the WAL gives them no meaning. */
+/** The kind of a WAL entry that holds a record batch. Recovery rejects entries of any other kind (1 to 255) as a newer format. */
 export const BATCH_ENTRY_KIND = 0;
 
-/** A mirror gives up a device that fails or hangs for so long. It is then taken over from its remote side. */
+/**
+ * A mirrored WAL gives up its local device when that has failed or hung for this long. A failover then recovers the records from the WAL's
+ * remote replica.
+ */
 export const MIRROR_DEVICE_LIMIT_MS = 2_000;
 
 export interface WalEntryInput extends EntryFields {
-  /** The payload is source[start, end), never empty; copied before `append` returns. */
+  /** The payload is the bytes of `source` from `start` up to `end`. It is never empty, and it is copied before `append` returns. */
   readonly source: Uint8Array;
   readonly start: number;
   readonly end: number;
 }
 
-/** Where an entry's payload lies. */
+/** Where the payload of a WAL entry is stored, on the device and in the memory ring. */
 export interface WalLocation {
-  /** First block of its commit; fixed when the commit opens. */
+  /** The LSN (block number in the WAL) at which the entry's commit begins. */
   readonly lsn: Lsn;
-  /** Monotone ring position of the commit, in blocks; -1: only on the device. */
+  /**
+   * The commit's position in the memory ring, in blocks. Positions keep rising when the ring wraps. -1 means that only the device has the
+   * commit.
+   */
   readonly ringBlock: number;
-  /** The payload's byte offset within the commit (its entry header lies right before it). */
+  /** The payload's byte offset within its commit. The entry's header lies directly before the payload. */
   readonly offset: number;
-  /** Payload bytes. */
+  /** The length of the payload in bytes. */
   readonly length: number;
 }
 
-/** A payload on the device, and whose it must be. */
+/** The location of a payload on the device, with the partition, leader epoch and base offset that a read expects to find there. */
 export interface PayloadPlace {
   readonly location: WalLocation;
   readonly stream: StreamId;
@@ -51,160 +60,194 @@ export interface PayloadPlace {
   readonly baseOffset: number;
 }
 
-/** `payload` is a view of `memory`, which belongs to the caller. */
+/** A payload that was read from the device. `payload` is a view into the buffer `memory`, which now belongs to the caller. */
 export interface OwnPayload {
   readonly payload: Uint8Array;
   readonly memory: Uint8Array;
 }
 
-/** `index`: of the place that was asked for. */
+/** Receives one payload from `Wal.readAll`. `index` is the position of that payload in the list that was requested. */
 export type TakePayload = (index: number, bytes: Uint8Array) => void;
 
-/** Decides a read's turn when the volume has no room for all. Default: catch-up. */
+/**
+ * Why the WAL device is read: for an upload to the bucket, or for a reader that catches up (the default). Uploads go first when the volume
+ * is at its limit.
+ */
 export type ReadPurpose = "upload" | "catch-up";
 
-/** What the recovery scan found, without its payload (read it with `Wal.read`). */
+/** An entry that the recovery scan has found. The payload is not included, and can be read with `Wal.readAll`. */
 export interface RecoveredEntry extends EntryFields {
   readonly location: WalLocation;
 }
 
-/** A break in the chain below what a later commit states to have been durable: lost or flipped blocks, never the end of the log. */
+/**
+ * Describes lost or corrupt blocks in the middle of the WAL. They cannot be a write that a crash interrupted, because a later commit, or
+ * the header of a closed replica, proves that they were durable.
+ */
 export interface DamageReport {
-  /** Stretches [fromLsn, toLsn) that could not be read as commits. The scan went on behind each. */
+  /** The LSN ranges [fromLsn, toLsn) in which no valid commit could be read. The scan continued after each range. */
   readonly gaps: readonly { readonly fromLsn: Lsn; readonly toLsn: Lsn; readonly reason: string }[];
   /**
-   * Streams whose offsets do not go on across a gap, hence known to have lost entries. A stream that is not named is unharmed only if an
-   * entry of it behind the gap goes on where it stopped: one whose last entries lay in the gap cannot be detected.
+   * The partitions that are known to have lost entries in a gap. For example, a partition ends at offset 99 before the gap and continues at
+   * offset 120 after it. A partition that is not listed may have lost entries too, if its last entries were in the gap.
    */
   readonly streams: readonly { readonly stream: StreamId; readonly expectedOffset: number; readonly foundOffset: number }[];
 }
 
 export interface WalCut {
-  /** First block after everything appended so far (end of the commit that the cut sealed). */
+  /** The LSN directly after everything that was appended before the call of `Wal.cut`. */
   readonly lsn: Lsn;
-  /** The exact position, once everything below is durable and released. Rejects with Trouble "wal-failed". */
+  /** Resolves with the WAL position of the cut, once everything before it is durable. Rejects with a Trouble if the WAL fails. */
   readonly durable: Promise<WalPosition>;
 }
 
 export interface WalState {
   /**
-   * "full": reservations wait for `trimTo`. "device-failing": writes are being repeated, or nothing can be read. "failed": fenced, nothing
-   * is released any more.
+   * The health of the WAL:
+   * - "serving": appends are accepted.
+   * - "full": new appends wait until an upload frees space.
+   * - "device-failing": failed writes are being retried, or the device cannot be read at all.
+   * - "failed": the WAL has stopped for good, and acknowledges nothing more.
    */
   readonly kind: "serving" | "full" | "device-failing" | "failed";
   readonly reason?: string;
-  /** The code of the Trouble with which it has failed. */
+  /** The error code with which the WAL has failed. It is set only in the state "failed". */
   readonly code?: string;
 }
 
 export interface Wal {
-  /** 22-character base64url of the 16 bytes in the header. */
+  /** The WAL's id: the 16 bytes from its header, as 22 characters of base64url. */
   readonly walId: string;
-  /** Epoch of this opening; durable in the header since before `openWal` resolved. */
+  /** The WAL's epoch, which rises by one each time the WAL is opened. It is durable in the header before `openWal` resolves. */
   readonly walEpoch: number;
-  /** Largest commit; a reservation for more payload than fits in it is rejected. */
+  /** The largest size of a commit (one write to the device). A reservation for a batch that does not fit into one commit is rejected. */
   readonly maxCommitBytes: number;
-  /** Largest payload one entry may have. */
+  /** The largest payload that one WAL entry may have. */
   readonly maxPayloadBytes: number;
   readonly state: WalState;
-  /** Capacity of the data area, and what of it is neither trimmed nor free. For back-pressure decisions and metrics. */
+  /** The size of the WAL's data area, in blocks of 4 KiB. `usedBlocks` is the part that was appended and is not trimmed yet. */
   readonly capacityBlocks: number;
   readonly usedBlocks: number;
-  /** First block of the next commit (after everything appended so far). */
+  /** The LSN directly after everything that was appended so far. The next commit begins there. */
   readonly headLsn: Lsn;
-  /** End of the newest commit whose write has begun. */
+  /** The end LSN of the newest commit whose write to the device has begun. */
   readonly submittedLsn: Lsn;
-  /** The used share of the blocks that reservations may take on the device. At 1 the WAL is full. */
+  /** How full the WAL is, as a share of the space that appends may use. At 1 the WAL is full. */
   readonly usedShare: number;
-  /** What is reserved or appended, and not released. */
+  /** The bytes that are reserved or appended, and cannot be acknowledged yet. */
   readonly pendingBytes: number;
-  /** Undefined: the WAL has only its device. */
+  /** Manages the WAL's remote replica, which is in a bucket or on another broker. It is undefined if the WAL has only its local device. */
   readonly sides: RemoteSides | undefined;
 
   /**
-   * Room for `entries` entries with `bytes` of payload together, in ring memory and on the device; undefined when there is none now or
-   * others wait.
+   * Reserves space in memory and on the device for `entries` entries whose payloads total `bytes`. Returns undefined if there is no space
+   * now, or if earlier callers are waiting for space.
    */
   tryReserve(bytes: number, entries: number): Reservation | undefined;
   /**
-   * Waits, first come first served. Rejects with `signal.reason` when aborted, Trouble "wal-failed" when failed, Trouble "batch-too-large"
-   * when it could never fit.
+   * Waits until space for the entries is reserved. Callers are served in order of arrival. Rejects with `signal.reason` after an abort,
+   * with the WAL's error if the WAL has failed, and with Trouble "batch-too-large" if the entries could never fit.
    */
   reserve(bytes: number, entries: number, signal?: AbortSignal): Promise<Reservation>;
 
-  /** Copies the payload into the ring; synchronous. `reservation` has room left for it (asserted). */
+  /** Appends an entry by copying its payload into the memory ring. The call never waits, so `reservation` must have enough space left. */
   append(entry: WalEntryInput, reservation: Reservation): WalLocation;
 
-  /** Seals the open commit: a position that covers everything appended so far and nothing later. */
+  /** Closes the open commit, so that later appends go into a new one. The returned position covers all earlier appends and no later one. */
   cut(): WalCut;
 
   /**
-   * Resolves when everything appended so far is durable and released. One promise is shared by all callers of one commit. Rejects with
-   * Trouble "wal-failed".
+   * Resolves when everything that was appended so far is durable and may be acknowledged. All callers that wait for the same commit share
+   * one promise. Rejects with a Trouble if the WAL fails.
    */
   whenDurable(): Promise<void>;
 
-  /** `releasedThrough` = end LSN (exclusive) of what is released. Called in LSN order, before any `whenDurable` of that commit resolves. */
+  /**
+   * Adds a listener that is called, in LSN order, for each commit that may now be acknowledged. `releasedThrough` is the LSN after that
+   * commit. The listener runs before any `whenDurable` promise of the commit resolves.
+   */
   onReleased(listener: (releasedThrough: Lsn) => void): void;
 
-  /** Called for each commit, with the time from the start of its write to its release. There is one listener. */
+  /** Sets the one listener that learns, for each commit, the time from the start of its write until it could be acknowledged. */
   onCommitTime(listener: (tookMs: number) => void): void;
 
   /**
-   * Called after each release, with the time since the oldest of its commits was opened, and all bytes that were released in that time.
-   * `isSideLast`: the device was faster than the remote side. There is one listener.
+   * Sets the one listener that measures the WAL's throughput. It is called whenever commits become ready to be acknowledged. `tookMs` is
+   * the age of the oldest of those commits, and `bytes` is all that became ready in that time. `isSideLast` is true if the remote replica
+   * finished later than the local device.
    */
   onDelivered(listener: (bytes: number, tookMs: number, isSideLast: boolean) => void): void;
 
-  /** Called after each change of `state.kind`. */
+  /** Adds a listener that is called whenever the WAL's health (`state.kind`) changes, for example from "serving" to "full". */
   onStateChange(listener: (state: WalState) => void): void;
 
-  /** The payload in the ring, for this synchronous section only; undefined when it is not there (reused, or recovered). */
+  /**
+   * Returns a view of the payload in the memory ring, or undefined if the ring does not hold it. The view must not be kept across an
+   * `await`, because later appends overwrite the ring.
+   */
   tryView(location: WalLocation): Uint8Array | undefined;
 
   isInRing(location: WalLocation): boolean;
 
-  /** The ring's memory, for a job that copies payloads. A copy counts only if `isInRing` is still true after it. */
+  /**
+   * The memory of the ring buffer, for background jobs that copy payloads out of it. Appends may overwrite a payload meanwhile, so a copy
+   * is valid only if `isInRing` is still true after it.
+   */
   readonly ringMemory: Uint8Array;
 
-  /** Where a payload that `isInRing` begins in `ringMemory`. */
+  /** Returns the byte offset of a payload in `ringMemory`. The payload must still be in the ring (`isInRing`). */
   findInRing(location: WalLocation): number;
 
   /**
-   * Reads payloads from the device, places in LSN order, and checks the entry header at each (stream, leader epoch, base offset, payload
-   * CRC32C) against what the caller knows. `take` is called once for each, in any order, with bytes that hold during that call only.
-   * Rejects, when nothing is under way any more, with Trouble "wal-damaged" on a mismatch, "wal-range-gone" when a range was trimmed and
-   * reused. Only for what is released: before that the ring has it.
+   * Reads payloads from the device. `places` must be in LSN order, and their commits must be durable already. Each entry is checked against
+   * the expected partition, leader epoch and base offset, and against its CRC32C.
+   *
+   * `take` is called once for each payload, in any order. The bytes are valid only during that call.
+   *
+   * Rejects with Trouble "wal-damaged" if a check fails, and with "wal-range-gone" if a payload was trimmed and overwritten. No read is
+   * still running when the promise rejects.
    */
   readAll(places: readonly PayloadPlace[], take: TakePayload, purpose?: ReadPurpose): Promise<void>;
 
-  /** As `readAll` for one place of a catch-up, in the memory that the device has filled. */
+  /**
+   * Reads and checks one payload for a reader that catches up. Unlike `readAll`, it hands the read buffer to the caller, which saves a
+   * copy.
+   */
   readOne(place: PayloadPlace): Promise<OwnPayload>;
 
-  /** The range that begins at `lsn` has not been reused (trimmed ranges stay readable until overwritten). */
+  /** Whether the data at `lsn` can still be read. Trimmed data stays readable until new commits overwrite it. */
   isOnDevice(lsn: Lsn): boolean;
 
-  /** Everything below is committed to objects: the device range may be reused. Positions at or below the last one are ignored. */
+  /**
+   * Lets the WAL reuse its space below `position`, because those records are committed to objects in the bucket. A position at or below the
+   * previous one is ignored.
+   */
   trimTo(position: WalPosition): void;
 
-  /** Notes the newest metadata slot seen, with its hash, in the header (durable when it resolves); calls in between are coalesced. */
+  /**
+   * Records the number (slot) and hash of the newest known metadata log entry in the WAL's header. The next start uses them to detect an
+   * outdated copy of the bucket. Resolves when the header is durable. Calls during a header write share the next write.
+   */
   noteMetadataSlot(slot: number, slotHash: string): Promise<void>;
 
-  /** Commits or reads wait for the limit of the volume, or did so in the last seconds. */
+  /** True if the volume's IOPS or throughput limit has delayed writes or reads of the WAL in the last few seconds. */
   readonly isVolumeLimiting: boolean;
 
-  /** A write for another broker's WAL replica begins on the same volume. It does not wait, and leaves less for this WAL. */
+  /**
+   * Counts a write for another broker's WAL replica on the same volume. That write is never delayed, but it leaves less of the volume's
+   * IOPS and throughput for this WAL.
+   */
   countReplicaWrite(bytes: number): void;
 
-  /** Writes what was appended, waits for it, closes the device. New reservations reject. */
+  /** Writes everything that was appended, waits until it is durable, and closes the device. New reservations are rejected. */
   close(): Promise<void>;
 }
 
 export interface OpenWalOptions {
   readonly device: WalDevice;
-  /** Ring memory, page-aligned for the native device; length a multiple of WAL_BLOCK_BYTES. See ring/. */
+  /** The memory for the WAL's ring buffer. Its length is a multiple of WAL_BLOCK_BYTES, and a real device needs it page-aligned. */
   readonly ring: Uint8Array;
-  /** As in `MemoryRing`. */
+  /** Is passed to `MemoryRing`, which calls it to have the pages of a part of the ring mapped before their first use. */
   readonly populateRing?: ((part: Uint8Array) => void) | undefined;
   readonly crc32c: Crc32c;
   readonly clock: Clock;
@@ -213,45 +256,65 @@ export interface OpenWalOptions {
   readonly clusterId: string;
   readonly nodeId: number;
   /**
-   * The committed position that the metadata log holds for this WAL id; undefined: the log does not know it (then the WAL must be unclaimed
-   * or hold no commit). Asked once, after the header was read and accepted.
+   * Returns the position up to which this WAL's records are in the bucket, according to the metadata log. It returns undefined if the log
+   * does not know the WAL, and the WAL then opens only if it was never written to. It is called once, after the header was accepted.
    */
   readonly getCommittedPosition: (walId: string) => WalPosition | undefined;
-  /** Newest slot of the image, with its hash. A header that has seen a higher one: Trouble "bucket-behind". */
+  /**
+   * The number (slot) of the newest metadata log entry that this broker has read. If the WAL's header names a later entry, the bucket is
+   * outdated, and opening fails with Trouble "bucket-behind".
+   */
   readonly metadataSlot: number;
   readonly metadataSlotHash: string;
-  /** Given for file and memory WALs: a blank device is formatted at once, under an id from it. Block devices need `weir wal format`. */
+  /**
+   * If this is set, a blank device is formatted at once, with a WAL id from this random source. It is set for WALs in a file or in memory.
+   * A block device needs `weir wal format` instead.
+   */
   readonly formatBlankWith?: Random | undefined;
-  /** Device writes in flight at most; default 4. */
+  /** The most writes that may be in flight to the device at once. The default is 4. */
   readonly writeDepth?: number;
-  /** Up to here batches gather in one commit. Default LARGE_BATCH_BYTES; bounded by a quarter of ring and device. */
+  /**
+   * Batches are grouped into one commit up to this size. The default is LARGE_BATCH_BYTES. The size is capped at a quarter of the memory
+   * ring and a quarter of the device.
+   */
   readonly maxCommitBytes?: number;
   /**
-   * A larger batch has a commit of its own, up to this; bounded by a third of the ring and a quarter of the device. Default: there are
-   * none.
+   * A batch above `maxCommitBytes` gets a commit of its own, up to this size. The size is capped at a third of the memory ring and a
+   * quarter of the device. By default such batches are rejected.
    */
   readonly largestCommitBytes?: number;
-  /** Left out: nothing is paced. */
+  /**
+   * The configured IOPS and throughput limits of the volume. If this option is left out, no write or read is ever delayed for the volume.
+   */
   readonly volume?: StatedVolumeLimits | undefined;
-  /** The device is a file whose blocks were allocated and not written (`prewriter.ts`). */
+  /**
+   * Set this if the device is a file whose blocks were allocated but never written. The WAL then writes zeros ahead of its commits
+   * (`prewriter.ts`).
+   */
   readonly prewrites?: boolean | undefined;
-  /** The first remote side of a WAL that holds nothing yet. The metadata log lists it. It is closed with the WAL. */
+  /** The first remote replica of a new, empty WAL. The metadata log must list this replica already. Closing the WAL closes it too. */
   readonly side?: WalSide | undefined;
-  /** With `side`: the caller replaces a side that fails. */
+  /** True if the caller replaces a remote replica that fails. Otherwise the failure of the replica fails the whole WAL. */
   readonly changesSides?: boolean | undefined;
-  /** The device need not keep commits, and is never asked for one. The ring keeps them until the trim, so it bounds the WAL. */
+  /**
+   * True if the WAL has no local disk that keeps commits. The memory ring then keeps them until they are uploaded, so its size limits the
+   * WAL.
+   */
   readonly isRingOnly?: boolean;
-  /** How long failing writes are repeated before the WAL fails. The default is 30,000, and MIRROR_DEVICE_LIMIT_MS for a mirror. */
+  /** How long failing writes are retried before the WAL fails. The default is 30 s, or MIRROR_DEVICE_LIMIT_MS for a mirrored WAL. */
   readonly failAfterMs?: number;
-  /** Tests and simulator: reused ring blocks are filled with 0xDB first, so that a view that outlived its section shows. */
+  /**
+   * Fills ring memory with 0xDB before it is reused. Tests and the simulator set this, to expose code that keeps a view of the ring too
+   * long.
+   */
   readonly poisonReused?: boolean;
 }
 
 export interface OpenedWal {
   readonly wal: Wal;
-  /** In LSN order; everything at or above the committed position. Metadata only. */
+  /** The entries that are in the WAL but not yet in the bucket, in LSN order. Their payloads are not included. */
   readonly recovered: readonly RecoveredEntry[];
   readonly damage: DamageReport | undefined;
-  /** Where the scan has ended. */
+  /** The position after the last valid commit that the recovery scan found. */
   readonly end: WalPosition;
 }

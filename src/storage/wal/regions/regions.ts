@@ -1,9 +1,10 @@
 /**
- * The regions of a device that holds replicas of other brokers' WALs. The first region is the device's own WAL. Each of the others is free,
- * or is laid out like its owner's device: two header blocks, whose header has a `side`, and the data area at the owner's offsets.
+ * Divides a device into regions, so that it can hold replicas of other brokers' WALs. The first region is the device's own WAL. Each other
+ * region is free, or is laid out like the device of the broker that it replicates: two header blocks, and the data area at the same
+ * offsets.
  *
- * Invariant: a header in a region was written under the present layout. Whoever changes `regionBlocks` calls `eraseReplicas` first.
- * Otherwise a header could outlive its commits, and an incomplete replica would be taken for the one that the metadata log lists.
+ * Code that changes the size of the regions (`regionBlocks`) must call `eraseReplicas` first. Otherwise a replica's header could survive
+ * while its commits are overwritten. A failover would then take that incomplete replica for the one that the metadata log lists.
  */
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { Trouble } from "../../../base/trouble.ts";
@@ -13,14 +14,19 @@ import { encodeHeader, HEADER_COPIES, REGION_COUNT, type WalHeader } from "../wa
 
 export type ReplicaHeader = WalHeader & Required<Pick<WalHeader, "side">>;
 
-/** Its offsets count from the region's start. Closing it leaves the device open. */
+/**
+ * A part of a device that can hold one WAL replica. Offsets count from the start of the region. Closing a region leaves the device open.
+ */
 export interface Region extends WalDevice {
-  /** From 1 on. */
+  /** The region's number, from 1 on. Region 0 is the device's own WAL. */
   readonly index: number;
   readonly offsetBytes: number;
 }
 
-/** The regions for replicas. `regionBlocks`: as in the device's own header. */
+/**
+ * Lists the regions of the device that can hold replicas of other brokers' WALs. `regionBlocks` is the region size from the device's
+ * header.
+ */
 export function listRegions(device: WalDevice, regionBlocks: number | undefined): readonly Region[] {
   if (!regionBlocks) return [];
   const capacityBytes = regionBlocks * WAL_BLOCK_BYTES;
@@ -51,7 +57,10 @@ export function isReplicaHeader(header: WalHeader): header is ReplicaHeader {
   return header.side !== undefined;
 }
 
-/** "damaged": no header can be read, which a crash during the beginning of a replica also causes. Rejects with a Trouble of the device. */
+/**
+ * Reads the header of the WAL replica in a region. The result "damaged" means that no usable header was found, which a crash during the
+ * creation of a replica can also cause. Rejects with a Trouble if the device fails.
+ */
 export async function readReplicaHeader(region: Region, crc32c: Crc32c): Promise<ReplicaHeader | "free" | "damaged"> {
   try {
     const read = await readHeader(region, crc32c);
@@ -63,7 +72,10 @@ export async function readReplicaHeader(region: Region, crc32c: Crc32c): Promise
   }
 }
 
-/** Replaces both header blocks, so that no header of the region's former replica can win by its generation. */
+/**
+ * Writes the header of a new WAL replica to both header blocks. A leftover header of the previous replica could otherwise count as the
+ * newer one.
+ */
 export function writeFirstHeader(region: Region, header: ReplicaHeader, crc32c: Crc32c): Promise<void> {
   const block = encodeHeader(header, crc32c);
   return region.write(Buffer.concat(Array.from({ length: HEADER_COPIES }, () => block)), 0);

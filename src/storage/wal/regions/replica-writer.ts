@@ -1,11 +1,13 @@
 /**
- * Writes the commits of another broker's WAL into a region, as their bytes arrive. They are copied once, into a small aligned ring, and go
- * to the device in pieces. So the memory does not depend on the size of a commit, and commits that wait for the device share one write.
+ * Writes the commits of another broker's WAL to a region of the local device, as their bytes arrive. The bytes are copied once, into a
+ * small aligned ring buffer, and go to the device in pieces. So memory use does not depend on the size of a commit, and commits that wait
+ * for the device share one write.
  *
- * Invariants:
- * - Only commits of the header's WAL are taken, each one where the one before it ended, and none that leaves the data area.
- * - The last piece of a commit is written only if the checksum of the whole commit holds.
- * - `durableLsn` is the end of a commit that is durable together with all commits before it.
+ * These rules hold:
+ * - A commit is accepted only if it belongs to this replica's WAL, begins where the previous one ended, and fits into the data area.
+ * - The last piece of a commit is written only if the checksum of the whole commit matches.
+ * - `durableLsn` passes a commit only when that commit and all earlier ones are durable. If the write of blocks 12 to 15 finishes before
+ *   the write of blocks 8 to 11, `durableLsn` stays at 8.
  */
 import { assert } from "../../../base/assert.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";
@@ -16,43 +18,46 @@ import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
 import { blocksFor, type CommitHeader, checksumOfCommitHeader, deviceOffsetOf, fitsAt, writtenBytesOf } from "../wal-format.ts";
 import type { ReplicaHeader } from "./regions.ts";
 
-/** Device writes of one replica in flight. Commits that find both busy gather, which saves the volume's operations. */
+/** The most device writes that one WAL replica has in flight. Commits that arrive meanwhile share the next write, which saves IOPS. */
 export const REPLICA_WRITE_DEPTH = 2;
 export const REPLICA_MEMORY_BYTES = 8 * 1024 * 1024;
-/** Two pieces are being written while two more arrive. */
+/** The buffer is divided into four pieces, so that two can be written to the device while two more arrive from the network. */
 const PIECES_IN_MEMORY = 4;
 
 export interface ReplicaWriterOptions {
   readonly device: Pick<WalDevice, "write">;
-  /** It is durable in the region. */
+  /** The header of the WAL replica. It must be durable in the region already. */
   readonly header: ReplicaHeader;
-  /** Page-aligned. Nobody else uses it until `stop` has resolved. */
+  /** A page-aligned buffer for the arriving bytes. Nothing else may use it until `stop` has resolved. */
   readonly memory: Uint8Array;
   readonly crc32c: Crc32c;
-  /** As in `OpenWalOptions`. */
+  /** True if the device is a file whose blocks were never written. Zeros are then written ahead of the commits (`../prewriter.ts`). */
   readonly prewrites: boolean;
-  /** `durableLsn` or `roomBytes` may have risen. */
+  /** Is called after a device write has finished, when more commits may be durable and the buffer may have more room. */
   readonly onProgress: () => void;
-  /** A write has failed. It is not repeated, because the owner has another side sooner than a device recovers. */
+  /**
+   * Is called when a device write has failed. The write is not retried, because the WAL's broker can switch to another replica faster than
+   * a device recovers.
+   */
   readonly onFailed: (reason: string) => void;
 }
 
-/** Consecutive blocks, both in memory and on the device. */
+/** The blocks of one device write. They are consecutive both in memory and on the device. */
 interface Piece {
   readonly lsn: number;
   readonly memoryAt: number;
   blocks: number;
-  /** The end of the last commit that is complete with this piece. */
+  /** The end LSN of the last commit that is completely written once this piece and all earlier pieces are. */
   completeLsn: Lsn;
   state: "waiting" | "writing" | "durable";
 }
 
-/** The commit whose bytes are arriving. */
+/** The state of the commit that is being received and is not complete yet. */
 interface Arriving {
   readonly header: CommitHeader;
   missingBytes: number;
   checksum: number;
-  /** The LSN of the first block that is in no piece yet. */
+  /** The LSN of the commit's first block that is not assigned to a device write yet. */
   lsn: number;
 }
 
@@ -60,15 +65,18 @@ export class ReplicaWriter {
   readonly #options: ReplicaWriterOptions;
   readonly #pieceBytes: number;
   readonly #prewriter: Prewriter | undefined;
-  /** In LSN order. */
+  /** The device writes (pieces) that still occupy the buffer, in LSN order. */
   readonly #pieces: Piece[] = [];
   readonly #writes = new Set<Promise<void>>();
   #arriving: Arriving | undefined;
-  /** In the memory: where the next byte goes, the bytes in use, and those of them that are in no piece yet. */
+  /**
+   * `#headAt` is where the next byte goes in the buffer. `#usedBytes` counts the occupied bytes, and `#looseBytes` those of them that are
+   * not assigned to a device write yet.
+   */
   #headAt = 0;
   #usedBytes = 0;
   #looseBytes = 0;
-  /** End and checksum of the last commit that has arrived whole. */
+  /** The end LSN of the last commit that has arrived completely. `#chainChecksum` is the checksum of that commit. */
   #completeLsn: Lsn;
   #chainChecksum: number;
   #durableLsn: Lsn;
@@ -92,25 +100,31 @@ export class ReplicaWriter {
     return this.#durableLsn;
   }
 
-  /** What `begin` or `add` may bring now. Between two commits it is 0 or at least a block. */
+  /** The most bytes that the next call of `begin` or `add` may pass. Between two commits it is either 0 or at least one block. */
   get roomBytes(): number {
     const { length } = this.#options.memory;
     return Math.min(length - this.#usedBytes, length - this.#headAt, this.#pieceBytes - this.#looseBytes);
   }
 
-  /** `bytes`: the header as it is stored. Returns why the commit is rejected, and nothing may follow then. */
+  /**
+   * Begins to receive a commit. `bytes` is its encoded header. If the commit is invalid, the reason is returned, and the caller must pass
+   * no more data.
+   */
   begin(header: CommitHeader, bytes: Uint8Array): string | undefined {
     assert(this.#arriving === undefined, `the commit at LSN ${header.lsn} begins inside another`);
     const fault = this.#findFault(header);
     if (fault !== undefined) return fault;
-    // Under light load the same few pages are used again and again.
+    // An empty buffer starts again at offset 0, so that a light load keeps reusing the same few memory pages.
     if (this.#usedBytes === 0) this.#headAt = 0;
     const checksum = checksumOfCommitHeader(bytes, this.#options.crc32c);
     this.#arriving = { header, missingBytes: header.usedBytes, checksum, lsn: header.lsn };
     return this.#store(this.#arriving, bytes);
   }
 
-  /** The next bytes of the commit's entries, without its padding. Answers as `begin` does. */
+  /**
+   * Adds the next bytes of the commit that is being received, without padding. If the commit turns out to be invalid, the reason is
+   * returned.
+   */
   add(bytes: Uint8Array): string | undefined {
     const commit = this.#arriving;
     assert(commit !== undefined && bytes.length <= commit.missingBytes, "bytes arrive that belong to no commit");
@@ -118,12 +132,18 @@ export class ReplicaWriter {
     return this.#store(commit, bytes);
   }
 
-  /** Writes what has arrived, as far as the depth allows. Call it after the last of the bytes that came together. */
+  /**
+   * Starts device writes for the bytes that have arrived, up to the limit of concurrent writes. Call it after each group of bytes that
+   * arrived together.
+   */
   flush(): void {
     this.#pump();
   }
 
-  /** No write begins any more, and nothing is reported. Resolves when the writes in flight have ended. `durableLsn` is final then. */
+  /**
+   * Stops the writer, which then starts no write and calls no callback. Resolves when the writes in flight have ended. `durableLsn` is
+   * final then.
+   */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all([...this.#writes, this.#prewriter?.idle()]);
@@ -138,7 +158,8 @@ export class ReplicaWriter {
     }
     if (!fitsAt(commit, lsn % header.capacityBlocks, header)) return `the commit at LSN ${lsn} does not fit into the data area`;
     if (blocksFor(commit.usedBytes) * WAL_BLOCK_BYTES !== writtenBytesOf(commit)) return `the commit at LSN ${lsn} has a wrong length`;
-    // Two writes in flight to one place could land in either order.
+    // This commit would wrap around onto blocks that are not durable yet. Two writes in flight to the same block could land in either
+    // order.
     if (lsn + blockCount - this.#durableLsn > header.capacityBlocks) return `the commit at LSN ${lsn} is a whole lap ahead`;
     return undefined;
   }
@@ -177,7 +198,9 @@ export class ReplicaWriter {
     this.#looseBytes += bytes;
   }
 
-  /** The loose bytes become a piece, or the end of the piece that waits before them. */
+  /**
+   * Assigns the newly received bytes to a device write (a piece). They extend the last waiting write if they are adjacent to it and fit.
+   */
   #cutPiece(commit: Arriving): void {
     const { header, memory } = this.#options;
     const { lsn } = commit;

@@ -1,11 +1,12 @@
 /**
  * The object keys of a WAL replica (*side*) in a bucket, below the cluster's folder.
  *
- *   wal/<WAL id>/<side number>/header   one header block of `wal-format.ts`
- *   wal/<WAL id>/<side number>/<LSN>    whole consecutive commits from that LSN on; the end of the last one is the next key
- *   wal/<WAL id>/<side number>/copy.*   of a side on a peer, which its holder has uploaded (`uploaded-replica.ts`)
+ *   wal/<WAL id>/<side number>/header   the replica's header, as one block of `wal-format.ts`
+ *   wal/<WAL id>/<side number>/<LSN>    consecutive commits from that LSN on; the LSN after the last one is the next key
+ *   wal/<WAL id>/<side number>/copy.*   a replica that another broker stored and has uploaded (`uploaded-replica.ts`)
  *
- * An empty object is a fence: the side ends there. It is never deleted, because no clock bounds the sleep of a former owner.
+ * An empty object is a fence. It ends the replica, because the old broker's conditional PUT of that key fails. A fence is never deleted,
+ * because a paused broker may wake up and send that PUT at any later time.
  */
 import { assertSafe } from "../../../base/assert.ts";
 
@@ -35,12 +36,15 @@ export function isFence({ key, sizeBytes }: { readonly key: string; readonly siz
 export interface SideKey {
   readonly walId: string;
   readonly sideNumber: number;
-  /** Undefined: the header, or a part of an uploaded copy. */
+  /**
+   * The LSN at which the object's commits begin. It is undefined for the replica's header, and for the parts of a replica that a broker has
+   * uploaded.
+   */
   readonly lsn: number | undefined;
   readonly isOfCopy?: true;
 }
 
-/** Undefined for a foreign key. */
+/** Splits the object key of a WAL replica into its parts. Returns undefined for a key of any other form. */
 export function parseSideKey(key: string): SideKey | undefined {
   const [, walId, sideNumber, name] = /^wal\/([\w-]+)\/(\d{1,15})\/(\d{16}|header|copy\.[\w.-]+)$/.exec(key) ?? [];
   if (walId === undefined) return undefined;

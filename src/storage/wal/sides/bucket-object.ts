@@ -23,14 +23,17 @@ export interface ObjectHead {
   readonly durableLsn: number;
 }
 
-/** Where a commit lies in its object. */
+/** The position of one commit inside a WAL object in the bucket. `at` is its byte offset in the object. */
 export interface StoredCommit {
   readonly lsn: number;
   readonly at: number;
   readonly usedBytes: number;
 }
 
-/** `commits`: consecutive, each as it is written to a device. Returns the object, which begins the memory that `allocate` gave. */
+/**
+ * Encodes consecutive commits as one object, without their padding. The result is a view of the start of the buffer that `allocate`
+ * returns.
+ */
 export function encodeObject(commits: readonly Uint8Array[], allocate: (minBytes: number) => Uint8Array, crc32c: Crc32c): Uint8Array {
   const headers = commits.map(requireHeader);
   const sizeBytes = headers.reduce((sum, { usedBytes }) => sum + usedBytes, OBJECT_HEAD_BYTES);
@@ -49,7 +52,7 @@ export function encodeObject(commits: readonly Uint8Array[], allocate: (minBytes
   return object;
 }
 
-/** Undefined: the bytes do not begin with a whole head. */
+/** Decodes the head (the first 36 bytes) of a WAL object. Returns undefined if the head is truncated or damaged. */
 export function decodeObjectHead(bytes: Uint8Array, crc32c: Crc32c): ObjectHead | undefined {
   const head = asBuffer(bytes);
   if (head.length < OBJECT_HEAD_BYTES || head.toString("latin1", 0, 8) !== MAGIC) return undefined;
@@ -58,7 +61,10 @@ export function decodeObjectHead(bytes: Uint8Array, crc32c: Crc32c): ObjectHead 
   return read(16) > read(8) ? { lsn: read(8), endLsn: read(16), durableLsn: read(24) } : undefined;
 }
 
-/** As far as they are whole and consecutive. Their checksums are left to the scan. */
+/**
+ * Lists the commits in a WAL object, up to the first one that is truncated or out of sequence. The recovery scan verifies their checksums
+ * later.
+ */
 export function listStoredCommits(object: Uint8Array, firstLsn: number): readonly StoredCommit[] {
   const commits: StoredCommit[] = [];
   for (let at = OBJECT_HEAD_BYTES, lsn = firstLsn; at < object.length; ) {

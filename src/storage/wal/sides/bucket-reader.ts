@@ -1,8 +1,8 @@
 /**
- * Reads a failed broker's WAL replica from a bucket, in bounded memory. It can have gigabytes if uploads were stuck.
+ * Reads a failed broker's WAL replica from a bucket, in bounded memory. The replica can have gigabytes if uploads were stuck.
  *
- * Whole objects stay in a cache, from which the oldest leave first. The scan reads them in order, and the next ones are fetched ahead of
- * it. Later reads of single batches use ranges, because they jump through the whole tail for each partition.
+ * The recovery scan reads whole objects in order, so the next objects are prefetched into a cache that evicts the oldest first. Later reads
+ * of single batches use ranged GETs, because they jump through the whole replica once for each partition.
  */
 import { drawPauseMs } from "../../../base/backoff.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -17,7 +17,7 @@ import { commitsKey } from "./bucket-keys.ts";
 import { decodeObjectHead, listStoredCommits, OBJECT_HEAD_BYTES, type ObjectHead, type StoredCommit } from "./bucket-object.ts";
 
 export interface BucketSidePlace {
-  /** The cluster's folder in the side's bucket. */
+  /** The cluster's folder in the bucket that stores the WAL replica. */
   readonly store: ObjectStore;
   readonly walId: string;
   readonly sideNumber: number;
@@ -27,21 +27,24 @@ export interface BucketReaderOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly crc32c: Crc32c;
-  /** Default 64 MiB. */
+  /** The size of the cache for whole WAL objects. The default is 64 MiB. */
   readonly cacheBytes?: number;
 }
 
-/** An object with commits. */
+/** Describes an object of a WAL replica that contains commits: its LSN range and its size. */
 export interface SideObject extends ObjectHead {
   readonly sizeBytes: number;
 }
 
-/** "damaged": it has no readable head, so the next key is unknown. */
+/**
+ * What was found at a key of a WAL replica. A "fence" is an empty object that blocks further writes. A "damaged" object has no readable
+ * head, so the key of the next object is unknown.
+ */
 export type FoundObject = SideObject | "fence" | "damaged" | "missing";
 
 export const PARALLEL_REQUESTS = 48;
 const CACHE_BYTES = 64 * 1024 * 1024;
-/** A request without a response is repeated on another connection after this time, which doubles. */
+/** A request that gets no response in this time is retried on another connection. The time doubles with each attempt. */
 const FIRST_DEADLINE_MS = 3_000;
 const MAX_DEADLINE_MS = 30_000;
 const SLOWEST_BYTES_PER_MS = 2_048;
@@ -54,9 +57,11 @@ export class BucketReader {
   readonly #cacheBytes: number;
   readonly #closed = new AbortController();
   readonly #permits = new Semaphore(PARALLEL_REQUESTS);
-  /** By LSN, oldest first. An object that is gone has no bytes. */
+  /** The cached objects by their first LSN, oldest first. `bytes` resolves to undefined if the object is missing from the bucket. */
   readonly #cache = new Map<number, { readonly bytes: Promise<Uint8Array | undefined>; readonly sizeBytes: number }>();
-  /** The commits of each object that the scan has read, by its LSN. */
+  /**
+   * Where the commits lie in each object that was read once, by the object's first LSN. Later reads use this to fetch only a byte range.
+   */
   readonly #commits = new Map<number, readonly StoredCommit[]>();
   #cachedBytes = 0;
 
@@ -66,7 +71,7 @@ export class BucketReader {
     this.#cacheBytes = options.cacheBytes ?? CACHE_BYTES;
   }
 
-  /** Repeats a request whose failure may pass, for two minutes. Rejects with the last Trouble. */
+  /** Sends a request to the bucket, and retries it after retriable errors for up to two minutes. Rejects with the last error. */
   async ask<T>(request: (options: StoreCallOptions) => Promise<T>, sizeBytes = 0): Promise<T> {
     const { clock, random } = this.#options;
     const { signal } = this.#closed;
@@ -87,7 +92,10 @@ export class BucketReader {
     }
   }
 
-  /** What the key holds. `listedBytes`: its size, if it is known. The whole object is read as long as the cache has room. */
+  /**
+   * Finds out what the key for `lsn` holds. `listedBytes` is the object's size if a listing has shown it. The whole object is read and
+   * cached if the cache has room. Otherwise only the head of a listed object is read.
+   */
   async find(lsn: number, listedBytes: number | undefined): Promise<FoundObject> {
     if (listedBytes === 0) return "fence";
     const isHeadOnly = listedBytes !== undefined && listedBytes > OBJECT_HEAD_BYTES && !this.#hasRoomFor(listedBytes);
@@ -102,8 +110,8 @@ export class BucketReader {
   }
 
   /**
-   * Bytes of the WAL's endless space, in which LSN n begins at n * 4096. They are zero where `objects` have no commit.
-   * `objects`: in LSN order, without overlaps.
+   * Reads a byte range of the WAL from `objects`, which must be in LSN order and must not overlap. LSN n begins at `address` n * 4096.
+   * Bytes that no commit covers are returned as zeros.
    */
   async read(objects: readonly SideObject[], address: number, lengthBytes: number): Promise<Uint8Array> {
     const target = new Uint8Array(lengthBytes);
@@ -168,7 +176,7 @@ export class BucketReader {
     this.#drop(lsn);
     this.#cache.set(lsn, { bytes, sizeBytes: Math.max(sizeBytes, WAL_BLOCK_BYTES) });
     this.#cachedBytes += Math.max(sizeBytes, WAL_BLOCK_BYTES);
-    // Whoever waits for the bytes gets the error, and the next read asks again.
+    // A failed download is dropped from the cache. The current readers get the error, and the next read sends a new request.
     bytes.catch(() => this.#drop(lsn));
   }
 
@@ -177,7 +185,7 @@ export class BucketReader {
     this.#cache.delete(lsn);
   }
 
-  /** `start` undefined: the whole object. */
+  /** Fetches `lengthBytes` of the object from offset `start`, or the whole object if `start` is undefined. */
   #get(lsn: number, lengthBytes: number, start?: number): Promise<Uint8Array | undefined> {
     const { store, walId, sideNumber } = this.#place;
     const range = start === undefined ? undefined : { start, end: start + lengthBytes };

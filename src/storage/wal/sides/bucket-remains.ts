@@ -15,7 +15,10 @@ export interface LeftBatch extends Pick<EntryFields, "stream" | "baseOffset" | "
 const GROUP_BYTES = 32 * 1024 * 1024;
 const PARALLEL_READS = 8;
 
-/** The batches from `fromLsn` on, in LSN order and in groups of bounded size. `objects`: of one side. Rejects with a store Trouble. */
+/**
+ * Yields the intact record batches from `fromLsn` on, in LSN order and in groups of bounded size. All `objects` must belong to the same WAL
+ * replica. Rejects with a Trouble if the bucket cannot be read.
+ */
 export async function* readLeftBatches(
   store: ObjectStore,
   objects: readonly ObjectInfo[],
@@ -27,7 +30,7 @@ export async function* readLeftBatches(
     return lsn === undefined || isFence(object) ? [] : [{ key: object.key, lsn }];
   });
   all.sort((left, right) => left.lsn - right.lsn);
-  // `fromLsn` may lie inside an object.
+  // The last object that begins before `fromLsn` is read too, because `fromLsn` may lie inside it.
   const wanted = all.filter((_, at) => (all[at + 1]?.lsn ?? Number.POSITIVE_INFINITY) > fromLsn);
   const group: LeftBatch[] = [];
   let groupBytes = 0;

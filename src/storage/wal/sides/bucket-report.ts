@@ -3,11 +3,11 @@ import type { Clock } from "../../../base/clock.ts";
 import type { Trouble } from "../../../base/trouble.ts";
 import type { Counter, Histogram, Logger, Metrics } from "../../../telemetry/telemetry.ts";
 
-/** Why a request for a key is sent. A "retry" follows a failure, or a long silence. */
+/** Why a PUT is sent. A "hedge" duplicates a slow request. A "retry" follows a failure, or a long time without a response. */
 export type CopyReason = "first" | "hedge" | "retry";
 
 const LATENCY_BUCKETS_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
-/** Failures that may pass are reported when no PUT has succeeded for so long. */
+/** Retriable errors are logged only when PUTs have failed for this long without any success. */
 const REPORT_AFTER_MS = 2_000;
 const REPORT_EVERY_MS = 60_000;
 
@@ -37,7 +37,7 @@ export class FailureReport {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #side: string;
-  /** Since the last success. */
+  /** When the current series of failed PUTs began, and how many have failed. A successful PUT clears it. */
   #failing: { readonly sinceMs: number; count: number } | undefined;
   #reportedMs = Number.NEGATIVE_INFINITY;
   #isReported = false;

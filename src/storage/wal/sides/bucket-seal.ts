@@ -1,11 +1,17 @@
 /**
  * Fences (*seals*) a failed broker's WAL replica in a bucket against further writes, and presents it as a device for recovery.
  *
- * It follows the keys from the committed position, and creates a fence object at the first missing one. The owner cannot release that
- * key, and so no later one. Listings only tell what is worth fetching early, and what lies behind the fence.
+ * The old broker creates each object with a conditional PUT, and each object names the key of the next one. Recovery follows the keys from
+ * the committed position, and creates an empty object (the fence) at the first missing key. For example:
+ * 1. Objects 10 and 11 exist, and object 11 names 12 as the next key.
+ * 2. Recovery creates an empty object 12.
+ * 3. The old broker's conditional PUT of 12 now fails. It acknowledges in order, so it can acknowledge nothing more, even if its PUT of 13
+ *    succeeds.
  *
- * An object behind the fence that states a durable LSN above it proves that the key was deleted. The owner is then past that fence, so the
- * keys are followed further. The scan learns where the side ends, and reports every break before that end as damage.
+ * Now suppose that object 13 states that everything below 13 was durable. Then object 12 did exist, somebody has deleted it, and the old
+ * broker is already past the fence. So recovery follows the keys further and creates a second fence. The scan reports the hole as damage.
+ *
+ * Listings of the bucket only show which objects to prefetch, and which objects lie beyond a fence.
  */
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { nonRetryable, Trouble } from "../../../base/trouble.ts";
@@ -25,10 +31,13 @@ import {
 import { SealedSide } from "./sealed-side.ts";
 
 const FENCE = new Uint8Array(0);
-/** A key that exists for a PUT and is missing for a GET is asked for so often. */
+/** The most attempts to fence a key if the conditional PUT finds that the key exists, while a GET finds it missing. */
 const MAX_FENCE_ATTEMPTS = 20;
 
-/** Rejects with Trouble "wal-not-reachable" when the side has no header: such a side is never taken for empty. */
+/**
+ * Reads the header object of a WAL replica. Rejects with Trouble "wal-not-reachable" if the header is missing or damaged. Such a replica
+ * must never count as empty, because the bucket may have lost its records too.
+ */
 export async function readSideHeader(
   { store, walId, sideNumber }: BucketSidePlace,
   { crc32c }: BucketReaderOptions,
@@ -52,11 +61,11 @@ export class BucketSeal {
   readonly #header: WalHeader;
   readonly #options: BucketReaderOptions;
   readonly #reader: BucketReader;
-  /** By LSN. An object never changes, so what was read before the takeover stays true. */
+  /** What was found at each key, by LSN. An object never changes, so what was read before the failover began is still valid. */
   readonly #found = new Map<number, Promise<FoundObject>>();
   #isReadingAhead = false;
 
-  /** `header`: from `readSideHeader`. */
+  /** `header` is the WAL replica's header, as `readSideHeader` returns it. */
   constructor(place: BucketSidePlace, header: WalHeader, options: BucketReaderOptions) {
     this.#place = place;
     this.#header = header;
@@ -64,41 +73,47 @@ export class BucketSeal {
     this.#reader = new BucketReader(place, options);
   }
 
-  /** Begins to read the objects from that LSN on. It changes nothing, so it may run while the takeover is written to the log. */
+  /**
+   * Starts to prefetch the objects from `fromLsn` on. It only reads, so it may run while the failover is still being written to the
+   * metadata log.
+   */
   readAhead(fromLsn: number): void {
     if (this.#isReadingAhead) return;
     this.#isReadingAhead = true;
     const end = (): void => {
       this.#isReadingAhead = false;
     };
-    // An object that could not be read is asked for again when it is needed.
+    // An error of the prefetch is ignored, because the object is requested again when it is needed.
     this.#readListed(fromLsn).then(end, end);
   }
 
   /**
-   * `from`: the committed position in an image that shows this takeover. Another takeover may seal the side too. Rejects with a Trouble of
-   * the store, and with "wal-damaged" when damage hides the key at which the owner continues.
+   * Fences the WAL replica against its old broker, and returns it as a read-only device. Several recoveries may fence the same replica.
+   *
+   * `from` is the position up to which the WAL was uploaded. It must come from metadata that already includes this failover. Rejects with a
+   * Trouble if the bucket fails. Rejects with "wal-damaged" if the last object is damaged, because the next key to fence is then unknown.
    */
   async seal(from: WalPosition): Promise<SealedSide> {
     const { store, walId, sideNumber } = this.#place;
     const { objects, endLsn } = await this.#followKeys(from.lsn);
-    // A place of the device stands for the one LSN that lies less than a lap above the committed position.
+    // The scan reads by device offset, and offsets wrap around. Each offset maps to the one LSN that is less than the WAL's capacity above
+    // `from`.
     const [lapBytes, fromOffset] = [this.#header.capacityBlocks * WAL_BLOCK_BYTES, deviceOffsetOf(from.lsn, this.#header)];
     const read = (offset: number, lengthBytes: number): Promise<Uint8Array> =>
       this.#reader.read(objects, from.lsn * WAL_BLOCK_BYTES + ((offset - fromOffset + lapBytes) % lapBytes), lengthBytes);
     const description = `${sidePrefix(walId, sideNumber)} in ${store.description}`;
-    // A damaged stretch may be as long as the tail.
+    // Any number of objects may be missing, so the scan must search up to the replica's end for commits beyond a gap.
     const maxInFlightBytes = (endLsn - from.lsn) * WAL_BLOCK_BYTES;
     const shown = { ...this.#header, maxInFlightBytes, side: { number: sideNumber, first: from, endLsn: endLsn as Lsn } };
     return new SealedSide({ description, read, close: async () => this.close() }, shown, this.#options.crc32c);
   }
 
-  /** Cancels all requests. */
+  /** Cancels all open requests to the bucket. */
   close(): void {
     this.#reader.close();
   }
 
-  /** The objects before the last fence, and its LSN. */
+  /** Follows the chain of objects, and fences its end. Returns the objects before the final fence, and the LSN of that fence. */
   async #followKeys(fromLsn: number): Promise<{ objects: readonly SideObject[]; endLsn: number }> {
     const objects: SideObject[] = [];
     await this.#readListed(fromLsn);
@@ -123,24 +138,29 @@ export class BucketSeal {
     for (let attempt = 1; found === undefined || found === "missing"; attempt++) {
       if (attempt > MAX_FENCE_ATTEMPTS)
         throw new Trouble({ code: "store-conflict", message: `${key} can be neither created nor read`, retryable: true });
-      // After an unknown outcome, the repeated request may meet its own fence. Anybody's fence will do.
+      // If the response to this PUT is lost, the retry finds that the key exists. The read below then sees the fence, and it does not
+      // matter who created it.
       const { outcome } = await this.#reader.ask((options) => store.createOnce(key, FENCE, options));
       if (outcome === "created") return "fence";
-      // The owner still writes. Following it key by key takes two requests for each object, which may be slower than the owner.
+      // The key exists, so the old broker may still be writing. Following it key by key takes two requests for each object, which may be
+      // too slow to catch up. So the later objects are prefetched in parallel.
       this.readAhead(lsn + 1);
       found = await this.#reader.find(lsn, undefined);
     }
     return found;
   }
 
-  /** In LSN order. */
+  /** Returns the objects with commits that begin after `lsn`, in LSN order. */
   async #listBehind(lsn: number): Promise<readonly SideObject[]> {
     await this.#readListed(lsn + 1);
     const found = await Promise.all([...this.#found].filter(([at]) => at > lsn).map(([, finding]) => finding));
     return found.filter((each) => typeof each === "object").sort((left, right) => left.lsn - right.lsn);
   }
 
-  /** The lowest LSNs first, because the cache keeps those for the scan. */
+  /**
+   * Lists and reads the objects from `fromLsn` on. The lowest LSNs are read first, so that the cache holds what the recovery scan needs
+   * first.
+   */
   async #readListed(fromLsn: number): Promise<void> {
     const rest = (await this.#list(fromLsn)).sort((left, right) => left.lsn - right.lsn);
     await forEachAtOnce(rest, PARALLEL_REQUESTS, async ({ lsn, sizeBytes }) => {

@@ -1,10 +1,12 @@
 /**
- * Writes a WAL replica (*side*) to a bucket. Commits gather into objects (`bucket-object.ts`) under the keys of `bucket-keys.ts`.
+ * Writes a WAL replica (*side*) to a bucket. Commits are grouped into objects (`bucket-object.ts`) under the keys of `bucket-keys.ts`.
  *
- * An idle side sends at once. After that it sends all that waits once in each interval, and earlier only when enough bytes wait.
- * An owner that may have been taken over slows down. A takeover needs two requests for each object, and could not overtake it otherwise.
+ * After an idle time, the first commit is sent at once. From then on, the waiting commits are sent once in each interval, or earlier if
+ * enough bytes wait. A broker that may have been fenced slows down. A failover needs two requests for each object, and could otherwise
+ * never catch up to block the next key.
  *
- * Invariants: a key has one content. No object crosses an upload cut, so the committed position is always a key.
+ * A key is only ever written with one content. No object crosses a position at which an upload ends (a cut). For example, with a cut at LSN
+ * 20, commits 18 to 23 become the objects 18 and 20. So recovery always finds a key exactly at the uploaded position.
  */
 import { BufferPool } from "../../../base/buffer-pool.ts";
 import type { TimerHandle } from "../../../base/clock.ts";
@@ -20,24 +22,33 @@ import { HeaderWatch } from "./header-watch.ts";
 import { CLUSTER_STORE, describeSide, type SideCommit, type SideListing, type WalSide } from "./wal-side.ts";
 
 export interface SidePace {
-  /** Between two objects. */
+  /** The usual time between the PUTs of two WAL objects. */
   readonly intervalMs: number;
-  /** So many bytes leave before the interval has ended. Default: a full object. */
+  /** When this many bytes wait, they are sent before the interval has ended. The default is the size of a full object, 4 MiB. */
   readonly sendBytes?: number;
-  /** The interval is an average. Timers count whole milliseconds, which would make a short interval a fifth longer. */
+  /**
+   * If true, the interval between PUTs is kept on average and not each time. Timers count whole milliseconds, which would otherwise make a
+   * short interval a fifth longer.
+   */
   readonly keepsRate?: boolean;
 }
 
 export interface BucketSideOptions extends BucketWriterOptions, SidePace {
   readonly walId: string;
   readonly listing: SideListing;
-  /** Reads the metadata log to its end, and rejects if this broker is fenced. A takeover is in the log before it seals a bucket. */
+  /**
+   * Reads the metadata log to its end, and rejects if this broker is fenced. That check is enough, because a failover is recorded in the
+   * log before it fences the replica in the bucket.
+   */
   readonly confirmByLog: () => Promise<void>;
-  /** True: another side takes the place of this one if it fails. */
+  /** True if the WAL switches to another replica when this one fails. */
   readonly isReplaceable?: boolean;
-  /** False: no new object is begun. */
+  /** Whether this broker still holds its lease. No new WAL object is sent while this returns false. */
   readonly hasLease: () => boolean;
-  /** True: the side keeps `DOUBTED_PACE` at most. */
+  /**
+   * Returns true if a failover may be fencing this broker. Objects are then sent no faster than `DOUBTED_PACE`, so that the failover can
+   * catch up.
+   */
   readonly mayBeTakenOver?: () => boolean;
   readonly crc32c: Crc32c;
 }
@@ -45,9 +56,12 @@ export interface BucketSideOptions extends BucketWriterOptions, SidePace {
 const OBJECT_BYTES = 4 * 1024 * 1024;
 const DOUBTED_PACE = { intervalMs: 50, sendBytes: OBJECT_BYTES };
 const MAX_OPEN_OBJECTS = 16;
-/** The WAL closes its open commit when the interval ends. This side waits a little longer, so the commit need not wait for the next. */
+/** The WAL closes its open commit when the send interval ends. The PUT waits this much longer, so that it includes that commit. */
 const WAIT_FOR_OPEN_COMMIT_MS = 2;
-/** With `keepsRate`: how early an object may leave, and how much of its delay the next one makes up for. */
+/**
+ * With `keepsRate`, an object may be sent up to `early` ms before its time. If it is up to `late` ms late, the next interval is shorter by
+ * that much.
+ */
 const SLACK_MS = { early: 0.5, late: 1 };
 const LEASE_CHECK_MS = 50;
 const POOL = { retainedBytes: 4 * OBJECT_BYTES, idleMs: 2_000 };
@@ -63,20 +77,20 @@ export class BucketSide implements WalSide {
   readonly #writer: BucketWriter;
   readonly #trimmer: BucketTrimmer;
   readonly #pool: BufferPool;
-  /** Those at which no object has begun yet. */
+  /** The LSNs at which an upload may end, and which the sent objects have not reached yet. A new object must begin at each of them. */
   readonly #cuts = new Set<Lsn>();
   readonly #waiting: Waiting[] = [];
   #headerWatch: HeaderWatch | undefined;
   #onFailed: ((trouble: Trouble) => void) | undefined;
   #waitingBytes = 0;
   #openObjects = 0;
-  /** For the present interval. */
+  /** In the current interval, an object is sent early once this many bytes wait. */
   #sendBytes: number;
   #intervalEndMs = Number.NEGATIVE_INFINITY;
   #timer: TimerHandle | undefined;
   #isSendDeferred = false;
   #isSlowed = false;
-  /** It is closed or sealed. */
+  /** True once this replica was closed, or fenced by a failover. It then sends nothing more. */
   #hasEnded = false;
   #seal: Trouble | undefined;
 
@@ -184,7 +198,7 @@ export class BucketSide implements WalSide {
     else logger.info("wal.side-resumed", `${this.description} is written at its usual pace again`);
   }
 
-  /** The commits of one turn of the event loop share an object. */
+  /** Sends at the end of the current event-loop turn, so that all commits of that turn share one object. */
   #deferSend(): void {
     if (this.#isSendDeferred) return;
     this.#isSendDeferred = true;

@@ -2,7 +2,8 @@
  * Deletes the objects of a WAL replica once their records are in segment objects. Keys whose deletion has failed are not kept in memory,
  * because a bucket may reject deletions for days. A listing finds them again.
  *
- * Invariant: a fence is never deleted. What is left when the side is closed is swept (`controller/gc/wal-sweep.ts`).
+ * A fence (the empty object that blocks an old broker's next PUT) is never deleted. Objects that remain when the replica is closed are
+ * deleted by the controller (`controller/gc/wal-sweep.ts`).
  */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../../../base/periodic.ts";
 import { keepTrouble } from "../../../base/trouble.ts";
@@ -13,7 +14,7 @@ import { isFence, parseSideKey } from "./bucket-keys.ts";
 
 export interface BucketTrimmerOptions extends PeriodicOptions {
   readonly store: ObjectStore;
-  /** From `sidePrefix`. */
+  /** The key prefix of the WAL replica's objects, as `sidePrefix` returns it. */
   readonly folder: string;
   readonly logger: Logger;
 }
@@ -21,11 +22,17 @@ export interface BucketTrimmerOptions extends PeriodicOptions {
 export interface StoredObject {
   readonly key: string;
   readonly endLsn: Lsn;
-  /** As in `CreatedObject`. The key is deleted again with the next trim. */
+  /**
+   * True if a duplicate PUT may still arrive and recreate the object after its deletion. The key is then deleted a second time, with the
+   * next trim.
+   */
   readonly hasLateCopies: boolean;
 }
 
-/** The SDK writes the XML of a request in one turn of the event loop, which acknowledgements wait for. 1,000 keys take 10 ms. */
+/**
+ * The most keys in one delete request. The AWS SDK builds the request's XML synchronously, which delays acknowledgements. That takes 10 ms
+ * for 1,000 keys.
+ */
 const KEYS_PER_REQUEST = 100;
 const RETRY_AFTER_MS = 10_000;
 const REPORT_EVERY_MS = 60_000;
@@ -35,10 +42,10 @@ export class BucketTrimmer {
   readonly #tasks: PeriodicTasks;
   readonly #retries: PeriodicTask;
   #stored: StoredObject[] = [];
-  /** Keys of the last trim that are deleted again with the next one. */
+  /** Keys that the last trim deleted and the next trim deletes again, because a late duplicate PUT may have recreated them. */
   #repeated: readonly string[] = [];
   #trimmedLsn = 0;
-  /** Undefined: no deletion has failed. */
+  /** The pause before failed deletions are retried. It is undefined if no retry is needed. */
   #retryPauseMs: number | undefined;
   #reportedMs = Number.NEGATIVE_INFINITY;
 
@@ -71,7 +78,10 @@ export class BucketTrimmer {
     this.#tasks.close();
   }
 
-  /** No object crosses the committed position, so one that begins below it is dead. */
+  /**
+   * Lists the replica's objects, and deletes those that begin below the trimmed position. No object crosses that position, so their records
+   * are all uploaded.
+   */
   async #deleteLeftovers(): Promise<void> {
     const { store, folder } = this.#options;
     this.#retryPauseMs = undefined;
@@ -85,7 +95,7 @@ export class BucketTrimmer {
     }
   }
 
-  /** False: some are left. A request that fails as a whole ends it. */
+  /** Deletes the keys in batches, and returns false if some remain. If a whole request fails, the later batches are not tried. */
   async #delete(keys: readonly string[]): Promise<boolean> {
     let deleted = 0;
     let failure: unknown;

@@ -1,17 +1,18 @@
 /**
- * Sends the PUTs of a WAL replica in a bucket, with hedging and retries. Every request for a key has the same bytes, so they may overlap.
- * The first success settles the key. The other requests are cancelled, and their responses are ignored.
+ * Sends the PUTs of a WAL replica in a bucket, with hedging and retries. Every request for a key has the same bytes, so the requests may
+ * overlap. The first success decides. The other requests are then cancelled, and their responses are ignored.
  *
- * | Answer                            | What follows                                                                                   |
- * |-----------------------------------|------------------------------------------------------------------------------------------------|
- * | none within the usual p95         | a hedge (`hedge-times.ts`), for at most one object in ten, and not within 2 s of a 503         |
- * | no byte moves for 1 s, 2 s, ...   | another request, because the connection may be dead                                            |
- * | 412                               | the key is read: the same bytes are a success, other bytes are a fence, and a 404 is a failure |
- * | 409, 503, unknown, any other      | another request after a pause of at most 1 s                                                   |
+ * The next step depends on the response:
+ * - No response within the usual p95: a duplicate request (a hedge, see `hedge-times.ts`) is sent. That happens for at most one object in
+ *   ten, and not within 2 s of a 503.
+ * - No byte moves for 1 s, then 2 s, and so on: another request is sent, because the connection may be dead.
+ * - 412, the key exists: the key is read. The same bytes mean success. Other bytes mean that a failover has fenced this broker. A 404 is
+ *   retried.
+ * - 409, 503, an unknown outcome or any other error: the request is retried after a pause of at most 1 s.
  *
- * A key has at most two requests, and only a silent one is cancelled. There are no hedges while the network is full, or for a store that
- * allows one write a second to a key. Retries end only when the side is closed: an outage of the bucket must not end a broker.
- * Until then the store is kept warm, so that the first object after a pause waits for no session and no handshake.
+ * A key has at most two open requests, so a third one cancels the oldest. No hedge is sent while the network is saturated, or to a store
+ * that allows only one write a second to a key. Retries end only when the replica is closed, because an outage of the bucket must not stop
+ * a broker. Until then the store's session and connections are kept open, so that the first PUT after a pause needs no handshake.
  */
 import { drawPauseMs } from "../../../base/backoff.ts";
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
@@ -26,7 +27,7 @@ import { HedgeTimes } from "./hedge-times.ts";
 import { SENDING_PAUSE_MS, SIDE_SEALED } from "./wal-side.ts";
 
 export interface BucketWriterOptions {
-  /** The cluster's folder in the side's bucket. */
+  /** The cluster's folder in the bucket that stores the WAL replica. */
   readonly store: ObjectStore;
   readonly bandwidth: Bandwidth;
   readonly clock: Clock;
@@ -39,23 +40,23 @@ export interface BucketWriterOptions {
 export interface NewObject {
   readonly key: string;
   readonly bytes: Uint8Array;
-  /** True: a failure that does not pass by itself, such as a denied access, rejects. */
+  /** If true, an error that is not retriable, such as denied access, rejects the creation. By default every error is retried. */
   readonly givesUp?: boolean | undefined;
-  /** The key is settled, and no request reads `bytes` any more. */
+  /** Is called when the PUT has its final outcome and no request reads `bytes` any more, so that the buffer can be reused. */
   readonly onUnused?: (() => void) | undefined;
 }
 
 export interface CreatedObject {
-  /** More than one request was sent. Another one may still reach the store, and create the key again after its deletion. */
+  /** True if more than one PUT was sent for the key. A late one may still reach the store, and recreate the object after its deletion. */
   readonly hasLateCopies: boolean;
 }
 
 interface Creation extends NewObject, PromiseWithResolvers<CreatedObject> {
   readonly beganMs: number;
   readonly progress: Progress;
-  /** The requests that are neither answered nor cancelled, oldest first. */
+  /** The requests for this key that have no response yet and were not cancelled, oldest first. */
   readonly open: Map<AbortController, Progress>;
-  /** Also counts the cancelled requests that have not returned yet. */
+  /** How many requests for this key are still running, including cancelled ones that have not returned yet. */
   runningCount: number;
   sentCount: number;
   failureCount: number;
@@ -64,14 +65,16 @@ interface Creation extends NewObject, PromiseWithResolvers<CreatedObject> {
   retryTimer: Pick<TimerHandle, "cancel"> | undefined;
 }
 
-/** The time of a hedge holds for so many bytes. */
+/** The delay before a duplicate (hedged) PUT applies to objects up to this size. An object of twice the size waits twice as long. */
 const TIMED_BYTES = 4 * 1024 * 1024;
 const OBJECTS_PER_HEDGE = 10;
-/** What a calm time saves up for a burst of slow requests. */
+/** The most duplicate (hedged) PUTs that can be saved up while the bucket is fast, to be spent on a burst of slow requests. */
 const MAX_SAVED_HEDGES = 5;
 const NO_HEDGE_AFTER_503_MS = 2_000;
 const SILENCE = { firstMs: 1_000, maxMs: 15_000 };
-/** A slow bucket takes long for every request, and more of them would make that worse. */
+/**
+ * A PUT counts as stuck only after this multiple of the usual PUT time. If the whole bucket is slow, earlier retries would only add load.
+ */
 const SILENCE_IN_USUAL_TIMES = 3;
 const MAX_OPEN_REQUESTS = 2;
 const BACKOFF = { firstPauseMs: 20, maxPauseMs: 1_000 };
@@ -84,14 +87,17 @@ export class BucketWriter {
   readonly #unsettled = new Set<Creation>();
   readonly #hedgeTimes = new HedgeTimes();
   readonly #letStoreCool: (() => void) | undefined;
-  /** Each object earns 1, and a hedge costs OBJECTS_PER_HEDGE. The first one is free. */
+  /**
+   * The budget for duplicate (hedged) PUTs. Each object adds 1, and a hedge costs OBJECTS_PER_HEDGE. The budget starts with enough for one
+   * hedge.
+   */
   #hedgeCredit = OBJECTS_PER_HEDGE;
   #noHedgeUntilMs = Number.NEGATIVE_INFINITY;
-  /** A moving average of the requests that succeeded. */
+  /** The moving average of the duration of successful PUTs. */
   #usualMs = 0;
   #closedBy: Trouble | undefined;
 
-  /** `side`: for messages. */
+  /** `side` is the name of the WAL replica in log and error messages. */
   constructor(side: string, options: BucketWriterOptions) {
     this.#options = options;
     this.#side = side;
@@ -100,18 +106,21 @@ export class BucketWriter {
     this.#letStoreCool = options.store.keepWarm?.();
   }
 
-  /** As in `WalSide`. */
+  /** For how long no byte of the oldest unfinished PUT has moved. It is Infinity if no PUT is unfinished. */
   get silentMs(): number {
     return this.#unsettled.values().next().value?.progress.silentMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** As in `WalSide`. */
+  /** Whether a PUT that began at least `ageMs` ago is still sending its bytes from this machine. */
   isSendingSince(ageMs: number): boolean {
     const isSending = (request: Progress): boolean => request.ageMs >= ageMs && request.isSending(SENDING_PAUSE_MS);
     return this.#unsettled.values().some(({ open }) => open.values().some(isSending));
   }
 
-  /** Resolves when the key has these bytes. Rejects with SIDE_SEALED when it has others, and with the reason of `close`. */
+  /**
+   * Creates the object, and resolves once the key holds these bytes. Rejects with SIDE_SEALED if the key holds other bytes, which means
+   * that a failover has fenced this broker. Also rejects if the writer is closed.
+   */
   create(object: NewObject): Promise<CreatedObject> {
     if (this.#closedBy !== undefined) return Promise.reject(this.#closedBy);
     const { clock, bandwidth } = this.#options;
@@ -203,7 +212,10 @@ export class BucketWriter {
     }
   }
 
-  /** Whether the key has these bytes. An object that exists may be this broker's own, from another request. */
+  /**
+   * Sends one conditional PUT, and returns whether the key now holds these bytes. If the key exists already, its content is compared,
+   * because an earlier request of this broker may have created it.
+   */
   async #put({ key, bytes }: NewObject, signal: AbortSignal, progress: Progress): Promise<boolean> {
     const { store } = this.#options;
     const options = { signal, progress, isSingleAttempt: true };
@@ -238,7 +250,7 @@ export class BucketWriter {
     creation.retryTimer = clock.schedule(drawPauseMs(BACKOFF, creation.failureCount, random), () => this.#send(creation, "retry"));
   }
 
-  /** Only the first call for a key counts. */
+  /** Resolves or rejects the creation of an object, and cancels its other requests. Later calls for the same object do nothing. */
   #settle(creation: Creation, failure: Trouble | undefined): void {
     if (!this.#unsettled.delete(creation)) return;
     creation.hedgeTimer?.cancel();

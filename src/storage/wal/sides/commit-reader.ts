@@ -15,8 +15,8 @@ export interface CommitSource {
 const READ_BLOCKS = (4 * 1024 * 1024) / WAL_BLOCK_BYTES;
 
 /**
- * The first commits of [fromLsn, toLsn), both of which are ends of commits. They are at least one, and at most 4 MiB unless the first one
- * is larger. Their bytes are private. Rejects with a Trouble of the device, or with "wal-damaged".
+ * Reads the first commits of the range [fromLsn, toLsn) into a new buffer. Both LSNs must be boundaries between commits. It returns up to 4
+ * MiB, or a single commit if that is larger. Rejects with a Trouble if the device fails, and with "wal-damaged" if a commit is invalid.
  */
 export async function readCommits(source: CommitSource, fromLsn: Lsn, toLsn: Lsn): Promise<readonly SideCommit[]> {
   const { device, header, crc32c } = source;

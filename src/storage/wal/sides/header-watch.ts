@@ -1,9 +1,11 @@
 /**
- * Detects that a bucket has lost a WAL replica, as after the outage of a zone. PUTs still succeed there, but no failover accepts a replica
- * without its header. So the header is checked within a second of each write. No acknowledgement waits for that.
+ * Detects that a bucket has lost a WAL replica, as can happen in the outage of a zone. PUTs still succeed there, but a failover rejects a
+ * replica whose header object is missing. So the header is checked within a second of each write. Acknowledgements do not wait for that
+ * check.
  *
- * A WAL that changes sides leaves this one. Any other WAL writes the header again, but only when everything that the bucket may have lost
- * is in segment objects. Otherwise a takeover would take the rest for the whole side.
+ * If the header is gone, a WAL that can switch replicas does so. Any other WAL writes the header again, but only after it has uploaded
+ * everything that the bucket may have lost. For example, the loss is noticed when objects up to LSN 500 were sent. The header returns once
+ * everything below 500 is in segment objects. With an earlier header, a failover would take the remaining objects for the complete replica.
  */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../../base/trouble.ts";
@@ -12,18 +14,24 @@ import type { Logger } from "../../../telemetry/telemetry.ts";
 
 export interface HeaderWatchOptions extends PeriodicOptions {
   readonly store: ObjectStore;
-  /** The header, which is durable. */
+  /** The key of the replica's header object, which must exist already. `bytes` is its content. */
   readonly key: string;
   readonly bytes: Uint8Array;
-  /** The LSN of the side's first commit. */
+  /** The LSN of the WAL replica's first commit. */
   readonly firstLsn: number;
-  /** Names the side, for messages. */
+  /** The name of the WAL replica in log and error messages. */
   readonly description: string;
-  /** False: only writes cause checks, because other checks watch this bucket. */
+  /**
+   * If true, the header object is also checked once a minute while nothing is written. It is false for a bucket that other health checks
+   * cover.
+   */
   readonly checksWhenIdle: boolean;
-  /** Rejects if this broker is fenced. The sweep deletes the header of a WAL that was taken over. */
+  /**
+   * Rejects if a failover has fenced this broker. A missing header is then no loss, because the controller deletes the header of a
+   * recovered WAL.
+   */
   readonly confirmByLog: () => Promise<void>;
-  /** Undefined: the WAL cannot change sides. */
+  /** Is called when the header object is missing, so that the WAL switches to another replica. It is undefined if the WAL cannot switch. */
   readonly onLost: ((trouble: Trouble) => void) | undefined;
   readonly logger: Logger;
 }
@@ -39,9 +47,9 @@ export class HeaderWatch {
   #writtenLsn: number;
   #trimmedLsn: number;
   #checkedMs = Number.NEGATIVE_INFINITY;
-  /** An object was created after the last successful check began. */
+  /** True if the header object needs a check, because a WAL object was created since the last check began or because that check failed. */
   #isDue = false;
-  /** While the header is missing: objects below this LSN may be missing too. */
+  /** While the header object is missing, the bucket may also have lost any object below this LSN. */
   #lostBelowLsn: number | undefined;
 
   constructor(options: HeaderWatchOptions) {
@@ -55,7 +63,7 @@ export class HeaderWatch {
     );
   }
 
-  /** Before the PUT of an object that ends there. */
+  /** Records how far the replica has been written. Call it before the PUT of the object that ends at `endLsn`. */
   noteSent(endLsn: number): void {
     this.#writtenLsn = endLsn;
   }
@@ -105,7 +113,7 @@ export class HeaderWatch {
     this.#lostBelowLsn = undefined;
   }
 
-  /** The writes report an outage of the bucket. */
+  /** Schedules another check after a failed one. Nothing is logged here, because the WAL's PUTs already report an outage of the bucket. */
   #noteFailure(error: unknown): void {
     if (this.#tasks.isClosed) return;
     ignoreTrouble(error);

@@ -1,14 +1,15 @@
 /**
- * Decides when a slow PUT of the WAL is sent a second time (hedged): after the p95 of recent objects of a similar size.
+ * Decides when a slow PUT of the WAL is sent a second time (hedged). That is after the p95 latency of recent objects of a similar size.
  *
- * An object that was hedged counts with the time until its first success. That is still above the p95, so hedges do not move it.
- * A run of objects above the longest time counts once. Otherwise a slow second of the bucket would delay the hedges of the next 200 objects.
+ * A hedged object counts with the time until its first success. That time is still above the p95, so hedging does not move the p95.
+ * Consecutive objects that are slower than LONGEST_MS count as one. Otherwise one slow second of the bucket would delay the hedges of the
+ * next 200 objects.
  */
 
-/** Also the time until enough objects are known. */
+/** The longest delay before a slow PUT is sent a second time. It is also the delay until enough PUTs have been measured. */
 const LONGEST_MS = 250;
 const RECENT_OBJECTS = 200;
-/** The recent times are sorted once for so many objects. */
+/** The p95 of the PUT latency is computed again after this many objects. */
 const SORT_EVERY = 20;
 const SIZE_CLASSES_BYTES = [128 * 1024, 1024 * 1024, Number.POSITIVE_INFINITY];
 
@@ -21,7 +22,10 @@ export class HedgeTimes {
   }));
   #wasSlow = false;
 
-  /** Whole milliseconds, and more than the p95, so that a store with a constant latency gets no hedges. */
+  /**
+   * Returns the delay before a PUT of this size is sent a second time. It is rounded up beyond the p95, so a store with constant latency
+   * gets no duplicates.
+   */
   getMs(bytes: number): number {
     return this.#getClass(bytes).hedgeMs;
   }

@@ -1,6 +1,12 @@
-/** Counts the PUTs that a WAL would need in a bucket, wherever its replica is. `bucket-side.ts` has the real pace. */
+/**
+ * Estimates how many PUTs a WAL would need if its replica were in a bucket, wherever the replica really is. `bucket-side.ts` sends the real
+ * PUTs.
+ */
 
-/** The first commit after a pause leaves at once. Later ones wait for the interval, or until an object is full. */
+/**
+ * Counts PUTs by a simple model. The first commit after a pause is sent at once. Later commits share a PUT until the interval ends or the
+ * object is full.
+ */
 export class WalObjectCount {
   puts = 0;
   bytes = 0;

@@ -1,17 +1,20 @@
 /**
- * Replicates the WAL: passes each commit to the remote replica (*side*) that the metadata log lists, and switches to another replica.
+ * Replicates the WAL. It passes each commit to the remote replica (*side*) that the metadata log lists, and can switch to another replica.
  *
- * Invariant: every side that the log may list has all commits below `durableLsn`, from the committed position on. Nothing above
- * `durableLsn` is released. A change keeps it in these steps (R5 of `docs/decisions/0017-sides-and-takeovers-between-machines.md`):
+ * A failover reads whichever replica the log lists. So every replica that the log may list must have all acknowledged commits that are not
+ * uploaded yet. A switch keeps that rule in three steps (R5 of `docs/decisions/0017-sides-and-takeovers-between-machines.md`). For example,
+ * the WAL is uploaded up to LSN 100 and acknowledged up to LSN 900, and switches from replica 1 to replica 2:
  *
- * | Step       | The new side receives                  | Releases wait for | Trims | If the new side fails                       |
- * |------------|----------------------------------------|-------------------|-------|---------------------------------------------|
- * | `copying`  | released commits, from device or ring  | the old side      | wait  | the change ends                             |
- * | `joining`  | the rest, then each commit in the ring | both              | wait  | the change ends                             |
- * | `proposed` | each commit in the ring                | both              | go on | releases wait for a refusal or a new change |
+ * 1. `copying`: commits 100 to 900 are copied to replica 2, from the device or the memory ring. Acknowledgements wait only for replica 1.
+ * 2. `joining`: replica 2 gets the rest, and then each new commit. Acknowledgements wait for both replicas.
+ * 3. `proposed`: the broker asks the log to list replica 2. Acknowledgements wait for both until the outcome is certain, because the log
+ *    may list either one meanwhile.
  *
- * A side receives bytes of the ring only while releases wait for it, and it is closed before they stop waiting. So it never reads ring
- * memory that has been reused. When and where to change is decided by `cluster/sides/side-manager.ts`.
+ * In steps 1 and 2 the WAL is not trimmed, and a failure of replica 2 ends the switch. If replica 2 fails in step 3, acknowledgements wait
+ * until the proposal is rejected or a further switch has replaced that replica.
+ *
+ * A replica gets views of the memory ring only while acknowledgements wait for it, and it is closed before they stop waiting. So it never
+ * reads ring memory that has been reused. `cluster/sides/side-manager.ts` decides when and where to switch.
  */
 import { assert } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
@@ -26,21 +29,21 @@ import { declareSideMetrics } from "./side-metrics.ts";
 import { SIDE_SEALED, type SideCommit, type WalSide } from "./wal-side.ts";
 
 export interface RemoteSidesOptions extends CommitSource {
-  /** Its header is durable, and the metadata log lists it. */
+  /** The WAL's first remote replica. Its header must be durable, and the metadata log must list it. */
   readonly first: WalSide;
-  /** The head of the WAL, which holds nothing yet. */
+  /** The position at which the WAL's first commit will be appended. The WAL must still be empty. */
   readonly head: WalPosition;
-  /** Another side takes the place of one that fails. */
+  /** True if a remote replica that fails is replaced by another one. Otherwise its failure fails the whole WAL. */
   readonly changesSides: boolean;
-  /** The device keeps no commits. The ring keeps them until `onTrimmed`. */
+  /** True if the WAL has no local disk that keeps commits. The memory ring then keeps them until `onTrimmed` is called. */
   readonly isRingOnly?: boolean | undefined;
   readonly clock: Clock;
   readonly metrics: Metrics;
-  /** `durableLsn` may have risen. */
+  /** Is called when more commits may be durable on the remote replica, so that the WAL can acknowledge them. */
   readonly onProgress: () => void;
-  /** The device may reuse everything below. */
+  /** Is called when the WAL may reuse its space below `lsn`. */
   readonly onTrimmed: (lsn: Lsn) => void;
-  /** The WAL must fail. */
+  /** Is called when the WAL must stop for good, for example because a failover has fenced its replica. */
   readonly onFailed: (trouble: Trouble) => void;
 }
 
@@ -51,32 +54,38 @@ export interface ChangeStatus {
   readonly step: ChangeStep;
 }
 
-/** Sends `set-side`, and resolves when its outcome is certain. Returns why it was rejected. */
+/**
+ * Asks the metadata log to list the new WAL replica (the change `set-side`), and resolves when the outcome is certain. The result is the
+ * reason for a rejection, or undefined on success.
+ */
 export type ProposeSide = () => Promise<string | undefined>;
 
 interface Change extends ChangeStatus {
   readonly to: SideFeed;
   step: ChangeStep;
-  /** The copy from the device is complete, and the side receives each new commit. */
+  /** True once the new replica has been sent all earlier commits, and receives each new commit directly. */
   isLive: boolean;
 }
 
-/** Releases begin to wait for the new side when it lacks only so much of what is released. */
+/** During a switch of replicas, acknowledgements begin to wait for the new replica once it is at most this many blocks behind. */
 const JOIN_WITHIN_BLOCKS = (1024 * 1024) / WAL_BLOCK_BYTES;
-/** The copy reads on only while the new side owes less. This bounds its memory. */
+/** The copy to a new replica pauses while this many blocks are sent and not yet durable there. That bounds the copy's memory. */
 const COPY_WINDOW_BLOCKS = (16 * 1024 * 1024) / WAL_BLOCK_BYTES;
 const CONFIRM_WITHIN_MS = 10_000;
 
 export class RemoteSides {
   readonly #options: RemoteSidesOptions;
   readonly #writeSeconds: Histogram;
-  /** Submitted and not released, in LSN order. Their bytes are in the ring. */
+  /** The commits that were sent and are not acknowledged yet, in LSN order. Their bytes are views of the memory ring. */
   readonly #unreleased: SideCommit[] = [];
-  /** Undefined: a new side is filled from the device, or there is none. */
+  /**
+   * The acknowledged commits in memory, from which a WAL without a disk fills a new replica. It is undefined if the WAL has a disk or never
+   * switches replicas.
+   */
   readonly #inRing: RingCommits | undefined;
-  /** The cuts above the committed position, in rising order. */
+  /** The LSNs at which uploads that are not committed yet will end, in rising order. A new replica must be told about them. */
   readonly #cuts = new Set<Lsn>();
-  /** One for each open `confirm`. They ask again when the sides that the log may list have changed. */
+  /** One callback for each unfinished call of `confirm`. They repeat their fencing check when a switch of replicas ends. */
   readonly #confirmations = new Set<() => void>();
   #listed: SideFeed;
   #change: Change | undefined;
@@ -99,7 +108,7 @@ export class RemoteSides {
     this.#listed = this.#makeFeed(options.first);
   }
 
-  /** By a slot that is certain. During a change, the log may already list the next one. */
+  /** The replica that the metadata log was last known to list. During a switch, the log may already list the new replica. */
   get listed(): SideStatus {
     return this.#listed;
   }
@@ -108,7 +117,7 @@ export class RemoteSides {
     return this.#change;
   }
 
-  /** For the next side. No side of this WAL has had it. */
+  /** The number for the WAL's next remote replica. No earlier replica of this WAL has had that number. */
   get nextNumber(): number {
     return this.#lastNumber + 1;
   }
@@ -121,17 +130,22 @@ export class RemoteSides {
     return Math.min(this.#listed.durableLsn, this.#joined?.durableLsn ?? Infinity) as Lsn;
   }
 
-  /** For how long a side that releases wait for has owed a response without any progress. */
+  /**
+   * For how long a remote replica has held up acknowledgements without making progress. During a switch it is the longer time of the two
+   * replicas.
+   */
   getStallMs(): number {
     return Math.max(this.#listed.stallMs, this.#joined?.stallMs ?? 0);
   }
 
-  /** As `WalSide.getWaitMs`. */
+  /**
+   * Returns how long a commit of this size should stay open for more appends, because a remote replica would not send it earlier anyway.
+   */
   getWaitMs(usedBytes: number): number {
     return Math.max(this.#listed.side.getWaitMs(usedBytes), this.#joined?.side.getWaitMs(usedBytes) ?? 0);
   }
 
-  /** `listener` sees each new commit once, whichever sides receive it. */
+  /** Sets a listener that sees each new commit once, even while two replicas receive it. */
   onWrite(listener: (commit: SideCommit) => void): void {
     this.#onWrite = listener;
   }
@@ -143,7 +157,7 @@ export class RemoteSides {
     if (this.#change?.isLive) this.#change.to.write(commit);
   }
 
-  /** The oldest commit that was not released is released now. */
+  /** Records that the WAL has released its oldest waiting commit for acknowledgement. */
   noteReleased(): void {
     const commit = this.#unreleased.shift();
     assert(commit !== undefined && commit.endLsn <= this.durableLsn, "a commit is released that a remote side lacks");
@@ -157,7 +171,10 @@ export class RemoteSides {
     this.#change?.to.side.noteCut(lsn);
   }
 
-  /** `position` is the committed position of a certain slot. `onTrimmed` follows, but not while a copy needs those bytes. */
+  /**
+   * Records that the metadata log has certainly committed the upload up to `position`. The replicas are then trimmed, and `onTrimmed` is
+   * called. Both wait while a new replica is being filled, because that copy still needs the data.
+   */
   trim(position: WalPosition): void {
     if (position.lsn <= this.#committed.lsn) return;
     this.#committed = position;
@@ -166,9 +183,12 @@ export class RemoteSides {
   }
 
   /**
-   * Makes `side` the listed side. Returns why it has not become that. The log then never lists it, and it is closed. Rejects if `propose`
-   * does. The outcome is unknown then, so releases wait for both sides from then on.
-   * `longestPauseMs`: the change is given up if releases would wait about so long for the new side to catch up.
+   * Switches the WAL to the replica `side`. Resolves with undefined on success. Otherwise it resolves with the reason, `side` is closed,
+   * and the metadata log will never list it.
+   *
+   * If `propose` rejects, this call rejects too. The log may then list either replica, so acknowledgements wait for both from then on.
+   *
+   * The switch is given up if acknowledgements would pause for more than about `longestPauseMs` while the new replica catches up.
    */
   async changeTo(side: WalSide, propose: ProposeSide, longestPauseMs = Infinity): Promise<Trouble | undefined> {
     assert(this.#options.changesSides && this.#change === undefined && !this.#isClosed, "an open WAL makes one change at a time");
@@ -196,14 +216,18 @@ export class RemoteSides {
     return undefined;
   }
 
-  /** Ends the change with `reason`, unless it has been proposed. A proposal is never withdrawn. */
+  /**
+   * Cancels the running switch of replicas. It does nothing once the switch was proposed to the metadata log, because the log may have
+   * accepted it.
+   */
   abandonChange(reason: Trouble): void {
     if (this.#change !== undefined && this.#change.step !== "proposed") this.#change.to.fail(reason);
   }
 
   /**
-   * Resolves only if no takeover had sealed a side that the metadata log may list when the call began. If a holder rejects or is silent,
-   * the side that replaces it is asked. Rejects with a Trouble, at the latest after CONFIRM_WITHIN_MS.
+   * Checks that this broker is not fenced. It resolves only if, when the call began, no failover had fenced any replica that the metadata
+   * log may list. If the broker that stores the replica rejects the check or does not respond, the replacement replica is asked. Otherwise
+   * it rejects with a Trouble, after CONFIRM_WITHIN_MS at the latest.
    */
   confirm(): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -223,7 +247,7 @@ export class RemoteSides {
     });
   }
 
-  /** Fails the WAL, which releases nothing more. */
+  /** Fails the WAL for good, so that it acknowledges nothing more. */
   fail(trouble: Trouble): void {
     if (!this.#isClosed) this.#options.onFailed(trouble);
   }
@@ -236,7 +260,7 @@ export class RemoteSides {
     for (const ask of this.#confirmations) ask();
   }
 
-  /** The new side, once releases wait for it. */
+  /** The new replica of a running switch, once acknowledgements wait for it too. It is undefined before that step. */
   get #joined(): SideFeed | undefined {
     return this.#change?.step === "copying" ? undefined : this.#change?.to;
   }
@@ -247,17 +271,19 @@ export class RemoteSides {
     return new SideFeed({ side, firstLsn: this.#committed.lsn, clock, writeSeconds: this.#writeSeconds, onProgress, onFailed });
   }
 
-  /** Resolves when the new side has every released commit, and releases wait for it. */
+  /** Copies the WAL to the new replica. Resolves when that replica has every acknowledged commit, and new acknowledgements wait for it. */
   async #fill(change: Change, longestPauseMs: number): Promise<void> {
     const { to } = change;
     const { clock } = this.#options;
     const begun = to.begin({ ...this.#options.header, side: { number: to.side.listing.number, first: this.#committed } });
-    // Any of them may become the committed position, which must not fall inside an object of a bucket.
+    // The new replica must know where the pending uploads end. Recovery may start at any of those LSNs, so no object in a bucket may cross
+    // one.
     for (const cut of this.#cuts) to.side.noteCut(cut);
     await begun;
-    // What was released during one round is copied in the next, until little is left or the copy no longer gains.
+    // The copy runs in rounds. Each round copies what was acknowledged during the previous one, until little is left or the backlog stops
+    // shrinking.
     let [leftBlocks, leftBeforeBlocks] = [this.#releasedLsn - to.sentLsn, Infinity];
-    // The last round shows how long the rest will take.
+    // The duration of the last round estimates how long acknowledgements will pause while the rest is copied.
     let roundMs = Infinity;
     while ((leftBlocks > JOIN_WITHIN_BLOCKS || roundMs > longestPauseMs) && leftBlocks < leftBeforeBlocks) {
       const beganMs = clock.monotonicMs();
@@ -281,7 +307,7 @@ export class RemoteSides {
   async #copy(to: SideFeed, untilLsn: Lsn): Promise<void> {
     while (to.sentLsn < untilLsn) {
       await to.until(() => to.sentLsn - to.durableLsn < COPY_WINDOW_BLOCKS);
-      // The end of the change lets trims go on.
+      // If the new replica has failed, the switch is over and the WAL may be trimmed again. The commits to copy may then be gone.
       if (to.failure !== undefined) return;
       const commits = this.#inRing?.read(to.sentLsn, untilLsn) ?? (await readCommits(this.#options, to.sentLsn, untilLsn));
       for (const commit of commits) to.write(commit);
@@ -289,7 +315,8 @@ export class RemoteSides {
   }
 
   #noteFailure(feed: SideFeed, trouble: Trouble): void {
-    // A holder may seal its replica for a takeover that the log then rejects. A bucket is sealed only after the fence.
+    // A fenced replica in a bucket proves a failover, because a bucket is fenced only after the metadata log has fenced this broker. A
+    // replica on another broker proves nothing, because it may be fenced for a failover that the log then rejects.
     const isTakenOver = trouble.code === SIDE_SEALED && feed.side.listing.place.kind === "bucket";
     if (isTakenOver || !this.#options.changesSides) this.fail(trouble);
     else if (feed === this.#change?.to && this.#change.step !== "proposed") this.#endChange(feed);
@@ -314,7 +341,10 @@ export class RemoteSides {
     this.#options.onTrimmed(lsn);
   }
 
-  /** False: a side cannot tell, and is about to be replaced. */
+  /**
+   * Asks each replica that the metadata log may list whether this broker is still unfenced. Returns false if one has failed and must be
+   * replaced first.
+   */
   async #confirmOnce(): Promise<boolean> {
     const feeds = this.#change?.step === "proposed" ? [this.#listed, this.#change.to] : [this.#listed];
     const answers = await Promise.all(feeds.map(confirmFeed));

@@ -10,7 +10,7 @@ export function rescuedKey(walId: string, topic: string, partition: number, base
   return `${RESCUED_PREFIX}${walId}/topic=${topic}/partition=${partition}/${String(baseOffset).padStart(20, "0")}.log`;
 }
 
-/** Undefined for a foreign key. */
+/** Returns the topic name from the key of an object with rescued records, or undefined for a key of any other form. */
 export function tryParseRescuedTopic(key: string): string | undefined {
   return /^rescued\/[\w-]+\/topic=([^/]+)\/partition=\d+\/\d{20}\.log$/.exec(key)?.[1];
 }

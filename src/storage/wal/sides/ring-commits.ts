@@ -10,7 +10,7 @@ const READ_BYTES = 4 * 1024 * 1024;
 
 export class RingCommits {
   readonly #crc32c: Crc32c;
-  /** Consecutive. */
+  /** The acknowledged commits that are not trimmed yet, in LSN order and without gaps. */
   readonly #commits: SideCommit[] = [];
 
   constructor(crc32c: Crc32c) {
@@ -21,12 +21,15 @@ export class RingCommits {
     this.#commits.push(commit);
   }
 
-  /** Call it before the ring reuses what lies below `lsn`. */
+  /** Forgets the commits below `lsn`. Call it before the memory ring overwrites them. */
   trim(lsn: Lsn): void {
     this.#commits.splice(0, this.#indexOf(lsn));
   }
 
-  /** As `readCommits`. */
+  /**
+   * Returns verified copies of the first commits of the range [fromLsn, toLsn). It returns up to 4 MiB, or a single commit if that is
+   * larger.
+   */
   read(fromLsn: Lsn, toLsn: Lsn): readonly SideCommit[] {
     const read: SideCommit[] = [];
     for (let index = this.#indexOf(fromLsn), lsn = fromLsn, readBytes = 0; lsn < toLsn; index++) {

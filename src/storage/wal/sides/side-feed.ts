@@ -9,21 +9,21 @@ import type { SideCommit, WalSide } from "./wal-side.ts";
 
 export interface SideStatus {
   readonly side: WalSide;
-  /** For how long it has owed a response while no byte has moved. 0: it owes none. */
+  /** For how long the replica has had an unanswered write while no byte has moved. It is 0 if no write is outstanding. */
   readonly stallMs: number;
-  /** Since it last answered a write. Infinity: it has answered none. */
+  /** The time since the replica last confirmed a write. It is Infinity if the replica has confirmed none. */
   readonly sinceAnswerMs: number;
-  /** It receives nothing more. */
+  /** The error with which the replica has failed or was closed. Once it is set, nothing more is sent to the replica. */
   readonly failure: Trouble | undefined;
 }
 
 export interface SideFeedOptions {
   readonly side: WalSide;
-  /** The LSN of the first commit that it will receive. */
+  /** The LSN of the first commit that the replica will receive. */
   readonly firstLsn: Lsn;
   readonly clock: Clock;
   readonly writeSeconds: Histogram;
-  /** `durableLsn` has risen. */
+  /** Is called when the LSN up to which the replica has all commits (`durableLsn`) has risen. */
   readonly onProgress: () => void;
   readonly onFailed: (feed: SideFeed, trouble: Trouble) => void;
 }
@@ -31,7 +31,7 @@ export interface SideFeedOptions {
 export class SideFeed implements SideStatus {
   readonly side: WalSide;
   readonly #options: SideFeedOptions;
-  /** Commits that the side has while an earlier one is missing: LSN -> end LSN. */
+  /** The commits that became durable on the replica before an earlier one did. It maps each commit's LSN to its end LSN. */
   readonly #ahead = new Map<Lsn, Lsn>();
   #sentLsn: Lsn;
   #durableLsn: Lsn;
@@ -49,12 +49,12 @@ export class SideFeed implements SideStatus {
     this.side.onFailed?.((trouble) => this.fail(trouble));
   }
 
-  /** The end of the last commit that was passed to the side. */
+  /** The end LSN of the last commit that was sent to the replica. */
   get sentLsn(): Lsn {
     return this.#sentLsn;
   }
 
-  /** The end of a commit that the side has, with all commits before it. */
+  /** The LSN below which the replica has stored every commit durably. */
   get durableLsn(): Lsn {
     return this.#durableLsn;
   }
@@ -72,7 +72,7 @@ export class SideFeed implements SideStatus {
     return this.#failure;
   }
 
-  /** Makes the header durable. Rejects with the failure. */
+  /** Writes the replica's header, and resolves when it is durable. Rejects if the replica fails first. */
   begin(header: WalHeader): Promise<void> {
     this.#isBeginning = true;
     this.#progressMs = this.#options.clock.monotonicMs();
@@ -91,7 +91,10 @@ export class SideFeed implements SideStatus {
     if (this.#failure === undefined) this.side.write(commit).then(() => this.#noteDurable(commit, sentMs), this.#onRejected);
   }
 
-  /** Resolves when `isMet` holds, which is asked after each progress. Rejects with the failure. There is one waiter at a time. */
+  /**
+   * Resolves when `isMet` returns true, which is tested each time the replica makes progress. Rejects if the replica fails. Only one caller
+   * may wait at a time.
+   */
   async until(isMet: () => boolean): Promise<void> {
     while (this.#failure === undefined && !isMet()) {
       await new Promise<void>((resolve) => {
@@ -108,7 +111,7 @@ export class SideFeed implements SideStatus {
     this.#options.onFailed(this, trouble);
   }
 
-  /** The side reads no commit's bytes after this call, and its late answers are ignored. */
+  /** Closes the replica. It no longer reads the buffers of earlier writes, and its late responses are ignored. */
   close(): void {
     this.#failure ??= new Trouble({ code: "wal-closed", message: `${this.side.description} is closed`, retryable: true });
     this.#wake?.();

@@ -5,7 +5,7 @@ import { CLUSTER_STORE, type SidePlace } from "./wal-side.ts";
 const WRITE_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5];
 const KINDS = ["peer", "cluster-bucket", "other-bucket"] as const;
 
-/** Returns the histogram of the sides' writes. */
+/** Declares the metrics of the WAL's remote replica, and returns the histogram for its write latency. */
 export function declareSideMetrics(metrics: Metrics, getPlace: () => SidePlace, getStallMs: () => number): Histogram {
   for (const kind of KINDS) {
     const read = (): number => Number(kindOf(getPlace()) === kind);

@@ -1,22 +1,25 @@
-/** Assembles a WAL replica from pieces in several places, at the offsets of the original device. What no piece covers is blank. */
+/**
+ * Assembles one readable WAL replica from pieces that are stored in several places. Each piece appears at its offset on the original
+ * device, and gaps read as zeros.
+ */
 import { freeNow } from "../../../base/buffer-pool.ts";
 import { WAL_BLOCK_BYTES } from "../wal-device.ts";
 import { deviceOffsetOf, type WalHeader } from "../wal-format.ts";
 import type { SideContent } from "./sealed-side.ts";
 
-/** The blocks [fromLsn, toLsn). */
+/** A range of WAL blocks, from `fromLsn` up to, but not including, `toLsn`. */
 export interface Stretch {
   readonly fromLsn: number;
   readonly toLsn: number;
 }
 
-/** It does not cross the end of the data area. */
+/** A readable range of WAL blocks. It never crosses the end of the device's data area, where the WAL wraps around. */
 export interface SidePiece extends Stretch {
-  /** `at` counts from the start of the piece. The result is private memory. */
+  /** Reads bytes into a new buffer that belongs to the caller. `at` counts from the start of the piece. */
   read(at: number, lengthBytes: number): Promise<Uint8Array>;
 }
 
-/** Cuts at the end of the data area, and after `maxBlocks`. */
+/** Splits a range of WAL blocks into parts that have at most `maxBlocks`, and do not cross the point where the WAL wraps around. */
 export function cutStretch({ fromLsn, toLsn }: Stretch, { capacityBlocks }: WalHeader, maxBlocks = capacityBlocks): readonly Stretch[] {
   const stretches: Stretch[] = [];
   for (let lsn = fromLsn; lsn < toLsn; ) {
@@ -27,7 +30,7 @@ export function cutStretch({ fromLsn, toLsn }: Stretch, { capacityBlocks }: WalH
   return stretches;
 }
 
-/** Closing the result closes nothing. */
+/** Presents the pieces as one readable WAL replica. Closing that replica does not close the sources of the pieces. */
 export function joinPieces(description: string, header: WalHeader, pieces: readonly SidePiece[]): SideContent {
   const read = async (offset: number, lengthBytes: number): Promise<Uint8Array> => {
     const target = new Uint8Array(lengthBytes);

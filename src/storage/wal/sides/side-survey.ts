@@ -1,6 +1,9 @@
 /**
  * Compares the replicas of a failed broker's WAL, and combines them into one. One process wrote them all, so they have the same bytes at
- * the same LSN. A commit that is whole on any replica is therefore correct, and the longest replica says where the WAL ends.
+ * the same LSN. A commit that is intact on any replica is therefore correct, and the longest replica says where the WAL ends.
+ *
+ * For example, the local device has commits 10, 11 and 13, and its commit 12 is damaged. The remote replica has commits 10 to 12. The
+ * combined WAL has commits 10 to 13, and no damage.
  */
 import type { Clock } from "../../../base/clock.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";
@@ -13,7 +16,7 @@ import { deviceOffsetOf, type WalHeader } from "../wal-format.ts";
 import { SealedSide } from "./sealed-side.ts";
 import { cutStretch, joinPieces, type SidePiece, type Stretch } from "./side-pieces.ts";
 
-/** Nobody writes commits to it any more. */
+/** A WAL replica that recovery can read, and to which nobody writes commits any more. */
 export interface ReadableSide {
   readonly device: WalDevice;
   readonly header: WalHeader;
@@ -28,16 +31,16 @@ export interface SurveyTools {
 export interface SideSurvey {
   readonly side: ReadableSide;
   readonly scan: ScanResult;
-  /** Where its commits are whole, in LSN order. */
+  /** The LSN ranges in which this replica has intact commits, in order. */
   readonly whole: readonly Stretch[];
-  /** It ends below the position from which it was read, so it is an old snapshot. */
+  /** True if the replica ends before the position at which the scan started, which means that it is an old snapshot. */
   readonly isBehind: boolean;
 }
 
 const READ_ATTEMPTS = 3;
 const READ_PAUSE_MS = 200;
 
-/** Rejects with a Trouble if the side cannot be read. */
+/** Scans one WAL replica from `from` on, to find its intact commits. Rejects with a Trouble if the replica cannot be read. */
 export async function surveySide(side: ReadableSide, from: WalPosition, tools: SurveyTools): Promise<SideSurvey> {
   for (let attempt = 1; ; attempt++) {
     const scanner = new WalScanner({ ...tools, ...side });
@@ -60,19 +63,24 @@ function listWhole(from: WalPosition, { damage, end }: ScanResult): readonly Str
   return starts.map((fromLsn, index) => ({ fromLsn, toLsn: gaps[index]?.fromLsn ?? end.lsn })).filter((each) => each.fromLsn < each.toLsn);
 }
 
-/** Where the side ends if nothing is damaged. */
+/**
+ * Returns the LSN at which the replica should end. That is the end in its header if it was closed, and otherwise the end that the scan
+ * found.
+ */
 export function getToldEndLsn({ side, scan }: SideSurvey): number {
   return side.header.side?.endLsn ?? scan.end.lsn;
 }
 
 /**
- * Each commit comes from the first of `surveys` that has it whole. What is whole on no side is damage, up to the end of the longest one.
- * `surveys` are from `from` on. Rejects with a Trouble of a side.
+ * Combines the scanned replicas into one WAL. Each commit comes from the first replica that has it intact. A commit that is intact on none
+ * counts as damage, up to the end of the longest replica. All `surveys` must have been scanned from `from` on. Rejects with a Trouble if a
+ * replica cannot be read.
  */
 export async function combineSides(surveys: readonly SideSurvey[], from: WalPosition, tools: SurveyTools): Promise<SealedSide> {
   const all = [...surveys];
   let end = findLongest(all).scan.end;
-  // A side may go on behind a broken commit that another one has whole.
+  // One replica's scan may have stopped at a broken commit that another replica has intact. The first replica may have more commits after
+  // it, so it is scanned again from the longest end so far.
   for (let isGrowing = true; isGrowing; isGrowing = end !== findLongest(all).scan.end) {
     end = findLongest(all).scan.end;
     for (const { side, scan } of surveys) {
@@ -82,7 +90,7 @@ export async function combineSides(surveys: readonly SideSurvey[], from: WalPosi
   const endLsn = Math.max(...all.map(getToldEndLsn)) as Lsn;
   const { header } = surveys.map(({ side }) => side).reduce((best, side) => (side.header.walEpoch > best.header.walEpoch ? side : best));
   const description = surveys.map(({ side }) => side.device.description).join(" and ");
-  // A damaged stretch may be as long as the tail.
+  // A damaged range can have any length here, so the scan must search up to the WAL's end for commits beyond a gap.
   const shown = { ...header, maxInFlightBytes: (endLsn - from.lsn) * WAL_BLOCK_BYTES, side: { number: 1, first: from, endLsn } };
   return new SealedSide(joinPieces(description, header, choosePieces(all, from.lsn, header)), shown, tools.crc32c);
 }

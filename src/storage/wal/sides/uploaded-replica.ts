@@ -4,8 +4,9 @@
  *   wal/<WAL id>/<side number>/copy.<id>.<LSN>       the blocks of the region from that LSN on, as they are, also if they are damaged
  *   wal/<WAL id>/<side number>/copy.<id>.end.<LSN>   the replica's header block, whose `side.first` is where the upload begins
  *
- * A part ends after 2,048 blocks, at the end of the data area, or at the LSN in the header's key. The header is written last. The id is
- * random, because a holder may upload a snapshot of its volume first and the real volume later. The sweep of `wal/` deletes all of it.
+ * Each object (a part) ends after 2,048 blocks, at the end of the data area, or at the LSN in the header's key. The header is written last,
+ * so an upload without a header is incomplete. Each upload has a random id, because a broker may first upload from an old snapshot of its
+ * volume and later from the real volume. The controller's cleanup of `wal/` deletes all these objects.
  */
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { copyBytes } from "../../../base/copy-bytes.ts";
@@ -23,13 +24,13 @@ import { cutStretch, joinPieces, type Stretch } from "./side-pieces.ts";
 import { getToldEndLsn, type SurveyTools, surveySide } from "./side-survey.ts";
 
 export interface UploadedReplica {
-  /** What its keys begin with. */
+  /** The common prefix of the object keys of this uploaded replica. */
   readonly name: string;
   readonly endLsn: number;
 }
 
 export interface UploadTools extends SurveyTools {
-  /** The cluster's folder. */
+  /** The cluster's folder in its bucket. */
   readonly store: ObjectStore;
   readonly random: Random;
 }
@@ -37,7 +38,7 @@ export interface UploadTools extends SurveyTools {
 const PART_BLOCKS = 2_048;
 const PARALLEL_PARTS = 4;
 
-/** Rejects with a store Trouble. */
+/** Lists the complete uploads of one WAL replica. Rejects with a Trouble if the bucket cannot be listed. */
 export async function listUploadedReplicas(store: ObjectStore, walId: string, sideNumber: number): Promise<readonly UploadedReplica[]> {
   const copies: UploadedReplica[] = [];
   for await (const objects of listWholeFolder(store, sidePrefix(walId, sideNumber))) {
@@ -50,8 +51,9 @@ export async function listUploadedReplicas(store: ObjectStore, walId: string, si
 }
 
 /**
- * Uploads the replica from the committed position on, and answers the bytes. Undefined: the bucket has as much of it already. Rejects
- * with a Trouble of the device or the store, and with "wal-behind" if the replica has nothing to tell.
+ * Uploads the WAL replica from the position `committed` on, and returns the number of bytes. Returns undefined if the bucket already has an
+ * upload that reaches as far. Rejects with a Trouble if the device or the bucket fails. Rejects with "wal-behind" if the replica was never
+ * closed and ends before `committed`.
  */
 export async function uploadReplica(
   region: WalDevice,
@@ -71,7 +73,7 @@ export async function uploadReplica(
     const bytes = await region.read(deviceOffsetOf(fromLsn, header), (toLsn - fromLsn) * WAL_BLOCK_BYTES);
     await store.put(partKey(copy, fromLsn), bytes);
   });
-  // The holder's volume may be given up next.
+  // The upload is read back and compared before its header is written, because the volume with the original may be discarded next.
   const uploaded = await surveySide({ device: showReplica(copy, shown, tools), header: shown }, committed, tools);
   if (JSON.stringify(uploaded.whole) !== JSON.stringify(survey.whole))
     throw new Trouble({ code: "wal-damaged", message: `${copy.name} differs from ${region.description}`, retryable: true });
@@ -79,7 +81,10 @@ export async function uploadReplica(
   return (endLsn - committed.lsn) * WAL_BLOCK_BYTES;
 }
 
-/** Rejects with a Trouble of the store, and with "wal-not-reachable". */
+/**
+ * Opens an uploaded WAL replica as a read-only device. Rejects with a Trouble if the bucket fails, and with "wal-not-reachable" if the
+ * header is missing or damaged.
+ */
 export async function openUploadedReplica(copy: UploadedReplica, tools: Pick<UploadTools, "store" | "crc32c">): Promise<SealedSide> {
   const bytes = await tools.store.get(headerKey(copy));
   const read = bytes?.length === WAL_BLOCK_BYTES ? decodeHeader(bytes, tools.crc32c) : undefined;

@@ -1,11 +1,11 @@
 /**
- * Stores in the bucket where the recovery of a failed broker has ended its WAL. A WAL replica that returns later learns from it whether it
- * has more records.
+ * Records in the bucket at which position a recovery has ended a failed broker's WAL. A replica that turns up later is compared with that
+ * end. If recovery ended at LSN 500 and the replica reaches LSN 520, the replica has records that recovery did not see.
  *
  *   wal-ends/<WAL id>/<LSN>.<checksum of the commit before>.<WAL epoch>.<known|assumed>   an empty object
  *
- * "assumed": a side that may be longer was not read. Each attempt leaves its own object. None is deleted, because a volume may return
- * after any time.
+ * "assumed" means that recovery could not read a replica that may be longer. Each attempt at recovery leaves its own object. These objects
+ * are never deleted, because a lost volume may return at any time.
  */
 import { listWholeFolder, type ObjectStore } from "../../../objectstore/object-store.ts";
 import type { Lsn, WalPosition } from "../../types.ts";
@@ -17,13 +17,16 @@ export interface WalEnd {
 
 const PREFIX = "wal-ends/";
 
-/** `store`: the cluster's folder. Rejects with a Trouble. */
+/** Records in the bucket where a recovery has ended the WAL. `store` is the cluster's folder. Rejects with a Trouble if the PUT fails. */
 export function noteWalEnd(store: ObjectStore, walId: string, { position, isKnown }: WalEnd): Promise<void> {
   const name = [position.lsn, position.predecessorChecksum, position.walEpoch, isKnown ? "known" : "assumed"].join(".");
   return store.put(`${PREFIX}${walId}/${name}`, new Uint8Array(0));
 }
 
-/** The lowest first, and of two at one LSN the assumed one. Rejects with a Trouble. */
+/**
+ * Lists the positions at which recoveries have ended this WAL, lowest first. At the same LSN, an assumed end comes before a known one.
+ * Rejects with a Trouble if the bucket cannot be listed.
+ */
 export async function listWalEnds(store: ObjectStore, walId: string): Promise<readonly WalEnd[]> {
   const ends: WalEnd[] = [];
   for await (const objects of listWholeFolder(store, `${PREFIX}${walId}/`)) {

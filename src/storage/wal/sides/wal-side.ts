@@ -6,16 +6,19 @@ import type { Trouble } from "../../../base/trouble.ts";
 import type { Lsn } from "../../types.ts";
 import type { WalHeader } from "../wal-format.ts";
 
-/** As `SidePlace.store`: the bucket and prefix of `object.store`. */
+/** The value of `SidePlace.store` that stands for the cluster's own bucket and prefix, as set in `object.store`. */
 export const CLUSTER_STORE = "";
 
 export type SidePlace =
-  /** `store`: CLUSTER_STORE, or a value in the syntax of `object.store`. */
+  /**
+   * The replica is in a bucket. `store` is CLUSTER_STORE for the cluster's own bucket, or names another one in the syntax of
+   * `object.store`.
+   */
   | { readonly kind: "bucket"; readonly store: string }
-  /** `nodeId`: the holder. */
+  /** The replica is on the disk of another broker, whose id is `nodeId`. */
   | { readonly kind: "peer"; readonly nodeId: number };
 
-/** What the metadata log says of a side. The numbers of a WAL's sides rise, and none is used twice. */
+/** A WAL's remote replica as the metadata log lists it. Each new replica of a WAL gets a higher number, so no number is used twice. */
 export interface SideListing {
   readonly number: number;
   readonly place: SidePlace;
@@ -23,52 +26,74 @@ export interface SideListing {
 
 export interface SideCommit {
   readonly lsn: Lsn;
-  /** A skip commit covers more blocks than it has bytes for. */
+  /**
+   * The LSN after this commit. It cannot be derived from `bytes`, because a skip commit writes one block and covers the rest of the data
+   * area.
+   */
   readonly endLsn: Lsn;
-  /** They do not change until the write has settled or the side is closed. */
+  /** The encoded commit. These bytes stay unchanged until the write has finished or the replica is closed. */
   readonly bytes: Uint8Array;
 }
 
-/** The code of the Trouble with which a side rejects its owner for ever. */
+/** The error code for a write to a WAL replica that a failover has fenced. That replica never accepts a write from the old broker again. */
 export const SIDE_SEALED = "wal-side-sealed";
 
-/** Bytes that have not moved for longer do not count as being sent. */
+/** A write no longer counts as sending when none of its bytes has moved for this long. */
 export const SENDING_PAUSE_MS = 100;
 
 export interface WalSide {
   readonly listing: SideListing;
-  /** For logs. */
+  /** The name of the WAL replica in log messages, for example "WAL replica 2 on broker 3". */
   readonly description: string;
-  /** For how long it may hold a commit back. Absent: not at all. */
+  /** How long the replica may delay a commit to group it with later ones. It is absent if commits are always sent at once. */
   readonly intervalMs?: number;
-  /** For how long no byte of its oldest open write has moved. Infinity: none is open. Absent: it cannot tell. */
+  /**
+   * For how long no byte of the oldest unfinished write has moved. It is Infinity if there is no such write, and absent if the replica
+   * cannot measure this.
+   */
   readonly silentMs?: number;
-  /** The bytes of a write that began at least `ageMs` ago are still leaving this machine. Absent: it cannot tell. */
+  /**
+   * Whether a write that began at least `ageMs` ago is still sending its bytes from this machine. The method is absent if the replica
+   * cannot measure this.
+   */
   isSendingSince?(ageMs: number): boolean;
-  /** Makes the side's header durable. `header.side` names the position of the first commit. It is called once, before any write. */
+  /**
+   * Writes the replica's header durably. It is called once, before any commit is written. `header.side` names the position of the first
+   * commit.
+   */
   begin(header: WalHeader): Promise<void>;
-  /** For how long a commit with so many bytes should stay open, because the side would not send it earlier. 0: it is wanted now. */
+  /**
+   * Returns how long a commit of this size should stay open for more appends, because the replica would not send it earlier anyway. 0 means
+   * now.
+   */
   getWaitMs(usedBytes: number): number;
   /**
-   * Called for consecutive commits in LSN order. Resolves when this commit is durable. Failures that may pass are retried until the side
-   * is closed. Rejects with a Trouble when the side can never have the commit, with SIDE_SEALED if a takeover is the reason.
+   * Writes a commit to the replica, and resolves when it is durable there. Commits are passed in LSN order, without gaps. Temporary
+   * failures are retried until the replica is closed. Rejects with a Trouble if the replica can never store the commit. The code is
+   * SIDE_SEALED if a failover has fenced the replica.
    */
   write(commit: SideCommit): Promise<void>;
-  /** `lsn` may become the WAL's committed position. It is the end of a commit, and no later commit has been written yet. */
+  /**
+   * Announces that an upload will end at `lsn`, so that recovery may later start there. `lsn` is the end of a commit, and no later commit
+   * has been written yet.
+   */
   noteCut(lsn: Lsn): void;
-  /** Everything below is in segment objects, by a slot that is certain. */
+  /** Lets the replica discard everything below `lsn`. The metadata log must certainly have committed those records to segment objects. */
   trim(lsn: Lsn): void;
-  /** Resolves only if no takeover had sealed this side when the call began. Rejects with a Trouble. */
+  /** Resolves only if no failover had fenced this replica when the call began. Otherwise it rejects with a Trouble. */
   confirm(): Promise<void>;
-  /** For a side that can notice its failure while nothing is written. */
+  /** Sets a listener for the replica's failure. Only replicas that can notice a failure without a write have this method. */
   onFailed?(listener: (trouble: Trouble) => void): void;
-  /** Nothing is sent any more, and the bytes of earlier writes are not read again. Writes that are open may never settle. */
+  /**
+   * Closes the replica. It sends nothing more, and no longer reads the buffers of earlier writes. The promises of unfinished writes may
+   * never settle.
+   */
   close(): void;
 }
 
-/** Undefined: the side is in a bucket, or there is none. */
+/** Returns the id of the broker that stores the WAL replica. Returns undefined if the replica is in a bucket, or if there is no replica. */
 export const tryHolderId = (place?: SidePlace): number | undefined => (place?.kind === "peer" ? place.nodeId : undefined);
-/** Undefined: the side is on a broker, or there is none. */
+/** Returns the bucket that stores the WAL replica. Returns undefined if the replica is on a broker, or if there is no replica. */
 export const trySideStore = (place?: SidePlace): string | undefined => (place?.kind === "bucket" ? place.store : undefined);
 
 export function describeSide({ number, place }: SideListing): string {

@@ -1,25 +1,26 @@
 /**
- * Spreads device operations so that they keep a rate of operations and a rate of bytes. It stores the time at which everything charged so
- * far is paid for (the generic cell rate algorithm), so it needs no timer. After a quiet time a small burst passes without waiting.
+ * A rate limiter for device operations, with one limit for operations a second and one for bytes a second. It uses the generic cell rate
+ * algorithm, so it needs no timer. For example, at 1,000 IOPS each operation moves a "paid until" time 1 ms ahead. The next operation waits
+ * if that time is too far in the future. After a quiet time, a small burst passes without waiting.
  */
 
-/** EBS counts a larger request as several operations. */
+/** The largest request that EBS counts as one I/O operation. A larger request counts as several. */
 export const OPERATION_BYTES = 256 * 1024;
 
-/** A burst covers timers that fire late. */
+/** The rate limiter allows a burst of this many milliseconds' worth of bytes, so that a timer that fires late costs no throughput. */
 const BYTES_BURST_MS = 5;
 const OPERATIONS_BURST_MS = 10;
-/** It also covers the writes of one transaction, which follow each other closely. */
+/** A burst of this many operations always passes at once. That covers the writes of one transaction, which follow each other closely. */
 const BURST_OPERATIONS = 8;
 
-/** For each second. Infinity: no limit. */
+/** A volume's rates, in operations a second and bytes a second. Infinity means no limit. */
 export interface Rates {
   readonly operations: number;
   readonly bytes: number;
 }
 
 export const NO_LIMIT: Rates = { operations: Number.POSITIVE_INFINITY, bytes: Number.POSITIVE_INFINITY };
-/** What every gp3 volume has. */
+/** The IOPS and throughput that every EBS gp3 volume has without extra provisioning. */
 export const GP3_BASELINE: Rates = { operations: 3_000, bytes: 125_000_000 };
 
 export function countOperations(bytes: number): number {
@@ -32,12 +33,15 @@ export class Allowance {
   #operationsPaidMs = 0;
   #bytesPaidMs = 0;
 
-  /** What is charged without having waited can delay later operations by at most `longestWaitMs`. */
+  /**
+   * Some operations are charged without having waited for their turn. `longestWaitMs` caps the delay that they can cause for later
+   * operations.
+   */
   constructor(longestWaitMs: number) {
     this.#longestWaitMs = longestWaitMs;
   }
 
-  /** How long the next operation must wait. 0: it may begin now. */
+  /** Returns how long the next operation must wait to keep within the rates, or 0 if it may begin now. */
   getWaitMs(nowMs: number): number {
     return Math.max(0, this.#operationsPaidMs - this.#operationsBurstMs - nowMs, this.#bytesPaidMs - BYTES_BURST_MS - nowMs);
   }

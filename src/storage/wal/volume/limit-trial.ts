@@ -1,21 +1,27 @@
 /**
- * Tests whether a rate is a limit of the volume. Regular stalls prove nothing, because a CPU quota or a troubled volume has them under any
- * load. So the broker keeps below the rate for 4 s, and then stops doing so. The rate is a limit if the stalls end in those seconds, and
- * return at once afterwards.
+ * Tests whether a measured rate is really a limit of the volume. Regular write stalls do not prove that, because a CPU quota or a faulty
+ * volume causes them under any load. So the broker stays below the rate for 4 s, and then lets the load through again. The rate is a limit
+ * if the stalls stop during those 4 s, and return at once afterwards.
  *
- * Example: a volume stalls regularly at 500 IOPS. If it has that limit, it is calm at 425 IOPS, and stalls at 500 again in the fifth second.
- * If it had a hiccup, it stalls at 425 IOPS too, or it serves the whole load in the fifth second.
+ * For example, a volume stalls regularly at 500 IOPS. If that is its limit, it has no stalls at 425 IOPS, and stalls at 500 again in the
+ * fifth second. If the cause was something else, it stalls at 425 IOPS too, or it serves the whole load in the fifth second.
  */
 import type { Throttling } from "./throttle-detector.ts";
 
 export const TRIAL_MS = 4_000;
-/** Two measurements that differ by less than this share are of the same limit. */
+/** Two measured rates count as the same volume limit if they differ by at most this share. */
 const SAME_LIMIT_SHARE = 0.1;
-/** Pacing has helped if the volume stalls less than this share of what it did before. */
+/** Slowing down counts as having helped if the time in write stalls falls below this share of what it was before. */
 const HELPED_SHARE = 0.5;
-/** In a volume that queues, writes still wait behind paced reads. Its stalls are short, so their measurement is quick. */
+/**
+ * A volume that throttles by queueing improves less when the broker slows down, because writes still wait behind reads. So it gets a milder
+ * `helpedShare`. That applies only if its stalls were measured within `mostSpanMs`, as is typical for a queue's short stalls.
+ */
 const QUEUE = { helpedShare: 0.75, mostSpanMs: 1_000 };
-/** Stalls return at once if the load needs at most twice the span of their measurement for that, and so much more. */
+/**
+ * A limit is confirmed only if the stalls return soon after the broker stops slowing down. "Soon" is twice the time that measuring the
+ * stalls took, plus this margin.
+ */
 const RETURN_MS = 500;
 
 export function isSameLimit(rate: number, limit: number): boolean {
@@ -26,10 +32,13 @@ export class LimitTrial {
   readonly rate: number;
   #isPacing = true;
   #pacedUntilMs: number;
-  /** Pacing has not helped if the volume stalls for this share of the time. */
+  /** If writes still stall for this share of the time while the broker slows down, slowing down has not helped. */
   readonly #uselessShare: number;
   #stalledMs = 0;
-  /** For so long the load has been near the rate since the pacing ended. A volume without such a load cannot show its limit. */
+  /**
+   * For how long the load has been near the suspected limit since the broker stopped slowing down. Only that time counts, because a lower
+   * load cannot reveal the limit.
+   */
   #loadedMs = 0;
 
   constructor(nowMs: number, rate: number, { kind, spanMs, stalledShare }: Throttling) {
@@ -46,16 +55,19 @@ export class LimitTrial {
     if (this.#isPacing) this.#stalledMs += lengthMs;
   }
 
-  /** `loadedMs`: the time near the rate since the last call. */
+  /** Advances the trial. `loadedMs` is how long the load was near the suspected limit since the last call. */
   review(nowMs: number, loadedMs: number): void {
     if (!this.#isPacing) this.#loadedMs += loadedMs;
     else if (nowMs >= this.#pacedUntilMs) this.#endPacing(nowMs);
   }
 
-  /** The volume has throttled again, at the rate `delivered`. A rate that was measured under pacing says nothing about a limit. */
+  /**
+   * Decides whether new throttling at the rate `delivered` confirms the suspected limit. The result is "paced" if the broker was slowing
+   * itself down during the measurement, which then proves nothing.
+   */
   judge(nowMs: number, delivered: number, { spanMs, stalledShare }: Throttling): "paced" | "confirmed" | "unconfirmed" {
     const isSame = isSameLimit(delivered, this.rate);
-    // As many stalls at a lower rate have another cause.
+    // The volume stalls about as much at a lower rate, so a rate limit is not the cause. The broker stops slowing down.
     if (this.#isPacing && stalledShare >= this.#uselessShare && !isSame && delivered < this.rate) {
       this.#stalledMs = Number.POSITIVE_INFINITY;
       this.#endPacing(nowMs);

@@ -1,13 +1,14 @@
 /**
- * Delays reads of the WAL device to stay within the volume's IOPS and throughput. Reads get what the writes leave. Each purpose also has a
- * reserve that writes cannot take, so no read waits for ever. Uploads go first, because a full WAL stops producers.
+ * Delays reads of the WAL device to stay within the volume's IOPS and throughput. Reads get the capacity that writes leave unused. Uploads
+ * and catch-up reads each also have a small reserved rate that writes cannot take, so no read waits for ever. Uploads go first, because a
+ * full WAL stops producers.
  */
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
 import type { ReadPurpose } from "../wal.ts";
 import { Allowance, type Rates } from "./allowance.ts";
 
 const PURPOSES: readonly ReadPurpose[] = ["upload", "catch-up"];
-/** A reserve is charged only after waiting for it, so this matters only for a very large batch. */
+/** The longest time for which one read can use up a reserved read rate. Only the read of a very large batch reaches this cap. */
 const LONGEST_WAIT_MS = 1_000;
 
 interface WaitingRead {
@@ -18,7 +19,7 @@ interface WaitingRead {
 
 export interface ReadQueueOptions {
   readonly clock: Clock;
-  /** How long until the volume has room beside the writes. */
+  /** Returns how long a read must wait until the volume has capacity that the writes do not need. */
   readonly getWaitMs: (nowMs: number) => number;
   readonly onAdmitted: (nowMs: number, bytes: number, waitedMs: number) => void;
 }
@@ -46,7 +47,7 @@ export class ReadQueue {
     });
   }
 
-  /** No read waits from now on. */
+  /** Lets all waiting and all future reads begin at once. */
   close(): void {
     this.#isClosed = true;
     this.#admitWaiting();

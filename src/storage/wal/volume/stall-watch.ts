@@ -7,32 +7,38 @@
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
 import { OPERATION_BYTES } from "./allowance.ts";
 
-/** A write is overdue after this, plus a multiple of the usual time, plus a millisecond for each OPERATION_BYTES. */
+/**
+ * The fixed part of the time after which a write is overdue. The rest is OVERDUE_FACTOR times the usual write time, plus 1 ms for each 256
+ * KiB.
+ */
 const OVERDUE_MS = 4;
 const OVERDUE_FACTOR = 3;
 const LOOK_EVERY_MS = 1;
 const WATCH_MS = 3_000;
-/** The usual time is that of the fastest write in this period and the one before it. */
+/** The volume's usual write time is that of the fastest write in the current period of this length and in the previous one. */
 const USUAL_PERIOD_MS = 30_000;
 
 export interface WatchedWrite {
   readonly bytes: number;
   readonly startedMs: number;
   readonly overdueMs: number;
-  /** When the timer last found it overdue. */
+  /** When the timer last found this write overdue. */
   seenMs: number;
-  /** Until then it was certainly unfinished. */
+  /**
+   * The latest time at which this write was certainly still unfinished. It is the timer's second to last sighting, because the last one may
+   * follow a pause of the event loop.
+   */
   unfinishedMs: number;
 }
 
 export class StallWatch {
   readonly #clock: Clock;
-  /** Oldest first. */
+  /** The writes in flight, oldest first. */
   readonly #writes: WatchedWrite[] = [];
   #usualMs = Number.POSITIVE_INFINITY;
   #period = { startMs: Number.NEGATIVE_INFINITY, fastestMs: Number.POSITIVE_INFINITY };
   #watchUntilMs = Number.NEGATIVE_INFINITY;
-  /** Writes that stall side by side count once. */
+  /** Stall time is counted up to this moment, so that writes that stall at the same time are not counted twice. */
   #countedUntilMs = 0;
   #timer: TimerHandle | undefined;
 
@@ -48,7 +54,7 @@ export class StallWatch {
     return write;
   }
 
-  /** Returns for how long the volume has stalled, in milliseconds. 0: not at all. */
+  /** Records that a write has finished. Returns for how many milliseconds the volume stalled it, or 0 if it did not stall. */
   end(nowMs: number, write: WatchedWrite): number {
     this.#writes.splice(this.#writes.indexOf(write), 1);
     this.#noteDuration(nowMs, nowMs - write.startedMs);
@@ -82,7 +88,7 @@ export class StallWatch {
       write.unfinishedMs = write.seenMs;
       write.seenMs = nowMs;
     }
-    // A write that hangs is the subject of `hang-watch.ts`.
+    // The timer stops if no write is in flight, or if one is overdue by seconds. `hang-watch.ts` reports such a hanging write.
     if (nextMs === Number.POSITIVE_INFINITY || nowMs - nextMs > WATCH_MS) return;
     this.#timer = this.#clock.schedule(Math.max(LOOK_EVERY_MS, nextMs - nowMs), this.#look);
   };

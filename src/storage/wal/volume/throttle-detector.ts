@@ -1,19 +1,23 @@
 /**
- * Tells a volume that is at its limit from a busy machine, where writes are also slow now and then. A limit shows in one of two ways:
+ * Distinguishes a volume at its IOPS or throughput limit from a busy machine, on which writes are also slow now and then. A limit shows in
+ * one of two patterns:
  *
- * - periodic: the volume gets a budget for each period, and stalls when it is spent. The stalls end at equal distances.
- * - queued: the volume serves requests at its rate, and most writes wait in its queue.
+ * - Periodic: the volume gets a budget for each period, and stalls when that is spent. The stalls end at regular intervals.
+ * - Queued: the volume serves requests at a fixed rate, and most writes wait in its queue.
  *
- * In both cases it delivers exactly its limit between the end of one stall and the end of a later one.
+ * In both patterns, the rate between the end of one stall and the end of a later one is the volume's limit.
  */
 import { countOperations, type Rates } from "./allowance.ts";
 
-/** Long enough for a volume that gets its budget once a second. */
+/** Write stalls are remembered for this long. That is enough to see the pattern of a volume whose budget is refilled once a second. */
 const KEPT_MS = 3_500;
 const PERIODIC_SPAN_MS = 150;
 const PERIODIC_STALLED_SHARE = 0.05;
 const PERIOD_TOLERANCE = 0.1;
-/** The scheduler causes shorter stalls too, so one more of them is needed. */
+/**
+ * The CPU scheduler can also cause stalls that are shorter than this. So four short stalls are needed to show a periodic limit, and only
+ * three long ones.
+ */
 const LONG_STALL_MS = 15;
 const QUEUED_SPAN_MS = 500;
 const QUEUED_SHARE = 0.5;
@@ -21,13 +25,13 @@ const FEWEST_STALLS = 3;
 
 export interface Throttling {
   readonly kind: "periodic" | "queued";
-  /** How long the measurement has taken. */
+  /** The length of the time span over which the throttling was measured. */
   readonly spanMs: number;
-  /** Reads and writes together. */
+  /** The IOPS and throughput that the volume delivered while it throttled, for reads and writes together. */
   readonly delivered: Rates;
-  /** A share of the time, between 0 and 1. */
+  /** The share of the measured time in which writes were stalled, from 0 to 1. */
   readonly stalledShare: number;
-  /** A share of the operations, between 0 and 1. */
+  /** The share of the volume's operations that were reads, from 0 to 1. */
   readonly readShare: number;
 }
 
@@ -39,7 +43,7 @@ interface Totals {
   stalledMs: number;
 }
 
-/** The end of a stall. */
+/** A snapshot of the running totals, taken at the end of a write stall. */
 interface Mark extends Readonly<Totals> {
   readonly atMs: number;
   readonly lengthMs: number;
@@ -47,7 +51,7 @@ interface Mark extends Readonly<Totals> {
 
 export class ThrottleDetector {
   readonly #totals: Totals = { operations: 0, readOperations: 0, writes: 0, bytes: 0, stalledMs: 0 };
-  /** Oldest first. */
+  /** One snapshot of the totals for each recent write stall, oldest first. */
   #marks: Mark[] = [];
 
   countWrite(bytes: number): void {
@@ -56,7 +60,10 @@ export class ThrottleDetector {
     this.#totals.bytes += bytes;
   }
 
-  /** It uses the volume, but is not watched for stalls. As one of `writes` it would lower the share of those that stall. */
+  /**
+   * Counts a write that uses the volume but is not watched for stalls. It is left out of `writes`, where it would lower the share of writes
+   * that stall.
+   */
   countUnwatchedWrite(bytes: number): void {
     this.#totals.operations += countOperations(bytes);
     this.#totals.bytes += bytes;
@@ -68,7 +75,10 @@ export class ThrottleDetector {
     this.#totals.bytes += bytes;
   }
 
-  /** A stall has ended. After a result, the stalls so far are forgotten. */
+  /**
+   * Records a write stall that has just ended. If the recent stalls show that the volume throttles, it returns the measurement and forgets
+   * those stalls.
+   */
   noteStall(nowMs: number, lengthMs: number): Throttling | undefined {
     this.#totals.stalledMs += lengthMs;
     const last = { ...this.#totals, atMs: nowMs, lengthMs };
@@ -80,7 +90,7 @@ export class ThrottleDetector {
 }
 
 function findPeriodic(marks: readonly Mark[], last: Mark): Throttling | undefined {
-  // Much shorter stalls in between have another cause.
+  // Stalls of less than a third of the latest one's length are ignored, because they have another cause than the periodic limit.
   const alike = marks.filter(({ lengthMs }) => lengthMs >= last.lengthMs / 3);
   const stalls = takeNewest(alike, last, last.lengthMs >= LONG_STALL_MS ? FEWEST_STALLS : FEWEST_STALLS + 1, PERIODIC_SPAN_MS);
   const [first] = stalls;
@@ -100,7 +110,10 @@ function findQueued(marks: readonly Mark[], last: Mark): Throttling | undefined 
   return Math.max(throttling.stalledShare, stalledWrites) >= QUEUED_SHARE ? throttling : undefined;
 }
 
-/** The fewest newest marks that are at least `count` and span `spanMs`. Empty if there are not enough. */
+/**
+ * Returns the shortest series of the newest stalls that has at least `count` stalls and covers at least `spanMs`. It is empty if there is
+ * no such series.
+ */
 function takeNewest(marks: readonly Mark[], last: Mark, count: number, spanMs: number): readonly Mark[] {
   const start = marks.findLastIndex(({ atMs }, index) => marks.length - index >= count && last.atMs - atMs >= spanMs);
   return start < 0 ? [] : marks.slice(start);

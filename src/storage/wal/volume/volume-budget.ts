@@ -1,17 +1,17 @@
 /**
- * Keeps a WAL below the limits of its volume. A cloud volume allows so many operations and bytes a second, for reads and writes together.
- * Beyond that it holds requests back for tens of milliseconds. The reasons for the rules are in docs/decisions/0016.
+ * Keeps a WAL below the IOPS and throughput limits of its volume. A cloud volume applies these limits to reads and writes together, and
+ * beyond them it delays requests by tens of milliseconds. docs/decisions/0016 has the reasons for these rules:
  *
- * - A small commit waits for its turn and gathers more requests meanwhile (`write-pace.ts`). The first writes after a quiet time never
+ * - A small commit waits for its turn, and collects more requests meanwhile (`write-pace.ts`). The first writes after a quiet time never
  *   wait.
- * - A commit that cannot save an operation by growing waits only for limits that a setting states.
- * - Writes for other brokers' replicas never wait, because their owners pace them. They leave less for this WAL's commits and reads.
- * - Reads get what the writes leave (`read-queue.ts`). While no limit is known, that of a gp3 volume is assumed, and rises as the load
- *   needs.
- * - When the volume throttles all the same, what it delivered may be its limit (`stall-watch.ts`, `throttle-detector.ts`). A trial of some
- *   seconds confirms that or ends it (`volume-limit.ts`, `limit-trial.ts`).
+ * - A commit that cannot save an operation by growing waits only for limits that are configured.
+ * - Writes for other brokers' WAL replicas never wait, because those brokers pace them. They leave less capacity for this WAL.
+ * - Reads get the capacity that writes leave (`read-queue.ts`). While no limit is known, that of a gp3 volume is assumed, and is raised as
+ *   the load needs.
+ * - If the volume throttles anyway, the rate that it delivered may be its limit (`stall-watch.ts`, `throttle-detector.ts`). A trial of a
+ *   few seconds confirms or rejects that (`volume-limit.ts`, `limit-trial.ts`).
  *
- * The budget only delays. It has no part in order or durability.
+ * The budget only delays operations. Ordering and durability do not depend on it.
  */
 import type { Clock } from "../../../base/clock.ts";
 import type { StatedVolumeLimits } from "../../../config/volume-settings.ts";
@@ -28,26 +28,40 @@ import { WritePace } from "./write-pace.ts";
 const LOWEST: Rates = { operations: 200, bytes: 10_000_000 };
 export const USUAL_WRITES_PER_SECOND = 800;
 const FEWEST_WRITES_PER_SECOND = 150;
-/** The writes' share of the operations, while reads need some too. Writes can gather, and reads cannot. */
+/**
+ * The share of the volume's IOPS that writes may use while there are reads too. Writes can be merged to need fewer operations, and reads
+ * cannot.
+ */
 const WRITE_SHARE = 0.5;
-/** This WAL keeps its quarter of the write operations, whatever the replicas in the other three regions use. */
+/**
+ * This broker's own WAL always keeps this share of the write IOPS, however much the replicas of up to three other WALs on the volume use.
+ */
 const OWN_WRITE_SHARE = 0.25;
-/** Copies that exceed a stated limit by themselves would otherwise delay this WAL's commits without end. */
+/**
+ * Writes for other brokers' WAL replicas stop counting against a configured limit once they delay this WAL's commits by this much.
+ * Otherwise replicas that exceed the limit by themselves would delay those commits for ever.
+ */
 const COPY_DELAY_MS = 10;
 const READ_RESERVE_SHARE = 0.025;
-/** Uploads read what was written. Unless a setting forbids it, they may always read so much faster, and in pieces so small. */
+/**
+ * Uploads must be able to read faster than the WAL is written. Unless a limit is configured, they may always read at this multiple of the
+ * write rate, with enough IOPS for reads of UPLOAD_READ_BYTES.
+ */
 const UPLOAD_FACTOR = 2;
 const UPLOAD_READ_BYTES = 16 * 1024;
-/** Throttled operations below the first size say nothing about throughput, and those above the second nothing about IOPS. */
+/**
+ * The average size of throttled operations hints at which limit was hit. Up to this size it was the IOPS limit. From LARGE_OPERATION_BYTES
+ * on it was the throughput limit. In between it may be either.
+ */
 const SMALL_OPERATION_BYTES = 32 * 1024;
 const LARGE_OPERATION_BYTES = 192 * 1024;
 const LEAST_READ_SHARE = 0.1;
 const REVIEW_MS = 250;
-/** A known limit that is used up in so many reviews in a row is reported. */
+/** The operator is warned when the load has used up a known limit of the volume in this many consecutive measurements (REVIEW_MS each). */
 const EXHAUSTED_REVIEWS = 4;
-/** Without a write for so long there is no acknowledgement to protect, and reads wait only for stated limits. */
+/** After this long without a write, reads cannot delay any acknowledgement. They then wait only for configured limits of the volume. */
 const QUIET_MS = 200;
-/** How long one read may occupy the volume, if it could also be split. */
+/** The longest time for which one read should occupy the volume. A read that would take longer is split if possible. */
 const READ_MS = 2;
 
 export interface VolumeBudgetOptions {
@@ -66,14 +80,19 @@ export class VolumeBudget {
   readonly #throttles = new ThrottleDetector();
   readonly #reads: ReadQueue;
   readonly #report: VolumeReport;
-  /** Small commits wait for this one. Large commits are charged without waiting, and must not hold up the next small one for long. */
+  /**
+   * The rate limiter that small commits wait for. Large commits are charged to it without waiting, so the delay that they cause is capped.
+   */
   readonly #smallWrites = new Allowance(1000 / FEWEST_WRITES_PER_SECOND);
-  /** All commits wait for this one. */
+  /** The rate limiter for the volume's configured limits. All commits wait for it. */
   readonly #statedWrites = new Allowance(Number.POSITIVE_INFINITY);
-  /** Everything is charged to these two, and reads wait for them. */
+  /**
+   * All reads and writes are charged to the next two rate limiters, but only reads wait for them. `#stated` has only the configured limits,
+   * and applies while nothing is written. `#whole` also has measured and assumed limits.
+   */
   readonly #stated = new Allowance(1_000);
   readonly #whole = new Allowance(100);
-  /** The commit that waits: since when, and when it last grew to how many bytes. */
+  /** The commit that is being delayed: when its wait began, when it last grew, and its size now. */
   #held: { readonly sinceMs: number; grownMs: number; bytes: number } | undefined;
   #lastWriteMs = Number.NEGATIVE_INFINITY;
   #window = { startMs: 0, operations: 0, bytes: 0, writtenBytes: 0, copyOperations: 0, hasReads: false };
@@ -98,12 +117,15 @@ export class VolumeBudget {
     this.#setReserves(0);
   }
 
-  /** The volume has throttled in the last seconds, or commits and reads wait for its known limit. */
+  /** True if, in the last few seconds, the volume has throttled or the load has used up its known limit. */
   get isLimiting(): boolean {
     return this.#report.isLimiting;
   }
 
-  /** How long the next commit must wait, which has `bytes` so far. Ask again whenever it has grown. */
+  /**
+   * Returns how long the next commit must wait before it is written. `bytes` is its size so far, so call this again whenever the commit has
+   * grown.
+   */
   getWriteWaitMs(nowMs: number, bytes: number, canGrow: boolean): number {
     const gathers = canGrow && bytes < OPERATION_BYTES;
     const waitMs = Math.max(this.#statedWrites.getWaitMs(nowMs), gathers ? this.#smallWrites.getWaitMs(nowMs) : 0);
@@ -115,7 +137,7 @@ export class VolumeBudget {
     return waitMs;
   }
 
-  /** The commit is submitted. It has `usedBytes`, which are padded to `writtenBytes`. */
+  /** Counts a commit whose write begins now. `usedBytes` is its size without padding, and `writtenBytes` its size with padding. */
   beginWrite(nowMs: number, usedBytes: number, writtenBytes: number): WatchedWrite {
     const held = this.#held;
     this.#held = undefined;
@@ -140,7 +162,7 @@ export class VolumeBudget {
     if (throttling !== undefined) this.#learn(nowMs, throttling);
   }
 
-  /** A write that is no commit. It does not wait. */
+  /** Counts a write that is not a commit, such as zeros written ahead in a new WAL file. Such a write is never delayed. */
   countOtherWrite(bytes: number): void {
     const nowMs = this.#clock.monotonicMs();
     this.#statedWrites.charge(nowMs, bytes);
@@ -149,7 +171,7 @@ export class VolumeBudget {
     this.#report.writes.count(bytes, 0);
   }
 
-  /** A write for another broker's WAL replica. It does not wait. */
+  /** Counts a write for another broker's WAL replica on this volume. Such a write is never delayed. */
   countReplicaWrite(bytes: number): void {
     const nowMs = this.#clock.monotonicMs();
     this.#lastWriteMs = nowMs;
@@ -160,7 +182,7 @@ export class VolumeBudget {
     this.#report.writes.count(bytes, 0);
   }
 
-  /** One read of `bytes` would not hold up an acknowledgement for long. */
+  /** Whether a single read of `bytes` is short enough not to delay the WAL's writes, and so acknowledgements, noticeably. */
   isShortRead(bytes: number): boolean {
     const isQuiet = this.#bytes.known === undefined && this.#clock.monotonicMs() - this.#lastWriteMs >= QUIET_MS;
     return isQuiet || bytes <= (this.#bytes.allowed * READ_MS) / 1000;
@@ -211,9 +233,11 @@ export class VolumeBudget {
   #learn(nowMs: number, throttling: Throttling): void {
     const { kind, delivered, readShare } = throttling;
     this.#report.noteThrottled(throttling);
-    // Writes that wait in a queue gather by themselves. A limit helps there only if it can hold reads back.
+    // While writes wait in the volume's queue, new appends merge into larger commits anyway. Learning the limit helps only if there are
+    // enough reads to delay.
     if (kind === "queued" && readShare < LEAST_READ_SHARE) return;
-    // Only one of the two limits was reached. A rate that is near what is allowed tells which. Otherwise the size of operations is a hint.
+    // Only one of the two limits, IOPS or throughput, was hit. If just one measured rate is near its allowed rate, it was that limit.
+    // Otherwise the average size of the operations decides.
     const [nearOperations, nearBytes] = [this.#operations.isNear(delivered.operations), this.#bytes.isNear(delivered.bytes)];
     const operationBytes = delivered.bytes / delivered.operations;
     const isClear = nearOperations !== nearBytes;

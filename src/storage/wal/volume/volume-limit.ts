@@ -1,36 +1,45 @@
 /**
- * One limit of a volume: operations or bytes for each second. A setting states it, or it is measured when the volume throttles.
+ * Tracks one limit of a volume, either its IOPS or its throughput. The limit is configured, or is measured when the volume throttles.
  *
- * A new measurement holds for some seconds only, and leaves what was known before unchanged, unless it is confirmed (`limit-trial.ts`).
+ * A new measurement applies for a few seconds only. It replaces the previous limit only if a trial confirms it (`limit-trial.ts`).
  *
- * A volume can be changed while it is in use. So while the load needs more than a confirmed limit, the allowed rate rises slowly. Then
- * either the volume throttles again, by little, and the next attempt comes later. Or the limit is passed and forgotten.
+ * A volume can be upgraded while it is in use. So while the load needs more than the measured limit, the allowed rate rises slowly. If the
+ * volume throttles at the same rate again, the next attempt comes later. If it sustains a clearly higher rate, the old limit is forgotten.
  */
 import { isSameLimit, LimitTrial, TRIAL_MS } from "./limit-trial.ts";
 import type { Throttling } from "./throttle-detector.ts";
 
-/** The rest is left for header writes, and for what the volume counts differently. */
+/**
+ * The WAL uses this share of a configured volume limit. The rest is left for header writes, and for operations that the volume counts
+ * differently.
+ */
 const STATED_SHARE = 0.95;
 const MEASURED_SHARE = 0.85;
-/** The load needs more if it uses this share of the allowed rate. */
+/** A load that uses this share of the allowed rate counts as needing a higher rate. */
 const EXHAUSTED_SHARE = 0.9;
 const NEAR_SHARE = 0.3;
 const RISE = 1.05;
 const FORGOTTEN_ABOVE = 1.15;
-/** It counts from the start of the trial. */
+/**
+ * After a limit was measured, the broker waits this long before it probes for a higher one. The time counts from the start of the trial
+ * that confirmed the limit.
+ */
 const FIRST_PAUSE_MS = 8_000;
 const LAST_PAUSE_MS = 600_000;
-/** An assumed limit is kept for so many reviews that need more. A short catch-up then never meets the real limit. */
+/**
+ * An assumed limit is raised only after the load has used it up in this many measurements. So a short burst of catch-up reads never hits
+ * the volume's real limit.
+ */
 const PATIENT_REVIEWS = 40;
 const HISTORY_MS = 10_000;
-/** Longer than any burst that a volume allows. */
+/** A rate counts as sustained after this many consecutive measurements, which is longer than any burst that a volume allows. */
 const SUSTAINED_REVIEWS = 6;
 
 export interface VolumeLimitOptions {
   readonly stated: number | undefined;
-  /** Until something is known. */
+  /** The limit that is assumed as long as none is configured or measured. */
   readonly assumed: number;
-  /** A volume that delivers less is failing, not throttling. */
+  /** A measured limit is never set below this rate. A volume that delivers less is failing, not throttling. */
   readonly lowest: number;
 }
 
@@ -43,7 +52,7 @@ export class VolumeLimit {
   #pauseMs = FIRST_PAUSE_MS;
   #riseFromMs = 0;
   #patientReviews = PATIENT_REVIEWS;
-  /** Oldest first. */
+  /** The rates that the load used in recent measurements, oldest first. */
   #history: readonly { readonly atMs: number; readonly used: number }[] = [];
 
   constructor({ stated, assumed, lowest }: VolumeLimitOptions) {
@@ -52,7 +61,7 @@ export class VolumeLimit {
     this.#allowed = stated === undefined ? assumed * MEASURED_SHARE : stated * STATED_SHARE;
   }
 
-  /** Undefined while it is only assumed. */
+  /** The configured or measured limit of the volume. It is undefined while the limit is only assumed. */
   get known(): number | undefined {
     return this.#trial?.isPacing ? this.#trial.rate : (this.stated ?? this.#measured);
   }
@@ -73,14 +82,14 @@ export class VolumeLimit {
     this.#trial?.noteStall(lengthMs);
   }
 
-  /** The volume has throttled at the rate `delivered`. */
+  /** Records that the volume has throttled at the rate `delivered`. That may start a trial of this rate as the limit, or confirm one. */
   measure(nowMs: number, delivered: number, throttling: Throttling): void {
     const verdict = this.#trial?.judge(nowMs, delivered, throttling);
     if (this.stated !== undefined || verdict === "paced") return;
     const before = this.#measured;
     const limit = Math.max(delivered, this.#findSustained(nowMs), this.#lowest);
     const isSame = before !== undefined && isSameLimit(limit, before);
-    // Stalls below the limit have another cause.
+    // The broker was already staying below the known limit, so these stalls have another cause.
     if (isSame && this.#allowed < before) return;
     this.#trial = isSame || verdict === "confirmed" ? undefined : new LimitTrial(nowMs, limit, throttling);
     if (this.#trial !== undefined) return;
@@ -91,7 +100,10 @@ export class VolumeLimit {
     this.#allowed = limit * MEASURED_SHARE;
   }
 
-  /** Some times a second, with the rate in the last `elapsedMs`. Only writes are watched for stalls, so a time without them proves nothing. */
+  /**
+   * Raises the allowed rate if the load needs more. It is called a few times a second, with the rate `used` during the last `elapsedMs`. A
+   * period without writes changes nothing, because only writes reveal throttling.
+   */
   review(nowMs: number, elapsedMs: number, used: number, hasWrites: boolean): void {
     const wasPacing = this.#trial?.isPacing === true;
     this.#trial?.review(nowMs, hasWrites && used >= MEASURED_SHARE * this.#trial.rate ? elapsedMs : 0);
@@ -105,7 +117,7 @@ export class VolumeLimit {
     if (this.#measured !== undefined && this.#findSustained(nowMs) > FORGOTTEN_ABOVE * this.#measured) this.#measured = undefined;
   }
 
-  /** The limit is not below a rate that the volume has just kept up. */
+  /** Returns the highest rate that the volume has recently sustained. The volume's limit cannot be lower than that. */
   #findSustained(nowMs: number): number {
     const rates = this.#history.filter(({ atMs }) => nowMs - atMs <= HISTORY_MS).map(({ used }) => used);
     const runs = rates.slice(SUSTAINED_REVIEWS - 1).map((_, start) => Math.min(...rates.slice(start, start + SUSTAINED_REVIEWS)));

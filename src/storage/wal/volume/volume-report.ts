@@ -5,9 +5,15 @@ import { countOperations, type Rates } from "./allowance.ts";
 import type { Throttling } from "./throttle-detector.ts";
 import type { VolumeLimit } from "./volume-limit.ts";
 
-/** The volume counts as limiting for so long after the last sign. A scrape every 30 s sees each case. */
+/**
+ * The metric `weir_wal_volume_limited` stays at 1 for this long after the volume last limited the broker, so a scrape every 30 s misses no
+ * case.
+ */
 const LIMITED_MS = 30_000;
-/** The warning of the broker describes the present, so it ends sooner. It outlasts the pacing of a trial. */
+/**
+ * The broker's warning about a limiting volume ends this long after the last sign of it. That is short, because the warning describes the
+ * present. It still outlasts the 4 s for which the broker slows down to test a limit.
+ */
 const WARNED_MS = 5_000;
 
 export const VOLUME_REMEDY = "give the volume more IOPS or throughput, or spread the load over more brokers";
@@ -20,7 +26,7 @@ export interface VolumeReportOptions {
   readonly bytes: VolumeLimit;
 }
 
-/** The metrics of reads, or of writes. */
+/** The volume's metrics for one direction, either reads or writes: operations, bytes, and the time that they were delayed. */
 export class DirectionMeters {
   readonly #operations: Counter;
   readonly #bytes: Counter;
@@ -53,7 +59,7 @@ export class VolumeReport {
   readonly writes: DirectionMeters;
   readonly stalledSeconds: Counter;
   readonly #options: VolumeReportOptions;
-  /** Set while the volume counts as limiting. */
+  /** This timer runs while the volume counts as limiting the broker. When it fires, it logs that the volume is sufficient again. */
   #relief: TimerHandle | undefined;
   #lastSignMs = Number.NEGATIVE_INFINITY;
 
@@ -92,7 +98,7 @@ export class VolumeReport {
     );
   }
 
-  /** The broker holds itself back at a known limit. */
+  /** Reports that the load has used up a known limit of the volume, so that the broker delays its own reads and writes. */
   noteExhausted(used: Rates): void {
     this.#noteLimited("limit", used, "the WAL's volume is used up to its limit", VOLUME_REMEDY);
   }

@@ -1,28 +1,30 @@
 /**
- * Chooses how many small WAL writes are made each second. The usual pace is low enough for small volumes. It costs only half a millisecond
- * while requests arrive regardless of acknowledgements, because each write then gathers more of them.
+ * Chooses how many small WAL writes are made each second. The usual rate is low enough for small volumes. If clients send without waiting
+ * for acknowledgements, that rate adds only half a millisecond of latency, because each write then carries more requests.
  *
- * Clients that wait for an acknowledgement before they send more would lose throughput. Short trials tell the two kinds of load apart:
+ * Clients that wait for an acknowledgement before they send more would lose throughput at that rate. So the broker briefly tries a faster
+ * or slower rate, and keeps it depending on the throughput. In the state "free", writes are not paced:
  *
  *   usual --commits waited in vain--> faster --more bytes, twice--> free --every 10 s-----> slower --as many bytes--> usual
  *     ^--------------no more bytes------'                            ^------fewer bytes------'
  *
- * A failed trial adds 16 writes, which fits between the usual pace and 1,000 writes a second. A known limit applies in every state.
+ * A failed trial costs 16 extra writes, which keeps the average below 1,000 writes a second. A known limit of the volume applies in every
+ * state.
  */
 import { GP3_BASELINE } from "./allowance.ts";
 
 const WINDOW_MS = 40;
-/** After such a pause, the next load may be of another kind. */
+/** After this long without writes, the write rate returns to its usual value, because the next load may come from other clients. */
 const PAUSE_MS = 250;
 const COMPARED_WINDOWS = 3;
-/** A volume that takes more than the throughput of gp3 is not one of the small ones. */
+/** A volume that takes more than the baseline throughput of gp3 is not a small volume, so only a known limit caps its write rate. */
 const FAST_BYTES_PER_MS = GP3_BASELINE.bytes / 1000;
 const TRIAL_FACTOR = 1.5;
-/** A change of throughput by this factor is taken as the result of a trial. */
+/** A trial of another write rate counts as having an effect if the throughput changes by at least this factor. */
 const SIGNIFICANT = 1.15;
-/** A trial is worthwhile if commits waited for this share of the time after their last append. */
+/** A faster write rate is tried if commits spend this share of the time waiting without receiving further appends. */
 const IDLE_SHARE = 0.2;
-/** A wait lasts at least as long as a timer needs. */
+/** The shortest wait that a timer achieves in practice. A delayed commit may wait this long even if the write rate asks for less. */
 const TIMER_MS = 1.25;
 const FIRST_RETRY_MS = 80;
 const LAST_RETRY_MS = 10_000;
@@ -31,7 +33,7 @@ const FREE_MS = 10_000;
 type Phase = "usual" | "faster" | "faster-again" | "free" | "slower";
 
 export class WritePace {
-  /** What the volume is known to allow. */
+  /** The most writes a second that the volume's known limit allows. It is Infinity if no limit is known. */
   ceiling = Number.POSITIVE_INFINITY;
   readonly #usualPerSecond: number;
   #perSecond: number;
@@ -42,11 +44,16 @@ export class WritePace {
   #writes = 0;
   #bytes = 0;
   #idleMs = 0;
-  /** The rates of the last windows, oldest first. */
+  /** The write throughput in each of the last few measuring windows, oldest first. */
   #bytesPerMs: readonly number[] = [];
-  /** Follows `#bytesPerMs`. It is stored because every commit that waits asks for it. */
+  /**
+   * True if most recent windows had more than the throughput of a gp3 volume. The result is cached, because every waiting commit needs it.
+   */
   #isFastVolume = false;
-  /** Sum over the last windows in a row in which commits waited in vain. */
+  /**
+   * Measures how long commits waited without receiving further appends. It sums that share of the time over consecutive windows, and a
+   * window below IDLE_SHARE resets it.
+   */
   #idleShares = 0;
 
   constructor(usualPerSecond: number) {
@@ -54,16 +61,21 @@ export class WritePace {
     this.#perSecond = usualPerSecond;
   }
 
-  /** Infinity while clients need every write at once. */
+  /**
+   * The number of small writes a second that is allowed now. It is Infinity if writes are not paced and no limit of the volume is known.
+   */
   get perSecond(): number {
     return this.#isFastVolume ? this.ceiling : Math.min(this.#perSecond, this.ceiling);
   }
 
-  /** A commit with `bytes` of entries is written. It waited `idleMs` after its last append. Returns whether `perSecond` has changed. */
+  /**
+   * Records the write of a commit with `bytes` of entries, which waited `idleMs` after its last append. Returns whether the allowed write
+   * rate has changed.
+   */
   noteWrite(nowMs: number, bytes: number, idleMs: number): boolean {
     this.#writes += 1;
     this.#bytes += bytes;
-    // What is longer than the pace explains was a pause of the event loop.
+    // The wait is capped at what pacing can cause. Anything longer was a pause of the event loop.
     this.#idleMs += Math.min(idleMs, Math.max(TIMER_MS, 1000 / this.perSecond));
     const elapsedMs = nowMs - this.#windowStartMs;
     if (elapsedMs < WINDOW_MS) return false;
@@ -71,7 +83,7 @@ export class WritePace {
     const isPause = elapsedMs >= PAUSE_MS;
     if (isPause) this.#returnToUsual(nowMs, 0);
     else if (this.#bytesPerMs.length > 0) this.#review(nowMs, elapsedMs);
-    // The first window of a load has a burst, so it is no measure for later ones.
+    // The first window after a pause begins with a burst, so its throughput is recorded as 0 and later windows are not compared with it.
     const bytesPerMs = this.#bytesPerMs.length === 0 ? 0 : this.#bytes / elapsedMs;
     this.#bytesPerMs = isPause ? [] : [...this.#bytesPerMs, bytesPerMs].slice(-COMPARED_WINDOWS);
     this.#isFastVolume = this.#bytesPerMs.filter((rate) => rate > FAST_BYTES_PER_MS).length > COMPARED_WINDOWS / 2;
@@ -83,12 +95,14 @@ export class WritePace {
   }
 
   #review(nowMs: number, elapsedMs: number): void {
-    // Against the best of several windows: after any pause the load catches up, which looks like a gain.
+    // The throughput is compared with the best of the recent windows. After a slow window the load catches up, which would otherwise look
+    // like a gain.
     const gain = this.#bytes / elapsedMs / Math.max(...this.#bytesPerMs);
     const idleShare = this.#idleMs / elapsedMs;
     this.#idleShares = idleShare >= IDLE_SHARE ? this.#idleShares + idleShare : 0;
     const waitsInVain = this.#idleShares >= COMPARED_WINDOWS * IDLE_SHARE;
-    // The first gain is all there is if commits no longer wait, or wait only for the ceiling.
+    // A second increase of the write rate cannot raise the throughput if commits no longer wait, or if the volume's limit already caps the
+    // rate.
     const cannotGain = this.#idleMs === 0 || this.#perSecond >= this.ceiling;
     switch (this.#phase) {
       case "usual":
