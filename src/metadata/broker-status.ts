@@ -8,7 +8,7 @@
  * | `signed-off` | has no listeners                                           | no                  |
  * | `left`       | was ended by the record `broker-ended`                     | no                  |
  *
- * The log does not notice a death. A killed broker keeps its status until it registers again or its WAL is evacuated.
+ * The log does not notice a crash. A killed broker keeps its status until it registers again or another process recovers its WAL.
  */
 import type { BrokerView } from "./cluster-metadata.ts";
 import type { MemberInfo } from "./record-parts.ts";

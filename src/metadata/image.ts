@@ -234,7 +234,7 @@ export class ClusterImage implements ImageView {
     return broker?.isFenced === true && this.getRemoteWal(broker.walId)?.retiredSlot !== undefined;
   }
 
-  /** Whether a partition depends on the WAL. */
+  /** Returns whether any partition is assigned to this WAL, which then may hold records of it that are not uploaded yet. */
   hasPartitionsOf(walId: string): boolean {
     return this.parts.partitionCounts.has(walId);
   }
@@ -272,12 +272,12 @@ export class ClusterImage implements ImageView {
     return this.parts.takeovers.suspicions.get(nodeId);
   }
 
-  /** The highest node id whose registration was removed in cluster format 6 or later, or 0. */
+  /** The highest node id whose broker registration was removed, or 0. Removals are recorded from cluster format 6 on. */
   get removedNodeId(): number {
     return this.parts.takeovers.removedNodeId;
   }
 
-  /** Every WAL that was registered and has not been removed. */
+  /** Lists every WAL that a broker has registered and that has not been removed. */
   wals(): Iterable<WalState> {
     return this.parts.wals.values();
   }
@@ -299,7 +299,7 @@ export class ClusterImage implements ImageView {
     return (this.getObject(key)?.references ?? 0) > 0;
   }
 
-  /** The objects that nothing refers to, by key. */
+  /** The objects that no partition refers to any more, by key. */
   get garbage(): CowMap<ObjectState> {
     return this.parts.garbage;
   }

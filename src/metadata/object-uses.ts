@@ -11,7 +11,7 @@ import type { RangeEntry, SegmentObject } from "./range-run.ts";
  */
 export interface ObjectUse extends UsedPart {
   readonly object: SegmentObject;
-  /** The partition that has the reference. */
+  /** The partition that refers to the object. */
   readonly stream: StreamId;
   /** If true, log compaction has replaced the range. It is kept only to undo that compaction, and cannot move to another object. */
   readonly isUncleaned: boolean;

@@ -84,7 +84,7 @@ export type MemberInfo = ValueOf<typeof MEMBER_INFO>;
 /** Describes the process that registered under `brokerEpoch`. The broker may have registered again since (`ClusterImage.getMember`). */
 export const MEMBER = struct({ nodeId: VARINT, brokerEpoch: VARINT, member: MEMBER_INFO });
 
-/** A list of names and values. It is sorted by name, so that equal configurations have equal bytes. */
+/** Encodes settings as a list of names and values. The list is sorted by name, so that equal settings have equal bytes. */
 export const CONFIGS: Layout<ReadonlyMap<string, string>> = {
   minBytes: 1,
   write(w, configs) {

@@ -1,24 +1,25 @@
 /**
- * A mark cordons a broker: it keeps partitions away from it. Marks exist from cluster format 7 on, and end with the broker's registration.
+ * A mark cordons a broker, which keeps partitions away from it. Marks need cluster format 7, and end with the broker's registration.
  *
- * | mark       | set by                            | the broker receives                     |
- * |------------|-----------------------------------|-----------------------------------------|
- * | `leaving`  | the broker, when it begins to go  | nothing                                 |
- * | `operator` | `weir cluster drain --keep-empty` | what nobody else can take: it is avoided |
- * | `slow`     | the planner                       | the same, and its capacity counts half  |
- * | `notice`   | the broker, after a cloud's advice | the same                               |
+ * | mark       | set by                                        | the broker is assigned                              |
+ * |------------|-----------------------------------------------|-----------------------------------------------------|
+ * | `leaving`  | the broker, when it begins to leave           | no partitions                                       |
+ * | `operator` | `weir cluster drain --keep-empty`             | only partitions that no other broker can take       |
+ * | `slow`     | the balancer                                  | as with `operator`, and its capacity counts as half |
+ * | `notice`   | the broker, after a warning from the cloud    | as with `operator`                                  |
  *
- * A broker with the mark of a fault comes after the avoided ones (`cluster/fitness/`). Releases that do not know a mark pass over it.
+ * The four marks below report faults (`cluster/fitness/`). A broker with one of them is chosen only after the `operator`, `slow` and
+ * `notice` brokers. A release ignores a mark that it does not know.
  *
- * | mark          | set by                      | because                                             |
- * |---------------|-----------------------------|-----------------------------------------------------|
- * | `unwritable`  | a broker that can write     | its writes to a bucket fail                         |
- * | `unreadable`  | a broker that can read      | its reads of segment objects fail                   |
- * | `unproven`    | the broker, when it joins   | its advertised address does not work yet            |
- * | `unreachable` | the broker                  | producers waited until it gave partitions back      |
+ * | mark          | set by                    | reason                                                           |
+ * |---------------|---------------------------|------------------------------------------------------------------|
+ * | `unwritable`  | a broker that can write   | The marked broker's writes to a bucket fail.                     |
+ * | `unreadable`  | a broker that can read    | The marked broker's reads of segment objects fail.               |
+ * | `unproven`    | the broker, when it joins | The broker's advertised address does not work yet.               |
+ * | `unreachable` | the broker                | Producers were stuck until the broker gave its partitions back.  |
  *
- * A mark is stored as `BROKER_EPOCH` or `BROKER_EPOCH;UNTIL_MS`.
- * The marked broker removes a mark when its wall clock has passed UNTIL_MS, so readers need no clock.
+ * A mark is stored as `BROKER_EPOCH` or `BROKER_EPOCH;UNTIL_MS`. The marked broker removes the mark when its own wall clock has passed
+ * UNTIL_MS, so readers need no clock.
  */
 import type { BrokerState } from "../entities.ts";
 import { type ConfigSource, MetadataMap, type ResourceSource } from "../maps/metadata-map.ts";
@@ -44,13 +45,13 @@ export const BROKER_MARKS = new MetadataMap<readonly [nodeId: number, mark: Mark
   },
 });
 
-/** The wall time at which the mark ends, which may be infinite. Undefined: the registration does not have the mark. */
+/** Returns the wall time at which a broker's cordon (mark) expires, which may be infinite. Returns undefined if it has no such mark. */
 export function readMarkEnd(source: ConfigSource, { nodeId, brokerEpoch }: Registration, mark: Mark): number | undefined {
   const stored = BROKER_MARKS.get(source, [nodeId, mark]);
   return stored?.brokerEpoch === brokerEpoch ? (stored.untilMs ?? Number.POSITIVE_INFINITY) : undefined;
 }
 
-/** The registration of this process. */
+/** Returns the node id and the broker epoch under which this process is registered. */
 export function getOwnRegistration(own: { readonly nodeId: number; readonly metadata: Pick<Registration, "brokerEpoch"> }): Registration {
   return { nodeId: own.nodeId, brokerEpoch: own.metadata.brokerEpoch };
 }
@@ -71,12 +72,15 @@ export function isFaulty(source: ConfigSource, broker: Registration): boolean {
   return FAULT_MARKS.some((mark) => hasMark(source, broker, mark));
 }
 
-/** An unproven broker will most likely work soon, so a broker with a proven fault may give it partitions. */
+/**
+ * Returns whether the broker is cordoned for a confirmed fault. A new broker whose address merely does not work yet ("unproven") does not
+ * count. It will most likely work soon, so a broker with a confirmed fault may hand partitions to it.
+ */
 export function isProvenFaulty(source: ConfigSource, broker: Registration): boolean {
   return FAULT_MARKS.some((mark) => mark !== "unproven" && hasMark(source, broker, mark));
 }
 
-/** Clients should not be sent to it. */
+/** Returns whether the broker's advertised address does not seem to work, so that clients should not be sent there. */
 export function isOutOfReach(source: ConfigSource, broker: Registration): boolean {
   return hasMark(source, broker, "unproven") || hasMark(source, broker, "unreachable");
 }
@@ -90,7 +94,7 @@ export function markNote({ nodeId, brokerEpoch }: Registration, mark: Mark, unti
   return BROKER_MARKS.record([nodeId, mark], { brokerEpoch, untilMs });
 }
 
-/** Removes all marks of the node id, and what is stored beside them. */
+/** Returns the records that remove all cordons (marks) of a broker, and its list of unreachable leaders, which is stored with them. */
 export function markRemovals(source: ResourceSource, nodeId: number): MetadataRecord[] {
   return BROKER_MARKS.listRemovals(source, (resource) => resource === String(nodeId));
 }

@@ -1,9 +1,12 @@
 /**
- * A quarantine carries the cordon (mark) of a broker that cannot write to the object store over to its next process. A broker that is
- * failed over for that reason is started again, mostly with another node id. Only its address stays, so a registration with that address
- * gets the mark in the same slot.
+ * A quarantine keeps a broker that cannot write to the object store cordoned across a restart.
  *
- * Its name is `HOST:PORT` of the first advertised listener. Its value is `BROKER_EPOCH;COUNT;BYTES`. The broker removes it with its mark.
+ * 1. Broker 3 at 10.0.0.7:9092 cannot write to the bucket. It is cordoned with the mark `unwritable`, and is failed over.
+ * 2. The process is started again, usually with another node id, such as 8. Only its address is the same.
+ * 3. The quarantine of 10.0.0.7:9092 gives broker 8 the same mark, in the log entry that registers it.
+ *
+ * An entry's name is `HOST:PORT` of the first advertised listener, and its value is `BROKER_EPOCH;COUNT;BYTES`. The broker removes the
+ * entry together with its mark.
  */
 import { formatHostAndPort } from "../../base/ip-address.ts";
 import type { ConfigChange } from "../cluster-metadata.ts";
@@ -11,11 +14,11 @@ import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
 
 export interface Quarantine {
-  /** The epoch of the registration that had the fault. */
+  /** The broker epoch of the process that could not write to the object store. */
   readonly brokerEpoch: number;
-  /** How often the fault was found in a row. */
+  /** The number of times in a row that writes from this address were found to fail. */
   readonly count: number;
-  /** The size of the write that failed. */
+  /** The size of the write to the object store that failed. */
   readonly bytes: number;
 }
 
@@ -24,7 +27,7 @@ interface Addressed {
 }
 
 const RESOURCE = "addresses";
-/** Most addresses never return. The oldest ones are forgotten. */
+/** At most this many addresses stay in quarantine. Most addresses never return, so the oldest entries are dropped. */
 const MAX_ADDRESSES = 64;
 
 export const QUARANTINES = new MetadataMap<string, Quarantine>({
@@ -38,7 +41,7 @@ export function readQuarantine(source: ConfigSource, broker: Addressed): Quarant
   return QUARANTINES.get(source, addressOf(broker));
 }
 
-/** Undefined removes it. */
+/** Returns the change that stores the quarantine of a broker's address, or that removes it if `quarantine` is undefined. */
 export function changeQuarantine(source: ConfigSource, broker: Addressed, quarantine: Quarantine | undefined): ConfigChange {
   const own = addressOf(broker);
   const forgotten = [...QUARANTINES.getTexts(source, RESOURCE)]

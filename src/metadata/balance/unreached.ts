@@ -1,6 +1,6 @@
 /**
- * The leaders in other zones that a zone proxy (relay) cannot reach, from cluster format 8 on. The relay writes the note itself. It is
- * stored beside the broker's marks, and ends with the registration as they do. Its value is `BROKER_EPOCH;NODE_ID,NODE_ID`.
+ * Lists the leaders in other zones that a broker cannot reach when it acts as a zone proxy (relay). The list needs cluster format 8. The
+ * proxy writes its own list, which is valid only for its current broker epoch. The stored value is `BROKER_EPOCH;NODE_ID,NODE_ID`.
  */
 import type { BrokerView, ConfigChange } from "../cluster-metadata.ts";
 import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";

@@ -1,6 +1,6 @@
 /**
- * What log compaction records of a partition in the next metadata image: its progress, where forks may end, and the ranges that can undo
- * it. Keeps their part of the hash, and their references.
+ * Applies the records of log compaction to a metadata image that is being built. For each partition, they set how far it is compacted,
+ * where a clone may end, and which old ranges are kept for an undo. The class also updates the image's hash and the reference counts.
  */
 import { assert } from "../../base/assert.ts";
 import { ENTITY, type PartitionState } from "../entities.ts";
@@ -25,7 +25,7 @@ export class CompactionEdits {
     return after;
   }
 
-  /** The limit may lie above the committed end. */
+  /** Raises the lowest offset at which a clone of the partition may end. That offset may be above the committed end offset. */
   limitForks(before: PartitionState, { topicId, partition: index, offset }: RecordBodies["fork-limit"]): PartitionState {
     const { forkLimitOffset = 0 } = before;
     assert(offset > forkLimitOffset, `forks of ${topicId}-${index} end above ${forkLimitOffset}, and now above ${offset}`);
@@ -55,13 +55,13 @@ export class CompactionEdits {
     return withSteps(before, uncleaned.slice(released.length));
   }
 
-  /** A fork begins with the notes of its source, and without steps. */
+  /** Hashes the compaction progress that a cloned partition inherits. A clone does not inherit the ranges that could undo compaction. */
   addForked(topicId: string, index: number, partition: PartitionState): void {
     assert(partition.uncleaned === undefined, `${topicId}-${index} begins with steps`);
     this.#rehash(topicId, index, undefined, partition);
   }
 
-  /** The topic is deleted. */
+  /** Removes a partition's compaction state when its topic is deleted, and releases the ranges that were kept for an undo. */
   remove(topicId: string, index: number, partition: PartitionState): void {
     this.releaseSteps(partition, { topicId, partition: index, lastSlot: Number.POSITIVE_INFINITY });
     this.#rehash(topicId, index, partition, undefined);

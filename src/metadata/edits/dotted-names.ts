@@ -1,20 +1,26 @@
-/** Two indexes of the topics with a dot in their names, as all topics of tenants have. With them, a creation scans no topics. */
+/**
+ * Two indexes of the topics that have a dot in their names, as all topics of tenants do. With them, CreateTopics can check name collisions
+ * and a tenant's partition limit without scanning all topics.
+ */
 import { CowMap, type CowMapEdit } from "../cow-map.ts";
 import type { TopicState } from "../entities.ts";
 
 type Indexed = Pick<TopicState, "name" | "partitionCount" | "hidden">;
 
-/** Without hidden forks. */
+/** Neither index includes the hidden copies of deleted topics. */
 export interface DottedNames {
-  /** By unified name, sorted. The controller accepts names that collide, so there may be several. */
+  /**
+   * Maps a name whose dots are replaced by underscores to the sorted real names. For example, `a_b_c` may map to `a.b.c` and `a.b_c`. There
+   * can be several, because the controller accepts names that collide.
+   */
   readonly byUnified: CowMap<readonly string[]>;
-  /** By the part before the first dot. */
+  /** Counts partitions by the part of the topic name before the first dot. For example, `shop.orders` counts for `shop`. */
   readonly partitionCounts: CowMap<number>;
 }
 
 export const NO_DOTTED_NAMES: DottedNames = { byUnified: CowMap.empty(), partitionCounts: CowMap.empty() };
 
-/** Names that differ only in '.' and '_' collide in metric names. */
+/** Replaces each '.' by '_'. Two topics with the same result would have the same metric names. */
 export function unifyCollisionChars(name: string): string {
   return name.replaceAll(".", "_");
 }

@@ -1,4 +1,7 @@
-/** Makes hidden forks (clones for undeleting a topic) in the next image. "topic-deleted" removes one, "topic-forked" undeletes it. */
+/**
+ * Applies the records that create hidden forks, which are invisible copies of topics that are kept for undeletion. Other records end a
+ * hidden fork. "topic-deleted" removes it, and "topic-forked" creates the undeleted topic from it.
+ */
 import { assert } from "../../base/assert.ts";
 import { addCount } from "../counts.ts";
 import type { PartitionState } from "../entities.ts";
@@ -15,7 +18,7 @@ export interface HiddenEditParts {
   readonly topics: TopicMap;
   readonly objects: ObjectEdits;
   readonly compaction: CompactionEdits;
-  /** By WAL. */
+  /** Maps a WAL id to the number of partitions that depend on that WAL. */
   readonly partitionCounts: Map<string, number>;
 }
 
@@ -27,7 +30,7 @@ export function applyHiddenRecord(parts: HiddenEditParts, record: HiddenRecord, 
   else parts.topics.set({ ...parts.topics.require(record.topicId), retention: record.retention });
 }
 
-/** The topic keeps its id and its ranges, so their references and their part of the hash stay. */
+/** Turns a deleted topic into a hidden copy. It keeps its id and its offset ranges, so the references and hashes of those ranges stay. */
 function hideTopic({ topics, compaction, partitionCounts }: HiddenEditParts, { topicId, hidden }: RecordBodies["topic-hidden"]): void {
   const topic = topics.get(topicId);
   assert(topic !== undefined, "no topic to hide", topicId);
@@ -41,7 +44,9 @@ function hideTopic({ topics, compaction, partitionCounts }: HiddenEditParts, { t
   topics.hide(topicId, hidden);
 }
 
-/** The fork has the retention that is noted for its source, as settings of its own. */
+/**
+ * Creates a hidden copy of a live topic. The copy's settings have the retention that was recorded for the topic before it was shortened.
+ */
 function forkHidden(
   { topics, objects, compaction }: HiddenEditParts,
   { topicId, sourceTopicId, hidden }: RecordBodies["hidden-forked"],
@@ -67,7 +72,10 @@ function forkHidden(
   objects.referAll(kept, 1);
 }
 
-/** The log start and the fork limit may lie among records that are not uploaded. A hidden fork can always be forked at its committed end. */
+/**
+ * Returns the partition as its hidden copy keeps it, which is only the uploaded records. The log start offset and the lowest offset for
+ * clones may be above the uploaded end. Both are lowered to that end, so that the copy can always be cloned there.
+ */
 function toCommitted(partition: PartitionState): PartitionState {
   const { committedEndOffset, logStartOffset, forkLimitOffset } = partition;
   return {

@@ -1,4 +1,4 @@
-/** The segment objects of the next metadata image while it is made, with their reference counts. Keeps their part of the hash. */
+/** Tracks the segment objects and their reference counts in a metadata image that is being built, and updates the image's hash. */
 import { assert } from "../../base/assert.ts";
 import type { CowMapEdit } from "../cow-map.ts";
 import { ENTITY, type ObjectState, type PartitionState } from "../entities.ts";
@@ -32,7 +32,7 @@ export class ObjectEdits {
     return state;
   }
 
-  /** Nothing refers to it yet. */
+  /** Adds a new object, which has no references yet. */
   add(object: SegmentObject): void {
     assert(this.#objects.get(object.key) === undefined, "an object enters the image twice", object.key);
     this.#hash.replace(ENTITY.page, undefined, pageEntityOf(object));
@@ -50,7 +50,7 @@ export class ObjectEdits {
     this.#garbage.delete(key);
   }
 
-  /** So many references more, or fewer. */
+  /** Adds `change` to the object's reference count. `change` may be negative. */
   refer(object: SegmentObject, change: number): void {
     if (change === 0) return;
     const before = this.#objects.get(object.key);
@@ -58,7 +58,10 @@ export class ObjectEdits {
     this.#set({ object, references: before.references + change }, before);
   }
 
-  /** All that these partitions refer to gets, or loses, a reference for each. An object holds ranges of many partitions: its entry is written once. */
+  /**
+   * Adds (`sign` 1) or removes (`sign` -1) one reference for each offset range and checkpoint of these partitions. The references are
+   * summed first, so that an object with ranges of many partitions is updated once.
+   */
   referAll(partitions: readonly PartitionState[], sign: 1 | -1): void {
     const references = new Map<SegmentObject, number>();
     const count = (object: SegmentObject): void => void references.set(object, (references.get(object) ?? 0) + 1);
@@ -69,7 +72,9 @@ export class ObjectEdits {
     for (const [object, all] of references) this.refer(object, sign * all);
   }
 
-  /** Another object has taken its place for `count` of those that referred to it. */
+  /**
+   * Removes `count` references from an object that merging or compaction has replaced. If none is left, the time of replacement is stored.
+   */
   release(object: SegmentObject, count: number, replacedAtMs: number): void {
     this.refer(object, -count);
     const state = this.#objects.get(object.key)!;

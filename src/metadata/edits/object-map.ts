@@ -1,4 +1,7 @@
-/** The segment objects of a metadata image, by key. Most have one reference, and are stored without a wrapper to save memory. */
+/**
+ * The segment objects of a metadata image, by key. Most objects have exactly one reference. To save memory, those are stored without the
+ * wrapper that holds the reference count.
+ */
 import { CowMap, type CowMapEdit } from "../cow-map.ts";
 import type { ObjectState } from "../entities.ts";
 import type { SegmentObject } from "../range-run.ts";
@@ -57,7 +60,7 @@ export class ObjectMapEdit {
     this.#map.delete(key);
   }
 
-  /** The next version. The edit must not be used afterwards. */
+  /** Returns the next version of the map. The edit must not be used afterwards. */
   done(): ObjectMap {
     return new ObjectMap(this.#map.done());
   }

@@ -1,7 +1,8 @@
 /**
- * Changes the next metadata image when old objects move to a page in the bucket, or back (`../pages/README.md`). The controller has judged
- * each record. The guards here keep the invariant whoever wrote it: an object leaves the image with all its references, and returns only
- * from the page that lists it.
+ * Applies the records that move old objects from the image to a list in the bucket (a page), or back (`../pages/README.md`).
+ *
+ * The controller has already validated each record. The assertions here enforce two rules again, whoever wrote the record. An object leaves
+ * the image only together with all its references. And it returns only from the page that lists it.
  */
 import { assert } from "../../base/assert.ts";
 import { cutMembers, hashMembers, spanMembers, toReplacedMember } from "../pages/page-members.ts";
@@ -20,7 +21,10 @@ export class PageEdits {
     this.#topics = topics;
   }
 
-  /** `page` is in the image without references. */
+  /**
+   * Replaces consecutive offset ranges by one range that points to the metadata page `page`, and removes their objects from the image. The
+   * caller has already added `page` to the image, without references.
+   */
   takeRanges(page: SegmentObject, { topicIds, partition: index, baseOffset, endOffset }: RecordBodies["ranges-paged"]): void {
     let members: readonly RangeEntry[] = [];
     for (const topicId of topicIds) {
@@ -32,7 +36,7 @@ export class PageEdits {
     for (const { object } of members) this.#objects.remove(object.key);
   }
 
-  /** `page` is due when its first member is. */
+  /** Moves replaced objects from the image to a metadata page. The page is due for deletion as soon as its oldest object is. */
   takeReplaced(page: SegmentObject, { memberKeys }: RecordBodies["replaced-paged"]): void {
     const members = memberKeys.map((key) => toReplacedMember(this.#objects.require(key)));
     assert(hashMembers(members) === page.page?.hash, `${page.key} does not list the objects that it takes`);
@@ -56,7 +60,8 @@ export class PageEdits {
       const { ranges, logStartOffset } = this.#topics.requirePartition(topicId, index);
       const range = ranges.find(baseOffset);
       assert(range?.object.key === objectKey, `${topicId}-${index} has no range in ${objectKey}`);
-      // A restored topic may begin with ranges below its log start, and no hole may follow them.
+      // Ranges below the log start are dropped only if the page is the partition's first range. A restored topic may have earlier ranges
+      // below its log start, and dropping ranges after those would leave a hole.
       const isFirst = ranges.find(0)?.baseOffset === range.baseOffset;
       const keepFrom = isFirst ? Math.min(logStartOffset, findCheckpointEnd(this.#topics.require(topicId), index)) : 0;
       const kept = cutMembers(members, range.endOffset).filter(({ endOffset }) => endOffset > keepFrom);

@@ -1,4 +1,4 @@
-/** A partition's metadata after merging or log compaction has replaced offset ranges and its checkpoint by a new object. Pure. */
+/** Computes a partition's metadata after merging or log compaction has moved offset ranges, or its checkpoint, to a new object. */
 import { assert } from "../../base/assert.ts";
 import type { PartitionState } from "../entities.ts";
 import type { RangeEntry, SegmentObject } from "../range-run.ts";
@@ -7,9 +7,9 @@ import type { ReplacementRecord } from "../record-parts.ts";
 export interface ReplacedPartition {
   readonly partition: PartitionState;
   readonly removed: readonly RangeEntry[];
-  /** undefined: the checkpoint moved alone. */
+  /** The new offset range. It is undefined if only the checkpoint has moved. */
   readonly added: RangeEntry | undefined;
-  /** Where the checkpoint was, when it has moved. */
+  /** The object that held the checkpoint before. It is undefined if the checkpoint has not moved. */
   readonly movedFrom: SegmentObject | undefined;
 }
 

@@ -1,14 +1,19 @@
 /**
- * Forks: topics that began as a copy of another topic's log and share its segment objects. Pure.
+ * A fork is a topic that began as a clone of another topic, and that shares the source's segment objects.
  *
- * The log's record names the source and where each partition is cut. Ranges, checkpoint and log start are copied from the image of that slot, so that a fork costs a few
- * bytes whatever it holds. Objects keep the blocks under the source's id: which one follows from the object's number (`ForkState`).
+ * The record in the metadata log names only the source and each partition's end offset. Every broker copies the offset ranges, the
+ * checkpoint and the log start offset from its own image. So a fork costs a few bytes, however much data it has.
+ *
+ * A shared object still stores the records under the source's topic id. `ForkState` explains how a reader finds that id.
  */
 import { assert } from "../../base/assert.ts";
 import { type ForkState, findForkLimit, type PartitionState, type TopicState } from "../entities.ts";
 import type { SegmentObject } from "../range-run.ts";
 
-/** `created`: the new topic's partition, which is empty. Its leader epoch is above all of the source's, whose batches it holds. */
+/**
+ * Returns the clone of the partition `source` that ends at `endOffset`. `created` is the new topic's empty partition. The clone's leader
+ * epoch is one above the source's, because the clone holds batches with the source's epochs.
+ */
 export function forkPartition(source: PartitionState, created: PartitionState, endOffset: number): PartitionState {
   const { logStartOffset, committedEndOffset, checkpoint, compactedEndOffset, forkLimitOffset } = source;
   assert(created.committedEndOffset === 0 && created.leaderEpoch === 0, "a fork begins as an empty topic");
@@ -32,31 +37,39 @@ export function forkPartition(source: PartitionState, created: PartitionState, e
   };
 }
 
-/** The state of a fork that is made now. */
+/** Returns the origin of a new clone of this topic. It is the topic's own chain of sources, followed by the topic itself. */
 export function forkFrom({ topicId, fork }: TopicState, endOffsets: readonly number[], nextObjectNumber: number): ForkState {
   return { sources: [...(fork?.sources ?? []), { topicId, objectNumber: nextObjectNumber, endOffsets }] };
 }
 
-/** Below it the partition began as another topic's. */
+/** Returns the offset at which the partition was cloned from its source, or undefined if the topic is not a clone. */
 export function findForkedEnd({ fork }: TopicState, index: number): number | undefined {
   return fork?.sources.at(-1)?.endOffsets[index];
 }
 
-/** The id under which the object holds the topic's blocks, when it is not the topic's own. */
+/** Returns the source topic's id under which `object` stores a clone's records, or undefined if it stores them under the topic's own id. */
 export function findSourceId({ fork }: TopicState, object: SegmentObject): string | undefined {
   return fork?.sources.find(({ objectNumber }) => object.number < objectNumber)?.topicId;
 }
 
 /**
- * Up to where the newest checkpoint tells of the partition. One of a source may have been taken behind the place where that topic was forked, or where a fork of it was. This must
- * not depend on where the ranges begin, which merging changes: whoever opens the partition must come to the same verdict about each transaction.
+ * Returns the offset up to which the newest checkpoint of producer state is valid for this partition.
+ *
+ * A clone inherits its source's checkpoint, which may lie beyond the clone's end. For example, the source has a checkpoint at offset 120
+ * and is cloned at offset 100. The result for the clone is then 100.
+ *
+ * The result must not depend on range boundaries, because merging changes them. Every broker that opens the partition must reach the same
+ * outcome for each transaction.
  */
 export function findCheckpointEnd(topic: TopicState, index: number): number {
   const checkpoint = topic.partitions[index]?.checkpoint;
   return checkpoint === undefined ? 0 : Math.min(checkpoint.endOffset, findSharedEnd(topic, index, checkpoint.object));
 }
 
-/** The end of what the partition has in common with the log that `object` was written for. Infinity: that log is its own. */
+/**
+ * Returns the offset up to which a cloned partition is identical to the source partition for which `object` was written. Returns Infinity
+ * if the object was written for the partition itself.
+ */
 export function findSharedEnd({ fork }: TopicState, index: number, object: SegmentObject): number {
   const behind = fork?.sources.filter(({ objectNumber }) => object.number < objectNumber) ?? [];
   return Math.min(...behind.map(({ endOffsets }) => endOffsets[index] ?? Number.POSITIVE_INFINITY));

@@ -1,4 +1,7 @@
-/** The topics and hidden forks of the next metadata image while it is made. Keeps the hash of topics, partitions and ranges. */
+/**
+ * The topics of a metadata image that is being built, including the hidden copies that are kept for undeletion. The class updates the
+ * image's hash for topics, partitions and offset ranges.
+ */
 import { assert } from "../../base/assert.ts";
 import type { HiddenState } from "../cluster-metadata.ts";
 import type { CowMapEdit } from "../cow-map.ts";
@@ -11,14 +14,14 @@ import { DottedNamesEdit } from "./dotted-names.ts";
 type TopicParts = Pick<ImageParts, "topicsById" | "topicIdsByName" | "dotted" | "hiddenById" | "rangeCount" | "changedPartitions">;
 
 export class TopicMap {
-  /** Without hidden forks. */
+  /** The ids of the topics that this draft has changed. Hidden copies of topics are not included. */
   readonly changedIds = new Set<string>();
   readonly dotted: DottedNamesEdit;
   readonly #hash: ImageHash;
   readonly #topics: CowMapEdit<TopicState>;
   readonly #idsByName: CowMapEdit<string>;
   readonly #hidden: CowMapEdit<TopicState>;
-  /** Partition arrays that belong to this draft alone. */
+  /** The partition arrays that this draft has already copied, by topic id. The draft may change them in place. */
   readonly #ownedPartitions = new Map<string, PartitionState[]>();
   readonly #changedPartitions = new Map<string, Set<number>>();
   #rangeCount: number;
@@ -69,7 +72,7 @@ export class TopicMap {
     yield* this.#hidden.values();
   }
 
-  /** A topic or a hidden fork. */
+  /** Returns the topic or the hidden copy with this id, and asserts that it exists. */
   require(topicId: string): TopicState {
     const topic = this.getOrHidden(topicId);
     assert(topic !== undefined, "no topic", topicId);
@@ -82,7 +85,7 @@ export class TopicMap {
     return partition;
   }
 
-  /** It has no partitions yet. */
+  /** Adds a topic, which must not have partitions yet. */
   add(topic: TopicState): void {
     const { topicId, name, hidden } = topic;
     assert(this.getOrHidden(topicId) === undefined, `topic id ${topicId} exists`);
@@ -94,13 +97,13 @@ export class TopicMap {
     this.#put(topic);
   }
 
-  /** For all but its partitions. */
+  /** Replaces a topic's own fields, such as its settings. Changes of its partitions must go through `setPartition`. */
   set(topic: TopicState): void {
     this.#rehash(this.require(topic.topicId), topic);
     this.#put(topic);
   }
 
-  /** The topic is deleted, and its name is free. */
+  /** Turns a deleted topic into a hidden copy, which frees its name for a new topic. */
   hide(topicId: string, hidden: HiddenState): void {
     const topic = this.require(topicId);
     this.set({ ...topic, hidden });
@@ -109,7 +112,7 @@ export class TopicMap {
     this.changedIds.add(topicId);
   }
 
-  /** The caller releases what its partitions refer to. */
+  /** Removes a topic or a hidden copy. The caller must release the objects that its partitions refer to. */
   remove(topic: TopicState): void {
     const { topicId, name, hidden, partitions } = topic;
     partitions.forEach((partition, index) => {
@@ -128,7 +131,7 @@ export class TopicMap {
     this.changedIds.add(topicId);
   }
 
-  /** The partitions have no ranges yet. */
+  /** Appends partitions to a topic. They must not have offset ranges yet. */
   addPartitions(topicId: string, added: readonly PartitionState[]): void {
     const partitions = this.#ownPartitions(topicId);
     for (const partition of added) {
@@ -138,7 +141,7 @@ export class TopicMap {
     this.set({ ...this.require(topicId), partitionCount: partitions.length });
   }
 
-  /** The caller passes the ranges that have changed to `rehashRanges`. */
+  /** Replaces a partition's state. If its offset ranges have changed, the caller must also pass the changed ones to `rehashRanges`. */
   setPartition(topicId: string, index: number, partition: PartitionState): void {
     const partitions = this.#ownPartitions(topicId);
     this.#hash.replace(ENTITY.partition, { topicId, index, value: partitions[index]! }, { topicId, index, value: partition });

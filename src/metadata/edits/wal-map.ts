@@ -1,4 +1,7 @@
-/** The WALs of the next metadata image. Guards: a WAL belongs to one node id, and its epoch and its committed position only rise. */
+/**
+ * The WALs of a metadata image that is being built. The class asserts that a WAL always belongs to the same node id, and that its epoch and
+ * its committed position never decrease.
+ */
 import { assert } from "../../base/assert.ts";
 import { ENTITY, type WalState } from "../entities.ts";
 import type { ImageHash } from "../image-hash.ts";

@@ -1,12 +1,14 @@
 /**
- * The history of broker events, such as failures, in the metadata log (decision 0036). Nothing but reports reads these maps, so they need
- * no cluster format. They share one resource type, and their values are JSON. A reader passes over fields that it does not know.
+ * The history of broker events, such as failures, in the metadata log (decision 0036). Only reports read these maps, so they need no new
+ * cluster format. The maps share one resource type, and their values are JSON. A reader ignores fields that it does not know.
  *
- * | Resource                        | Name         | Value                          |
- * |---------------------------------|--------------|--------------------------------|
- * | `incident/NODE`, `routine/NODE` | `SLOT.INDEX` | a `StoredEvent` of that broker |
- * | `incident/`, `routine/`         | `SLOT.INDEX` | one of the whole cluster       |
- * | `failure/NODE`                  | `last`       | a `Failure`                    |
+ * | Resource                        | Name         | Value                                |
+ * |---------------------------------|--------------|--------------------------------------|
+ * | `incident/NODE`, `routine/NODE` | `SLOT.INDEX` | a `StoredEvent` of that broker       |
+ * | `incident/`, `routine/`         | `SLOT.INDEX` | a `StoredEvent` of the whole cluster |
+ * | `failure/NODE`                  | `last`       | the broker's last `Failure`          |
+ *
+ * SLOT is the number of the log entry that recorded the event, and INDEX orders the events within that entry.
  */
 import { tryParseJson } from "../../base/text/json.ts";
 import type { Mark } from "../balance/marks.ts";
@@ -15,17 +17,17 @@ import type { BrokerView } from "../cluster-metadata.ts";
 import { type Codec, MetadataMap, type ResourceSource } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
 
-/** For so long a failure needs attention. */
+/** A broker failure counts as recent, and as needing an operator's attention, for this long (one day). */
 export const RECENT_MS = 86_400_000;
 export const EVENT_AGE_MAX_MS = 30 * RECENT_MS;
 
 export interface TakeoverFacts {
-  /** The broker that has run it. Absent: a command, or a broker of an earlier release. */
+  /** The node id of the broker that ran the failover. It is absent if a command or a broker of an earlier release ran it. */
   readonly by?: number | undefined;
   readonly partitions: number;
-  /** From the failure to the end of the takeover. */
+  /** The time from the broker's failure to the end of the failover. */
   readonly tookMs: number;
-  /** No broker could take the partitions. Their records are in the object store. */
+  /** This flag is set if no broker could take the failed broker's partitions. Their records are safe in the object store. */
   readonly isUnassigned?: true | undefined;
 }
 
@@ -43,14 +45,14 @@ export type EventFacts =
   | { readonly kind: "format-raised"; readonly level: number };
 export type StoredEvent = EventFacts & { readonly atMs: number };
 
-/** Each shelf has a limit of its own, so that a rolling restart of many brokers pushes out no incident. */
+/** Incidents and routine events are stored apart, each with its own limit. So a rolling restart of many brokers evicts no incident. */
 export const SHELVES = ["incident", "routine"] as const;
 export type Shelf = (typeof SHELVES)[number];
 
 export interface EventKey {
   readonly shelf: Shelf;
   readonly nodeId: number | undefined;
-  /** Slot and index give the order of events, whatever the clocks say. */
+  /** The number of the metadata log entry that recorded the event. With `index`, it orders events without relying on clocks. */
   readonly slot: number;
   readonly index: number;
 }
@@ -58,15 +60,18 @@ export interface EventKey {
 /** The last failure of a broker. */
 export interface Failure {
   readonly atMs: number;
-  /** The failures that have followed each other within `RECENT_MS`, and the time of the first. */
+  /** The number of the broker's failures that followed each other within `RECENT_MS`. `firstAtMs` is the time of the first one. */
   readonly count: number;
   readonly firstAtMs: number;
-  /** The registration that this describes. A controller of an earlier release replaces it without a word here. */
+  /**
+   * The broker epoch that this entry describes. A controller of an earlier release may register the broker again without updating the
+   * entry, which `checkFailure` detects.
+   */
   readonly brokerEpoch: number;
   readonly rack?: string | undefined;
   readonly status: "lost" | "replaced" | "back";
   readonly replacedBy?: number | undefined;
-  /** Absent: the broker has started again by itself. `tookMs` is absent until the takeover has ended. */
+  /** Describes the failover. The field is absent if the broker restarted without one. `tookMs` is absent until the failover has ended. */
   readonly takeover?: (Omit<TakeoverFacts, "tookMs"> & { readonly tookMs?: number | undefined }) | undefined;
 }
 
@@ -90,7 +95,7 @@ export const EVENTS = new MetadataMap<EventKey, StoredEvent>({
   keepsParsed: true,
 });
 
-/** By node id. */
+/** Maps a node id to that broker's last failure. */
 export const FAILURES = new MetadataMap<number, Failure>({
   type: OwnResourceType.EVENT,
   resource: (nodeId) => FAILURE_PREFIX + nodeId,
@@ -99,7 +104,7 @@ export const FAILURES = new MetadataMap<number, Failure>({
   keepsParsed: true,
 });
 
-/** The newest first. */
+/** Lists the keys of all stored events, newest first. */
 export function listEventKeys(source: ResourceSource): EventKey[] {
   const keys: EventKey[] = [];
   for (const resource of EVENTS.resources(source)) {
@@ -114,7 +119,7 @@ export function listEventKeys(source: ResourceSource): EventKey[] {
   return keys.sort((left, right) => right.slot - left.slot || right.index - left.index);
 }
 
-/** As they are stored, by node id. */
+/** Lists each broker's last failure in order of node id, without the correction that `checkFailure` makes. */
 export function listFailures(source: ResourceSource): (readonly [nodeId: number, failure: Failure])[] {
   const nodeIds = [...FAILURES.resources(source).filter((resource) => resource.startsWith(FAILURE_PREFIX))]
     .map((resource) => Number(resource.slice(FAILURE_PREFIX.length)))
@@ -125,7 +130,10 @@ export function listFailures(source: ResourceSource): (readonly [nodeId: number,
   });
 }
 
-/** Corrects a failure for what a controller of an earlier release has not noted. Undefined: nothing is known any more. */
+/**
+ * Corrects a stored failure if a controller of an earlier release has registered the broker again without updating the entry. A broker that
+ * is running counts as "back". For any other broker the outcome is unknown, and the result is undefined.
+ */
 export function checkFailure(failure: Failure | undefined, broker: BrokerView | undefined): Failure | undefined {
   if (failure === undefined || failure.status === "back" || broker === undefined || broker.brokerEpoch === failure.brokerEpoch)
     return failure;

@@ -11,12 +11,15 @@ const REMEDIES = {
 
 export type CopyOperation = keyof typeof REMEDIES;
 
-/** For a message about the topic. Links are for operators, so the messages about a tenant's topics name none. */
+/**
+ * Returns how an error message about the topic refers to its cluster link. Only operators may see links, so the message about a tenant's
+ * topic says "a link" and omits the name.
+ */
 export function nameLink(source: ConfigSource, topic: string, link: string): string {
   return findTenantOfName(source, topic) === undefined ? `the link ${link}` : "a link";
 }
 
-/** The message for the user, or undefined if the operation is allowed. */
+/** Returns an error message if the operation is not allowed because a cluster link copies the topic. Returns undefined otherwise. */
 export function findCopyRefusal(
   source: ConfigSource,
   topic: Pick<TopicView, "name" | "topicId">,

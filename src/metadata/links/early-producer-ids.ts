@@ -1,11 +1,15 @@
 /**
- * The producer ids that this cluster has assigned before its first cluster link. A source may have assigned the same ones, and a batch of
- * one producer would then count as a duplicate of another's. So they never reach a topic that is or was linked.
+ * An early producer id is one that this cluster assigned before its first cluster link was created. The source cluster may have assigned
+ * the same id to another producer, whose batches would then be taken for duplicates. So an early id must never reach a topic that is or was
+ * linked.
  *
- * An idempotent producer keeps its id whatever error it gets, and only raises its epoch. Its batches therefore get a substitute, from the
- * range that the counter has skipped. A transactional id gets a new producer id from its coordinator.
+ * An idempotent producer keeps its id after any error, and only bumps its epoch. So the broker replaces the id in its batches by a
+ * substitute. A transactional producer gets a new id from its coordinator instead.
  *
- * Other ids below the floor are a source's. They pass, so a producer that is moved by a change of DNS continues its sequence.
+ * For example, the cluster has assigned the ids 0 to 9, and its first link moves the id counter to 1,000,000:
+ * - The ids 0 to 9 are early. They are replaced by 999,999 down to 999,990.
+ * - Any other id below 1,000,000 comes from the source cluster, and is accepted. So a producer that a DNS change has moved here continues
+ *   its sequence numbers.
  */
 import type { ConfigSource } from "../maps/metadata-map.ts";
 import { EARLY_PRODUCER_IDS, PRODUCER_ID_FLOOR } from "./link-maps.ts";
@@ -14,7 +18,7 @@ export function isEarlyProducerId(source: ConfigSource, producerId: number): boo
   return producerId >= 0 && producerId < (EARLY_PRODUCER_IDS.get(source, null) ?? 0);
 }
 
-/** Undefined: the id needs none. */
+/** Returns the id that replaces a producer id from before the first cluster link. Returns undefined for any other id. */
 export function findSubstituteId(source: ConfigSource, producerId: number): number | undefined {
   return isEarlyProducerId(source, producerId) ? PRODUCER_ID_FLOOR.get(source, null)! - 1 - producerId : undefined;
 }

@@ -1,25 +1,27 @@
 /**
- * The state, in each of its topics, of a consumer group whose offsets a cluster link copies. It is kept by topic id, so a topic that is
- * created again or resynced begins without one.
+ * Tracks, for each topic, whether a cluster link still copies a consumer group's offsets. The state is kept by topic id, so a topic that is
+ * created again begins without one.
  *
- *     none --> copying <--> moved          a resync: any --> resynced --> moved
+ * A group is first "copying", and becomes "moved" when it consumes from this cluster. It can return to "copying". A resync, which replaces
+ * the topic by a fresh copy of the source, turns any state into "resynced". From there the group can become "moved".
  */
 import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
 import { type GroupTopicState, LINKED_TOPICS, type LinkedGroup, listLinkedTopics } from "./link-maps.ts";
 
-/** The link still writes the group's offsets of the topic. */
+/** Returns whether the cluster link still copies the group's offsets for the topic. */
 export function isFollowed(state: GroupTopicState | undefined): boolean {
   return state === "copying" || state === "resynced";
 }
 
 export function getGroupState(source: ConfigSource, entry: LinkedGroup | undefined, topicId: string): GroupTopicState | undefined {
   if (entry?.topics !== undefined) return entry.topics[topicId];
-  // Release 0.1.3 has one state for all topics of the link. Which of them a moved group reads, only its offsets show.
+  // An entry of release 0.1.3 has one state for all topics of the link. If that state is "moved", the entry does not say in which topics,
+  // and only the group's offsets show it.
   if (entry?.state !== "copying" || LINKED_TOPICS.get(source, topicId)?.link !== entry.link) return undefined;
   return entry.mayRewind ? "resynced" : "copying";
 }
 
-/** By topic id, without topics that are deleted or no longer linked. */
+/** Returns a linked group's state in each topic, by topic id. Topics that are deleted or no longer linked are left out. */
 export function listGroupStates(source: ResourceSource, entry: LinkedGroup | undefined): Map<string, GroupTopicState> {
   if (entry === undefined) return new Map();
   const topicIds = entry.topics === undefined ? [...listLinkedTopics(source, entry.link).keys()] : Object.keys(entry.topics);
@@ -31,7 +33,10 @@ export function listGroupStates(source: ResourceSource, entry: LinkedGroup | und
   );
 }
 
-/** The entry with these states. Without any, it keeps its own. */
+/**
+ * Returns a linked group's entry with these per-topic states, and derives the overall state from them. If there are none, the overall state
+ * stays as it was.
+ */
 export function withGroupStates({ link, state, revision }: LinkedGroup, states: ReadonlyMap<string, GroupTopicState>): LinkedGroup {
   const all = new Set(states.values());
   return {

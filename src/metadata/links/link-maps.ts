@@ -1,7 +1,9 @@
 /**
- * What the metadata log stores of cluster links: the links, their topics and their groups. These are no topic settings, so forks and
- * clients cannot touch them. Each value is stored as JSON, so a field keeps its name and its meaning. `controller/links/link-rules.ts`
- * writes them.
+ * What the metadata log stores about cluster links, which copy topics and group offsets from another cluster.
+ * `controller/links/link-rules.ts` writes these entries.
+ *
+ * The entries are not topic settings, so clients cannot change them and clones do not inherit them. Each value is stored as JSON, so a
+ * field must never change its name or its meaning.
  */
 
 import { type Codec, type ConfigSource, MetadataMap, NUMBER, PRESENT, type ResourceSource } from "../maps/metadata-map.ts";
@@ -11,36 +13,42 @@ export type AclMode = "once" | "follow" | "none";
 
 export interface Link {
   readonly name: string;
-  /** Bootstrap servers without a login. null: the file `NAME.properties` in each broker's `link.dir` has the address and the login. */
+  /**
+   * The source cluster's bootstrap servers, if it needs no login. If this is null, the address and the login are in the file
+   * `NAME.properties` in each broker's `link.dir`.
+   */
   readonly from: string | null;
-  /** Every connection to the source must find this id. */
+  /** The source's cluster id. Every connection to the source must report this id. */
   readonly sourceClusterId: string;
-  /** Patterns of topic names. Empty: all topics that are not internal. */
+  /** The name patterns of the topics to copy. An empty list selects all topics that are not internal. */
   readonly topics: readonly string[];
   readonly excludes: readonly string[];
-  /** Produce requests for its topics go to the source. Otherwise they are refused. */
+  /** If true, Produce requests for the link's topics are forwarded to the source cluster. Otherwise they are rejected. */
   readonly forwards: boolean;
   readonly acls: AclMode;
-  /** All names of the source get this tenant's prefix. The patterns still match the source's names. */
+  /** If set, all names that the link copies get this tenant's prefix. The topic patterns still match the names at the source. */
   readonly tenant?: string;
-  /** Without `tenant`: the tenants that the source has too, or that have adopted topics of the link (`link-scope.ts`). */
+  /** For a link without `tenant`, the tenants that it may change. They exist at the source too, or have adopted topics of the link. */
   readonly tenants?: readonly string[];
   readonly createdAtMs: number;
-  /** ACLs and quotas were copied once. No topic is linked before. */
+  /** This becomes true once the source's ACLs and quotas have been copied. The link copies no topic before that. */
   readonly hasCopiedRights: boolean;
-  /** A topic was promoted or failed over, which ends `acls: "follow"`. */
+  /** This becomes true once a topic was promoted or failed over. From then on, `acls: "follow"` no longer copies changes of ACLs. */
   readonly hasSwitched: boolean;
 }
 
 /**
- * A topic is an ordinary one in the states "promoted" and "failed-over". A promoted topic's entry stays until the link is deleted. That of a
- * failed-over one stays longer, with "" as its link, so a link can be deleted right after a failover (`partition/copies/copy-upkeep.ts`).
- * So does a promoted one's whose log starts have not reached `startOffsets`.
+ * The state of a topic that a cluster link copies or has copied. A "promoted" or "failed-over" topic is an ordinary, writable topic.
+ *
+ * A promoted topic's entry normally stays until the link is deleted. Two kinds of entries outlive their link, and then have "" as its name
+ * (`partition/copies/copy-upkeep.ts`):
+ * - The entry of a failed-over topic stays, so that the link can be deleted right after a failover.
+ * - The entry of a promoted topic stays if its log start offsets have not reached `startOffsets` yet.
  */
 export type LinkedState = "copying" | "promoting" | "stopped" | "promoted" | "failed-over";
 
 export interface LinkStop {
-  /** Stable, kebab-case. */
+  /** A stable code in kebab-case that says why the link has stopped copying the topic. */
   readonly code: string;
   readonly message: string;
   readonly remedy: string;
@@ -49,57 +57,82 @@ export interface LinkStop {
 export interface LinkedTopic {
   readonly link: string;
   readonly state: LinkedState;
-  /** Rises with each change of `state`, so that a late change cannot end a later promotion. */
+  /** The revision increases with each change of `state`. So a delayed request about an earlier promotion cannot end a later one. */
   readonly revision: number;
   /** The wall time of the last change of `state`. */
   readonly changedAtMs: number;
-  /** null: the source has no topic ids. */
+  /** The topic's id in the source cluster, or null if that cluster has no topic ids. */
   readonly sourceTopicId: string | null;
   /**
    * The leader epoch with which each partition began. It is `LEADER_EPOCH_DISTANCE` above the source's highest leader epoch at that time.
+   * The field keeps its name because the name is stored.
    */
   readonly firstTerm: number; // The first leader epoch. The name is stored.
-  /** A wall time at which all partitions were following. It is renewed seldom, so it may be older than the truth. A lost WAL removes it. */
+  /**
+   * A wall time at which all partitions were following the source. It is seldom updated, so the last such time may be later. The loss of a
+   * WAL removes the field.
+   */
   readonly followingAtMs?: number;
   /**
-   * The source's end of each partition, rounded down to `SOURCE_END_STEP`. It is missing while all are 0. A failover continues beyond it,
-   * however little was copied.
+   * The source's end offset of each partition, rounded down to a multiple of `SOURCE_END_STEP`. The field is absent while all are 0. After
+   * a failover, new records get offsets above these, even if the link had copied far less.
    */
   readonly sourceEnds?: readonly number[];
-  /** A WAL was abandoned while the topic had records of this cluster. Without it, a jump of offsets is the source's or the failover's. */
+  /**
+   * This flag is set if a WAL was abandoned while the topic had records that were produced to this cluster. Without the flag, a gap in the
+   * offsets comes from the source or from the failover.
+   */
   readonly hasLostWal?: true;
-  /** In the state "stopped". */
+  /** In the state "stopped", this field says why the link has stopped copying the topic. */
   readonly stop?: LinkStop;
-  /** In the state "promoted": the source's end of each partition at the switch. */
+  /** In the state "promoted", this field has the source's end offset of each partition at the time of the promotion. */
   readonly endOffsets?: readonly number[];
-  /** After a switch: the source's log start of each partition at that time. It is missing if the topic's starts had reached them. */
+  /**
+   * The source's log start offset of each partition at the time of the promotion or failover. The field is absent if the topic's own log
+   * start offsets had already reached them.
+   */
   readonly startOffsets?: readonly number[];
-  /** In the state "stopped", while a resync holds the topic's producers. `before` returns if the resync does not finish. */
+  /**
+   * This field is set in the state "stopped" while a resync blocks the topic's producers. If the resync is cancelled, the entry `before` is
+   * restored.
+   */
   readonly resync?: { readonly attemptId: string; readonly before: LinkedTopic | null };
 }
 
-/** "resynced" is "copying" in a topic that a resync has replaced. Members from before it may still commit offsets of the former topic. */
+/**
+ * Says whether a cluster link copies a group's offsets for one topic ("copying"), or the group has moved to this cluster ("moved").
+ * "resynced" is like "copying", for a topic that a resync has replaced. Older members may then still commit offsets of the former topic.
+ */
 export type GroupTopicState = "copying" | "resynced" | "moved";
 
-/** `group-states.ts` reads and changes the states. */
+/** A consumer group whose offsets a cluster link copies or has copied. `group-states.ts` reads and changes its states. */
 export interface LinkedGroup {
   readonly link: string;
-  /** "moved": in at least one topic. A group without topics, such as that of Kafka Connect's workers, has only this state. */
+  /**
+   * The overall state is "moved" if the group has moved to this cluster in at least one topic. A group without topics, such as that of
+   * Kafka Connect's workers, has no other state than this one.
+   */
   readonly state: "copying" | "moved";
-  /** By topic id. Release 0.1.3 neither reads nor keeps it. */
+  /** The group's state in each topic, by topic id. Release 0.1.3 does not read this field, and drops it when it writes the entry. */
   readonly topics?: Readonly<Record<string, GroupTopicState>>;
-  /** Rises with each resync and each return, so that offsets which were read before it are refused. Absent: 0. */
+  /**
+   * The revision increases with each resync, and each time that the group returns to the source. Offsets that were read from the source
+   * under an older revision are rejected. An absent revision counts as 0.
+   */
   readonly revision?: number;
-  /** A topic is "resynced". */
+  /** This flag is set if the group's state is "resynced" in at least one topic, so its offsets may move backwards. */
   readonly mayRewind?: true;
-  /** The wall time since which the source does not list it. */
+  /** The wall time since which the source cluster no longer lists the group. */
   readonly goneAtMs?: number;
 }
 
-/** Copied batches keep the source's leader epochs, which must stay below the leader epochs of this cluster. */
+/**
+ * A linked topic's leader epochs begin this far above the source's highest one. Copied batches keep the source's leader epochs, which must
+ * stay below those of this cluster.
+ */
 export const LEADER_EPOCH_DISTANCE = 2 ** 20;
 
-/** A quarter of a failover's gap. */
+/** The source's end offsets are stored rounded down to a multiple of this step. A failover skips about four times as many offsets. */
 export const SOURCE_END_STEP = 2 ** 30;
 
 function jsonCodec<Value>(): Codec<Value> {
@@ -110,16 +143,16 @@ function jsonMap<Value>(type: number): MetadataMap<string, Value> {
   return new MetadataMap({ type, resource: String, name: () => "entry", codec: jsonCodec<Value>(), keepsParsed: true });
 }
 
-/** By name. */
+/** Maps a name to the cluster link with that name. */
 export const LINKS = jsonMap<Link>(OwnResourceType.LINK);
-/** By topic id. */
+/** Maps a topic id to the state of a topic that a cluster link copies or has copied. */
 export const LINKED_TOPICS = jsonMap<LinkedTopic>(OwnResourceType.LINKED_TOPIC);
-/** By group id. */
+/** Maps a group id to the state of a consumer group whose offsets a cluster link copies or has copied. */
 export const LINKED_GROUPS = jsonMap<LinkedGroup>(OwnResourceType.LINKED_GROUP);
 
 /**
- * Where the counter of producer ids has jumped to when the cluster's first link was created. A lower id may also have been assigned by a
- * source. No link has the empty name.
+ * The value to which the counter of producer ids jumped when the cluster's first link was created. A source cluster may have assigned any
+ * lower id too. The entry is stored under the empty name, which no link can have.
  */
 export const PRODUCER_ID_FLOOR = new MetadataMap<null, number>({
   type: OwnResourceType.LINK,
@@ -132,7 +165,10 @@ export function toDeletedResource(link: string): string {
   return `${link}/deleted`;
 }
 
-/** The topics that a user has deleted after their switch. The link does not copy them again. No link has a slash in its name. */
+/**
+ * The topics that a user has deleted after their promotion or failover. The link does not copy them again. They are stored under
+ * `LINK/deleted`, which cannot clash with a link, because link names have no slash.
+ */
 export const DELETED_AFTER_SWITCH = new MetadataMap<{ readonly link: string; readonly topic: string }, true>({
   type: OwnResourceType.LINK,
   resource: ({ link }) => toDeletedResource(link),
@@ -140,7 +176,10 @@ export const DELETED_AFTER_SWITCH = new MetadataMap<{ readonly link: string; rea
   codec: PRESENT,
 });
 
-/** The entries that those topics had, for `weir topic undelete`. They go with the link. */
+/**
+ * Keeps the link state of promoted or failed-over topics that a user has deleted, so that `weir topic undelete` can restore it. The entries
+ * are removed with the link.
+ */
 export const DELETED_ENTRIES = new MetadataMap<
   { readonly link: string; readonly topic: string },
   { readonly topicId: string; readonly entry: LinkedTopic }
@@ -151,7 +190,7 @@ export const DELETED_ENTRIES = new MetadataMap<
   codec: jsonCodec(),
 });
 
-/** How many producer ids the cluster had assigned before that jump. See `early-producer-ids.ts`. */
+/** The number of producer ids that the cluster had assigned before its first link was created (`early-producer-ids.ts`). */
 export const EARLY_PRODUCER_IDS = new MetadataMap<null, number>({
   type: OwnResourceType.LINK,
   resource: () => "",
@@ -159,18 +198,21 @@ export const EARLY_PRODUCER_IDS = new MetadataMap<null, number>({
   codec: NUMBER,
 });
 
-/** Only the link writes to such a topic. */
+/** Returns whether the topic is still a copy of its source, which only the cluster link may write to. */
 export function isCopy(entry: LinkedTopic | undefined): entry is LinkedTopic {
   return entry !== undefined && entry.state !== "promoted" && entry.state !== "failed-over";
 }
 
-/** Undefined: the topic is an ordinary one. */
+/** Returns the link state of a topic that is still a copy of its source, or undefined for an ordinary topic. */
 export function findCopy(source: ConfigSource, topicId: string): LinkedTopic | undefined {
   const entry = LINKED_TOPICS.get(source, topicId);
   return isCopy(entry) ? entry : undefined;
 }
 
-/** All its records are the source's. An ordinary topic that a resync has stopped has records of its own. */
+/**
+ * Returns whether all records of the topic were copied from the source. A resync also stops ordinary topics, which have records of their
+ * own. So during a resync, the state before it decides.
+ */
 export function hasOnlyCopies(entry: LinkedTopic | undefined): boolean {
   return isCopy(entry?.resync === undefined ? entry : (entry.resync.before ?? undefined));
 }
@@ -179,12 +221,12 @@ export function listLinks(source: ResourceSource): Link[] {
   return [...LINKS.resources(source)].flatMap((name) => LINKS.get(source, name) ?? []);
 }
 
-/** By topic id, in all states. */
+/** Returns the topics of a cluster link by topic id, whatever their state. */
 export function listLinkedTopics(source: ResourceSource, link: string): Map<string, LinkedTopic> {
   return listOfLink(LINKED_TOPICS, source, link);
 }
 
-/** By group id, in all states. */
+/** Returns the consumer groups of a cluster link by group id, whatever their state. */
 export function listLinkedGroups(source: ResourceSource, link: string): Map<string, LinkedGroup> {
   return listOfLink(LINKED_GROUPS, source, link);
 }

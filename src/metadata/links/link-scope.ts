@@ -1,6 +1,8 @@
 /**
- * Which tenants a cluster link may change. A link with a tenant changes nothing else. A link without one changes what belongs to no tenant,
- * and the tenants that are its own: those in `Link.tenants`, and those whose prefix begins one of its patterns.
+ * Decides which tenants a cluster link may change. A link into a tenant changes only that tenant.
+ *
+ * Any other link may change what belongs to no tenant, and the tenants that count as its own. Those are the tenants in `Link.tenants`, and
+ * the tenants whose prefix begins one of its topic patterns. For example, a pattern that begins with `shop.` includes the tenant `shop`.
  */
 import type { ImageView } from "../cluster-metadata.ts";
 import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
@@ -9,7 +11,7 @@ import { LINKED_TOPICS, type Link, listLinkedTopics } from "./link-maps.ts";
 
 export type LinkScope = Pick<Link, "tenant" | "tenants" | "topics">;
 
-/** What the link puts before the names of its source. */
+/** Returns the prefix that the link adds to the names that it copies, such as `shop.`. It is empty for a link without a tenant. */
 export function toLinkPrefix({ tenant }: Pick<Link, "tenant">): string {
   return tenant === undefined ? "" : toTenantPrefix(tenant);
 }
@@ -19,21 +21,21 @@ export function isOwnTenant(link: LinkScope, tenant: string): boolean {
   return link.tenants?.includes(tenant) === true || link.topics.some((pattern) => pattern.startsWith(toTenantPrefix(tenant)));
 }
 
-/** For the stored name of a topic, group or user. */
+/** Returns whether the link may change the topic, group or user with this name. The name includes any tenant prefix. */
 export function isInScope(source: ConfigSource, link: LinkScope, name: string): boolean {
   const tenant = findTenantOfName(source, name)?.name;
   return tenant === undefined ? link.tenant === undefined : isOwnTenant(link, tenant);
 }
 
-/** A deleted tenant has nothing that an ACL or a quota could reach. */
+/** Lists the tenants that the link must not change. Deleted tenants are left out, because no ACL or quota can affect them. */
 export function listOtherTenants(source: ResourceSource, link: LinkScope): string[] {
   return listLiveTenants(source).flatMap(({ name }) => (isOwnTenant(link, name) ? [] : name));
 }
 
-/** By the token of the linked topics, and then by link. */
+/** Caches the results of `listTopicPrefixes` by link name. The outer key is a token that changes whenever a linked topic changes. */
 const TOPIC_PREFIXES = new WeakMap<object, Map<string, ReadonlySet<string | undefined>>>();
 
-/** What the names of the link's topics have before their first dot. A tenant of such a name has topics of the link. */
+/** Returns the parts before the first dot of the names of the link's topics. A tenant with such a name has topics of the link. */
 export function listTopicPrefixes(image: ImageView, link: string): ReadonlySet<string | undefined> {
   const readPrefix = (topicId: string) => tryReadTenantName(image.getTopicById(topicId)?.name ?? "");
   const byLink = TOPIC_PREFIXES.getOrInsertComputed(LINKED_TOPICS.getToken(image), () => new Map());

@@ -3,7 +3,7 @@
 import { MetadataMap, type ResourceSource, TEXT } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
 
-/** Where the metadata log stores one ACL or one quota. */
+/** Identifies the `config` entry under which the metadata log stores one ACL or one quota. */
 export interface RightKey {
   readonly type: number;
   readonly resource: string;
@@ -14,7 +14,7 @@ export interface Right extends RightKey {
   readonly value: string;
 }
 
-/** The value is the one that the link has written. */
+/** Maps a cluster link and an ACL or quota that it has copied to the value that the link has written. */
 export const LINKED_PERMISSIONS = new MetadataMap<readonly [link: string, right: RightKey], string>({
   type: OwnResourceType.LINKED_RIGHT,
   resource: ([link, { type, resource }]) => JSON.stringify([link, type, resource]),

@@ -1,8 +1,9 @@
 /**
- * `meta/asked-id`: the `cluster.id` that brokers are configured with, created once. A broker with another one was meant for another cluster.
+ * The object `meta/asked-id` records the `cluster.id` with which the brokers are configured. It is created once. A broker that is
+ * configured with another value was meant for another cluster.
  *
- * It is any text, and does not become the cluster's id. Many clusters share one from a copied example, and the real id must tell their WALs
- * and folders apart, also those of a cluster that is founded again.
+ * The configured value can be any text, and does not become the cluster's real id. Many clusters have the same value, because it was copied
+ * from an example. The real id must be unique, so that it tells their WALs and folders apart, even if a cluster is created again.
  *
  * | offset | bytes | field                                                        |
  * |--------|-------|--------------------------------------------------------------|
@@ -23,11 +24,11 @@ const VERSION = 1;
 
 export interface AskedId {
   readonly text: string;
-  /** False: the cluster has run without it, and its brokers may have had any. */
+  /** If false, the id was recorded after the cluster was created. Its brokers may have run with any `cluster.id` before that. */
   readonly isFromFounding: boolean;
 }
 
-/** `store`: the cluster's folder. Undefined: none is recorded. Rejects with a Trouble. */
+/** Reads the recorded `cluster.id`, or returns undefined if there is none. `store` is the cluster's folder. Rejects with a Trouble. */
 export function tryReadAskedId(store: ObjectStore, crc32c: Crc32c): Promise<AskedId | undefined> {
   return rereadIfDamaged(async () => {
     const bytes = await store.get(ASKED_ID_KEY);
@@ -43,7 +44,7 @@ export function tryReadAskedId(store: ObjectStore, crc32c: Crc32c): Promise<Aske
   });
 }
 
-/** Returns the recorded one, which is `asked` unless there was one before. Rejects with a Trouble. */
+/** Records `asked` as the configured `cluster.id`, unless one is recorded already. Returns the recorded id. Rejects with a Trouble. */
 export async function recordAskedId(store: ObjectStore, asked: AskedId, crc32c: Crc32c): Promise<AskedId> {
   const writer = beginChecked(MAGIC, VERSION);
   writer.varint(Number(asked.isFromFounding));

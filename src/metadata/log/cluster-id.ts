@@ -1,6 +1,9 @@
 /**
- * `weir.cluster`: the cluster's id, created once and never changed. Whoever finds it joins that cluster; whoever creates it founds one, which is
- * allowed only to a broker whose WAL is blank, and only where no cluster has left objects, so that a lost or mistyped bucket is not taken for a new cluster.
+ * The object `weir.cluster` holds the cluster's id. It is created once and never changes. A broker that finds the object joins that
+ * cluster, and a broker that creates it founds a new cluster.
+ *
+ * A broker may found a cluster only if its WAL is blank, and only under a prefix in which no cluster has left objects. So a lost or
+ * mistyped bucket is not mistaken for a new cluster.
  *
  * | offset | bytes | field                  |
  * |--------|-------|------------------------|
@@ -18,7 +21,7 @@ import { CLUSTER_KEY } from "./keys.ts";
 import { beginChecked, openChecked, rereadIfDamaged, sealChecked, troubleOf } from "./log-batch.ts";
 
 export interface FoundClusterId {
-  /** The id of the cluster in the bucket. When there is none, the one that a new cluster here would get. */
+  /** The id of the cluster in the bucket. If the bucket has no cluster, this is the random id that a new cluster would get. */
   readonly clusterId: string;
   readonly exists: boolean;
 }
@@ -30,12 +33,12 @@ export interface FindClusterIdOptions {
 }
 
 export interface ClusterIdOptions extends FindClusterIdOptions {
-  /** From `findClusterId`, when the caller has looked already. */
+  /** The result of an earlier call of `findClusterId`, which saves a request. */
   readonly found?: FoundClusterId | undefined;
-  /** `cluster.id`. If it is the real id of a cluster that has lost `weir.cluster`, that object is created again. */
+  /** The configured `cluster.id`. If it is the real id of a cluster whose `weir.cluster` object is lost, that object is created again. */
   readonly askedId?: string | undefined;
   readonly onRestored?: (clusterId: string) => void;
-  /** The cluster that this broker's WAL is claimed for; undefined when it is blank. */
+  /** The id of the cluster that this broker's WAL belongs to, or undefined if the WAL is blank. */
   readonly walClusterId: string | undefined;
 }
 
@@ -43,7 +46,10 @@ const MAGIC = "WEIRCLUS";
 const VERSION = 1;
 const CREATE_ATTEMPTS = 10;
 
-/** One request; nothing is created. Rejects with a Trouble of the store, or "metadata-..." when the object is damaged. */
+/**
+ * Reads the cluster id from the bucket, and creates nothing. Rejects with the object store's Trouble, or with a "metadata-..." Trouble if
+ * the object is damaged.
+ */
 export function findClusterId({ store, random, crc32c }: FindClusterIdOptions): Promise<FoundClusterId> {
   return rereadIfDamaged(async () => {
     const bytes = await store.get(CLUSTER_KEY);
@@ -51,14 +57,17 @@ export function findClusterId({ store, random, crc32c }: FindClusterIdOptions): 
   });
 }
 
-/** Rejects with Trouble "cluster-missing", "cluster-object-missing", "wal-foreign-cluster", or the store's. */
+/**
+ * Returns the id of the cluster in the bucket, and founds a cluster if there is none. Rejects with the Trouble "cluster-missing",
+ * "cluster-object-missing" or "wal-foreign-cluster", or with the object store's.
+ */
 export async function readOrCreateClusterId(options: ClusterIdOptions): Promise<{ clusterId: string; isNew: boolean }> {
   const { store, crc32c } = options;
   let found = options.found;
   for (let attempt = 1; ; attempt++) {
     found ??= await findClusterId(options);
     const remains = found.exists ? [] : await listClusterRemains(store);
-    // They may be those of a cluster that was founded just now.
+    // The listed objects may belong to a cluster that another broker has founded just now, so `weir.cluster` is read again.
     if (remains.length > 0) found = await findClusterId(options);
     if (found.exists) {
       refuseForeign(found.clusterId, options);
@@ -77,7 +86,7 @@ export async function readOrCreateClusterId(options: ClusterIdOptions): Promise<
   }
 }
 
-/** `remains`: from `listClusterRemains`, and not empty. */
+/** Returns the error for a prefix that has a cluster's objects but no `weir.cluster`. `remains` has at least one such cluster's id. */
 export function remainsTrouble(store: ObjectStore, remains: readonly string[]): Trouble {
   return mistake(
     "cluster-object-missing",

@@ -1,13 +1,19 @@
-/** Finds the folders of clusters below a prefix that has no `weir.cluster`. An expiry rule deletes that object first, because it is the oldest. */
+/**
+ * Finds the folders of clusters under a prefix that has no `weir.cluster` object. This can happen with an S3 lifecycle rule, which expires
+ * that object first because it is the oldest.
+ */
 import { mayBeLate, mistake } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { BACKUP_KEY, RESTORE_KEY } from "./keys.ts";
 
 const OF_A_CLUSTER = /^([\w-]{21}[AQgw])\/(?:meta\/(?:log|floor|snapshot)\/\d{16}|data\/\d+-)/;
-/** A prefix may be shared with any number of other objects. */
+/** The search reads at most this many pages of a listing, because the prefix may also hold any number of unrelated objects. */
 const MAX_PAGES = 50;
 
-/** The ids of those clusters. An empty prefix costs one listing, and no folder costs more than one. Rejects with Trouble "restore-unfinished", "store-is-backup", or the store's. */
+/**
+ * Returns the ids of the clusters that have left objects under the prefix. An empty prefix costs one LIST request, and the search skips
+ * over large folders. Rejects with the Trouble "restore-unfinished" or "store-is-backup", or with the object store's.
+ */
 export async function listClusterRemains(store: ObjectStore): Promise<readonly string[]> {
   const ids = new Set<string>();
   let after: string | undefined;
@@ -24,7 +30,10 @@ export async function listClusterRemains(store: ObjectStore): Promise<readonly s
   return [...ids];
 }
 
-/** A cluster's first key may be the last of a page, and may be one that proves nothing. */
+/**
+ * Returns the key after which the listing continues, which normally skips the rest of `key`'s folder. A folder that may belong to a cluster
+ * is not skipped yet, because the keys that prove it may be on the next page.
+ */
 function skipFolder(key: string, ids: ReadonlySet<string>): string {
   const folder = key.slice(0, Math.max(0, key.indexOf("/")));
   const mayBeCluster = !ids.has(folder) && OF_A_CLUSTER.test(`${folder}/data/1-`) && key < `${folder}/meta/t`;

@@ -1,12 +1,18 @@
 /**
- * The floor of the metadata log: entries (slots) below it are obsolete, whether their objects are still there, were deleted, or came back.
+ * The floor of the metadata log is the number of its first valid entry (slot). Entries below it are obsolete, even if their objects exist.
  *
- * Create-once does not remember a deleted slot, so a writer that slept could create one again. Hence every writer checks the floor after its create
- * succeeded, every reader before it applies, and the floor is raised before slots below it are deleted.
+ * The floor is needed because a conditional PUT succeeds again once the object was deleted:
+ * 1. A controller has applied entry 40, and is then paused for a long time.
+ * 2. A new controller writes the entries 41 to 500, and snapshots. It raises the floor to 301, and only then deletes the entries up to 300.
+ * 3. The old controller wakes up. Its conditional PUT of entry 41 succeeds, because that object no longer exists.
+ * 4. The old controller reads the floor, sees that 41 is below 301, and treats its write as lost.
  *
- * It lies in a chain of objects `meta/floor/1, 2, ...`, each created once and never deleted, each with a higher floor than the one before. A single
- * object that is overwritten could fall back when a slow PUT of an earlier controller arrives late; a chain cannot. The usual check is one GET of
- * the next step, which answers 404. A step is made once per snapshot, so the chain stays short, and snapshots name the step they knew.
+ * So a writer reads the floor after its PUT, and a reader reads it before applying the entries that it has fetched.
+ *
+ * The floor is stored as a chain of objects `meta/floor/1, 2, ...`, called steps. Each step is created once, is never deleted, and has a
+ * higher floor than the one before. A single overwritten object would not be safe, because a delayed PUT of an earlier controller could
+ * lower it. The usual check is one GET of the next step, which returns 404. Each snapshot adds at most one step and names the newest step
+ * that it knew, so a reader need not follow the chain from its start.
  *
  * | offset | bytes | field                        |
  * |--------|-------|------------------------------|
@@ -38,17 +44,17 @@ export class Floor {
     this.#crc32c = crc32c;
   }
 
-  /** The newest step known here; 0 before the first. */
+  /** The number of the newest `meta/floor/` object that this broker knows, or 0 if it knows none. */
   get step(): number {
     return this.#step;
   }
 
-  /** The floor as last read. */
+  /** The number of the first valid metadata log entry, as this broker last read it. */
   get value(): number {
     return this.#value;
   }
 
-  /** Takes what a snapshot knew, so that the chain is followed from there. */
+  /** Adopts the floor that a snapshot has recorded, so that `read` continues from that step. An older step is ignored. */
   startFrom(step: number, value: number): void {
     if (step <= this.#step) return;
     assert(value >= this.#value, `floor ${value} of step ${step} after ${this.#value}`);
@@ -56,14 +62,14 @@ export class Floor {
     this.#value = value;
   }
 
-  /** The floor now. Rejects with a Trouble. */
+  /** Reads any new `meta/floor/` objects, and returns the number of the first valid log entry. Rejects with a Trouble. */
   async read(options?: StoreCallOptions): Promise<number> {
     for (let failures = 0; ; ) {
       const step = this.#step + 1;
       const key = floorKey(step);
       const bytes = await this.#store.get(key, undefined, options);
       if (bytes === undefined) return this.#value;
-      // Another read has passed this step meanwhile.
+      // A concurrent call has already read this step.
       if (step <= this.#step) continue;
       try {
         this.startFrom(step, this.#decode(bytes, key, step));
@@ -73,14 +79,14 @@ export class Floor {
     }
   }
 
-  /** Resolves when the floor is at least `value`, durably. */
+  /** Declares the log entries below `value` obsolete. Resolves once the bucket has a floor of at least `value`. */
   async raise(value: number, options?: StoreCallOptions): Promise<void> {
     while ((await this.read(options)) < value) {
       const step = this.#step + 1;
       const writer = beginChecked(MAGIC, VERSION);
       writer.i64(step);
       writer.i64(value);
-      // Created by us or by somebody else, or nobody knows: the next read tells what the step says.
+      // The outcome does not matter, because another broker may create this step first. The next read shows which floor the step has.
       await this.#store.createOnce(floorKey(step), sealChecked(writer, this.#crc32c), options);
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Builds the metadata image from the entities of a snapshot. Checks while it goes: the hash over all entities is the manifest's, every
- * reference resolves, and each object's reference count is what the ranges and checkpoints add up to.
+ * Builds the metadata image from the entities of a snapshot, and makes three checks. The hash of all entities must be the one in the
+ * manifest. Every reference must name an object that exists. Each object's stored reference count must match the references found.
  */
 import { type ByteReader, DamagedBytes } from "../byte-codec.ts";
 import { FORMAT_FEATURE, refuseNewerFormat } from "../cluster-format.ts";
@@ -42,11 +42,13 @@ interface LoadedTopic {
 
 interface LoadedObject {
   state: ObjectState;
-  /** The references that were met so far. */
+  /** The number of references to the object that the loader has found so far. */
   counted: number;
 }
 
-/** The ranges of a partition come one after another. Its state is replaced once, after the last one. */
+/**
+ * Collects the offset ranges of one partition, which are consecutive in a snapshot. The partition is updated once, after the last range.
+ */
 interface OpenRanges {
   readonly partitions: PartitionState[];
   readonly index: number;
@@ -54,7 +56,7 @@ interface OpenRanges {
 }
 
 export class ImageLoader {
-  /** It is cut to 64 bits at the end. */
+  /** The sum of the hashes of the entities so far. `finish` truncates it to 64 bits. */
   #hash = 0n;
   #controller: ControllerState;
   #counters: CounterState;
@@ -79,7 +81,10 @@ export class ImageLoader {
     this.#counters = empty.counters;
   }
 
-  /** One entity; objects come before what refers to them, a topic before its partitions, a partition before its ranges. */
+  /**
+   * Adds one entity of a snapshot. An object must come before anything that refers to it, a topic before its partitions, and a partition
+   * before its ranges.
+   */
   add(kind: number, reader: ByteReader): void {
     const start = reader.position;
     this.#take(kind, reader);
@@ -150,7 +155,7 @@ export class ImageLoader {
         const { objectNumber, note } = ENTITY.page.read(reader);
         const loaded = this.#object(objectNumber);
         const { number, key, sizeBytes, nodeId, walId } = loaded.state.object;
-        // A property that is added to a copy would take memory outside the object.
+        // All properties are spelled out. If `page` were added to a spread copy, the engine would allocate extra memory for it.
         loaded.state = { ...loaded.state, object: { number, key, sizeBytes, nodeId, walId, page: note } };
         return;
       }
@@ -188,7 +193,7 @@ export class ImageLoader {
     }
   }
 
-  /** Throws DamagedBytes when the parts do not make the whole that the manifest states. */
+  /** Returns the loaded image. Throws DamagedBytes if its hash, a reference count or a partition count is not what the snapshot states. */
   finish(slot: number, expectedHash: bigint): ClusterImage {
     this.#endRanges();
     const hash = BigInt.asUintN(64, this.#hash);

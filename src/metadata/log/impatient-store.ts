@@ -1,18 +1,18 @@
 /**
- * Sends a slow object store request of the metadata log again on another connection. A pooled connection may lead into a zone that has
- * died, and the client gives it up only after many seconds. So a request whose bytes have stopped moving is sent again on another
- * connection, and the first answer counts.
+ * Hedges the object store requests of the metadata log. A pooled connection may lead into a zone that has failed, and the HTTP client gives
+ * up on it only after many seconds. So when a request transfers no bytes for 500 ms, it is sent again on another connection. The first
+ * response is used.
  *
- * A repeated `createOnce` may meet the object of the first request. `slot-writer.ts` recognizes it by its nonce.
+ * A repeated `createOnce` may find the object that the first request has created. `slot-writer.ts` recognizes that object by its nonce.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { Progress, whenSilent } from "../../base/network/progress.ts";
 import type { ObjectInfo, ObjectStore, PutResult, StoreCallOptions } from "../../objectstore/object-store.ts";
 
-/** The pause before each repetition. */
+/** A stalled request is first repeated after 500 ms. The pause before each further repetition grows up to 2 s. */
 const REPEAT = { firstPauseMs: 500, maxPauseMs: 2_000 };
-/** A large slot gets a millisecond more for so many bytes. */
+/** A large PUT gets one more millisecond for each this many bytes before it counts as stalled. */
 const BYTES_PER_MS = 4_096;
 
 export class ImpatientStore {
@@ -36,7 +36,10 @@ export class ImpatientStore {
     return this.#repeat((each) => this.#store.createOnce(key, bytes, each), options, bytes.length / BYTES_PER_MS);
   }
 
-  /** The first request stays open, because the store may only be slow, and only its failure ends the call. One repetition is open. */
+  /**
+   * Runs `call`, and repeats it while it stalls. The first request stays open, because the object store may only be slow. Only a failure of
+   * that first request rejects the promise. Each repetition aborts the previous repetition.
+   */
   async #repeat<Value>(call: (options: StoreCallOptions) => Promise<Value>, options: StoreCallOptions = {}, extraMs = 0): Promise<Value> {
     const progress = new Progress(this.#clock, { getSendingMs: () => extraMs, getPauseMs: () => 0 });
     const send = (abort: AbortController): Promise<Value> =>

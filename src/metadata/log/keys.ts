@@ -1,16 +1,16 @@
 /**
- * Where the metadata lies in the bucket. `weir.cluster` (cluster-id.ts) lies directly below the configured prefix; everything else in the cluster's own folder,
- * `<cluster id>/`, to which the stores of metadata and storage are scoped:
+ * The keys of a cluster's objects in the bucket. `weir.cluster` (cluster-id.ts) is directly under the configured prefix. All keys below are
+ * relative to the cluster's own folder, `<cluster id>/`. A slot is the number of an entry of the metadata log.
  *
- *   meta/log/<slot>                 a batch of records, created once         log-batch.ts
- *   meta/floor/<step>               a rise of the floor, created once, kept  floor.ts
+ *   meta/log/<slot>                 one log entry, created once              log-batch.ts
+ *   meta/floor/<step>               the first log entry that is still valid  floor.ts
  *   meta/snapshot/<slot>/<chunk>    a part of the image after `slot`         snapshot-format.ts
  *   meta/snapshot/<slot>/manifest   names the chunks; written last
  *   meta/node/<node id>             the id of the WAL that has this node id  controller/node-id.ts
  *   meta/asked-id                   the `cluster.id` of the configuration    asked-id.ts
- *   wal/<WAL id>/...                the sides of WALs                        storage/wal/sides/bucket-keys.ts
+ *   wal/<WAL id>/...                the remote replicas of WALs              storage/wal/sides/bucket-keys.ts
  *   data/<broker epoch>-...         segment objects                          storage
- *   {meta,wal,data}/probe-<number>  a moment long, to prove a write          cluster/fitness/store-probe.ts
+ *   {meta,wal,data}/probe-<number>  short-lived tests of write access        cluster/fitness/store-probe.ts
  *   parcels/<broker epoch>/<number> records on their way to another zone     zones
  *
  * Numbers are decimal, padded with zeros to 16 digits (2^53 has 16), so that byte order is numeric order.
@@ -18,9 +18,9 @@
 import { assertSafe } from "../../base/assert.ts";
 
 export const CLUSTER_KEY = "weir.cluster";
-/** Beside `weir.cluster`, while `weir restore --from` fills the prefix. */
+/** This object exists in the same folder as `weir.cluster` while `weir restore --from` is copying a backup into the prefix. */
 export const RESTORE_KEY = "weir.restore";
-/** In the place of `weir.cluster`, below the URL of a backup (`backup/point-format.ts`). */
+/** This object marks a prefix as a backup. A backup has it instead of `weir.cluster` (`backup/point-format.ts`). */
 export const BACKUP_KEY = "weir.backup";
 export const ASKED_ID_KEY = "meta/asked-id";
 const DIGITS = 16;
@@ -47,7 +47,7 @@ export function nodeKey(nodeId: number): string {
   return NODE_PREFIX + padNumber(nodeId);
 }
 
-/** Undefined for a foreign key. */
+/** Returns the node id in a `meta/node/` key, or undefined if the key has another form. */
 export function nodeIdOf(key: string): number | undefined {
   const match = /^meta\/node\/(\d{16})$/.exec(key);
   return match === null ? undefined : Number(match[1]);
@@ -61,13 +61,15 @@ export function chunkKey(slot: number, index: number): string {
   return `${SNAPSHOT_PREFIX}${padNumber(slot)}/${padNumber(index)}`;
 }
 
-/** The slot of a key below SNAPSHOT_PREFIX; undefined for a foreign key. */
+/** Returns the log entry number in the key of a snapshot's chunk or manifest, or undefined if the key has another form. */
 export function snapshotSlotOf(key: string): number | undefined {
   const match = /^(\d{16})\/(\d{16}|manifest)$/.exec(key.slice(SNAPSHOT_PREFIX.length));
   return match === null ? undefined : Number(match[1]);
 }
 
-/** Brokers share so many keys in each folder, which bounds what crashes leave behind. */
+/**
+ * Brokers test their write access with small probe objects. They share this many keys in each folder, so crashes leave few objects behind.
+ */
 const PROBE_KEYS = 16;
 
 export function probeKey(folder: "meta" | "wal" | "data", nodeId: number): string {
@@ -78,18 +80,21 @@ export function isProbeKey(key: string): boolean {
   return /^(?:meta|wal|data)\/probe-\d+$/.test(key);
 }
 
-/** What the keys of all segment objects begin with that were written under the broker epoch. */
+/** Returns the key prefix of all segment objects that were written under this broker epoch. */
 export function writerPrefix(brokerEpoch: number): string {
   return `${DATA_PREFIX}${brokerEpoch}-`;
 }
 
-/** The broker epoch under which a segment object was written; undefined for a foreign key. */
+/** Returns the broker epoch under which a segment object was written, or undefined if the key has another form. */
 export function writerEpochOf(key: string): number | undefined {
   const match = /^data\/(\d{1,16})-/.exec(key);
   return match === null ? undefined : Number(match[1]);
 }
 
-/** Who wrote a segment object or page, and its number among that writer's keys. Undefined for a foreign key. */
+/**
+ * Parses the key of a segment object or a metadata page. `brokerEpoch` and `walPart` identify the broker that wrote it, and `count` is its
+ * sequence number among that broker's objects. Returns undefined if the key has another form.
+ */
 export function parseWriterKey(
   key: string,
 ): { readonly brokerEpoch: number; readonly walPart: string; readonly count: number } | undefined {
@@ -97,7 +102,7 @@ export function parseWriterKey(
   return match === null ? undefined : { brokerEpoch: Number(match[1]), walPart: match[2]!, count: Number(match[3]) };
 }
 
-/** What the keys of all parcels begin with that were written under the broker epoch. */
+/** Returns the key prefix of all parcels (temporary objects that relay records between zones) that were written under this broker epoch. */
 export function parcelPrefix(brokerEpoch: number): string {
   return `${PARCEL_PREFIX}${padNumber(brokerEpoch)}/`;
 }
@@ -106,7 +111,7 @@ export function parcelKey(brokerEpoch: number, number: number): string {
   return parcelPrefix(brokerEpoch) + padNumber(number);
 }
 
-/** Undefined for a foreign key. */
+/** Parses the key of a relay object (parcel). Returns undefined if the key has another form. */
 export function parseParcelKey(key: string): { readonly brokerEpoch: number; readonly number: number } | undefined {
   const match = /^parcels\/(\d{16})\/(\d{16})$/.exec(key);
   return match === null ? undefined : { brokerEpoch: Number(match[1]), number: Number(match[2]) };

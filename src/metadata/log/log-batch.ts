@@ -1,5 +1,5 @@
 /**
- * The format of one entry of the metadata log, which is one object in the bucket. Created once under its slot's key, never changed.
+ * The format of one entry (slot) of the metadata log. Each entry is one object in the bucket, which is created once and never changed.
  *
  * | offset | bytes | field                                                                                     |
  * |--------|-------|-------------------------------------------------------------------------------------------|
@@ -15,7 +15,7 @@
  * | 76     | 4     | number of records                                                                         |
  * | 80     |       | records (records.ts)                                                                      |
  *
- * All integers little-endian.
+ * All integers are little-endian.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -26,7 +26,7 @@ import { type MetadataRecord, readRecord, UnknownRecord, writeRecord } from "../
 export interface LogBatch {
   readonly clusterId: string;
   readonly slot: number;
-  /** 22-character base64url. */
+  /** The nonce is a random UUID, as 22 characters of base64url. A writer recognizes its own log entry by it after a lost response. */
   readonly nonce: string;
   readonly writerNodeId: number;
   readonly controllerEpoch: number;
@@ -52,7 +52,7 @@ export function encodeLogBatch(batch: LogBatch, crc32c: Crc32c): Uint8Array {
   return sealChecked(writer, crc32c);
 }
 
-/** `key` is for the message. Throws Trouble "metadata-damaged" or "metadata-format-unknown". */
+/** Decodes one metadata log entry. Throws the Trouble "metadata-damaged" or "metadata-format-unknown", whose message names `key`. */
 export function decodeLogBatch(bytes: Uint8Array, key: string, crc32c: Crc32c): LogBatch {
   try {
     const reader = openChecked(bytes, MAGIC, VERSION, crc32c);
@@ -77,7 +77,7 @@ export function decodeLogBatch(bytes: Uint8Array, key: string, crc32c: Crc32c): 
   }
 }
 
-/** Checks magic, version and checksum of any metadata object (all begin alike) and gives a reader behind them. */
+/** Checks the magic, version and checksum with which every metadata object begins. Returns a reader that is positioned after them. */
 export function openChecked(bytes: Uint8Array, magic: string, version: number, crc32c: Crc32c): ByteReader {
   const reader = new ByteReader(bytes);
   const found = Buffer.from(reader.raw(magic.length)).toString("latin1");
@@ -89,7 +89,7 @@ export function openChecked(bytes: Uint8Array, magic: string, version: number, c
   return reader;
 }
 
-/** Header of any metadata object; the checksum is set by `sealChecked`. */
+/** Returns a writer that holds the header of a metadata object. `sealChecked` fills in the checksum at the end. */
 export function beginChecked(magic: string, version: number): ByteWriter {
   const writer = new ByteWriter(4_096);
   writer.raw(Buffer.from(magic, "latin1"));
@@ -127,7 +127,10 @@ export function troubleOf(error: unknown, key: string): unknown {
   return error;
 }
 
-/** Damage is final and ends a broker. Bytes that were changed on their way, or a proxy's own page, are not. So a read gets three attempts. */
+/**
+ * Returns whether a metadata object that looks damaged should be read again. Real damage stops the broker. But the bytes may have been
+ * corrupted in transit, or may be a proxy's error page, so a read gets three attempts.
+ */
 export function mayReadAgain(error: unknown, failures: number): boolean {
   return error instanceof Trouble && error.code === "metadata-damaged" && failures < 3;
 }

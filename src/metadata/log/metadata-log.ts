@@ -1,10 +1,12 @@
 /**
- * One broker's view of the metadata log. It follows the log, keeps the image, and proposes batches for the next entry (slot).
+ * One broker's view of the metadata log. It follows the log, keeps the image in memory, and proposes the next entry (slot).
  *
- * Reading a slot is not enough to apply it: the floor is read after the slot, and if it lies above, the image is reloaded from a snapshot. Every applied
- * batch must lead to the image hash that it states.
+ * An entry is applied only after two checks. First, the broker reads the floor, below which entries are obsolete (`floor.ts`). If it has
+ * fetched entry 41 and the floor is 301, it discards the entry and loads a snapshot. Second, the entry must produce the image hash that it
+ * states.
  *
- * Only proposals and changes of the image take turns. Requests that read slots are made outside, so one that hangs holds up nobody else.
+ * Proposals and changes of the image run one at a time. The requests that fetch entries run outside that queue, so a hanging read blocks
+ * neither.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -27,7 +29,7 @@ import { type SlotOutcome, SlotWriter } from "./slot-writer.ts";
 import { Snapshots } from "./snapshots.ts";
 
 export interface MetadataLogDependencies {
-  /** Scoped to the cluster's folder. */
+  /** The object store, with keys that are relative to the cluster's folder. */
   readonly store: ObjectStore;
   readonly clock: Clock;
   readonly random: Random;
@@ -35,23 +37,23 @@ export interface MetadataLogDependencies {
   readonly crc32c: Crc32c;
 }
 
-/** "*": everything may have changed (reload from a snapshot). */
+/** Receives each new image, with the ids of the changed topics. After a reload from a snapshot the set is "*", which means all topics. */
 export type ImageListener = (image: ClusterImage, changedTopicIds: ReadonlySet<string>) => void;
 
-/** A slot that is certain, as it lies in the log. */
+/** A committed entry of the metadata log, with its number and the bytes of its object. */
 export interface SlotCopy {
   readonly slot: number;
   readonly bytes: Uint8Array;
 }
 
-/** A batch that was evaluated against `draft` and waits for its slot. */
+/** The records that the controller wants to write as the next log entry. `draft` is the image with those records applied. */
 export interface Proposal {
   readonly draft: ImageDraft;
   readonly records: readonly MetadataRecord[];
   readonly nodeId: number;
 }
 
-/** What the bucket had at one moment. */
+/** A position of the metadata log that a broker has seen. `findLoss` later checks that the bucket has not lost it. */
 export interface LogMark {
   readonly slot: number;
   readonly floorStep: number;
@@ -61,7 +63,7 @@ const EVERYTHING: ReadonlySet<string> = new Set(["*"]);
 const MAX_READ_WINDOW = 32;
 const FIRST_READ_WINDOW = 4;
 const SLOW_POLL_WINDOW = 3;
-/** Larger slots are read from the object store by everybody. */
+/** A log entry up to this size can be sent to other brokers directly. Each broker reads a larger one from the object store. */
 const MAX_COPY_BYTES = 262_144;
 
 export class MetadataLog {
@@ -75,7 +77,7 @@ export class MetadataLog {
   #bytesSinceSnapshot = 0;
   #newest: SlotCopy | undefined;
   readonly #reads: ReadTurns;
-  /** Callers of `reach`. Whatever brings the image to their slot ends their wait. */
+  /** The pending calls of `reach`. Each one resolves as soon as the image includes its log entry, whichever read or write brings it. */
   readonly #waiters = new Set<{ readonly slot: number; readonly resolve: () => void }>();
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -90,7 +92,10 @@ export class MetadataLog {
     this.#image = new ClusterImage(emptyParts(clusterId));
   }
 
-  /** Reads the whole log. Rejects with a Trouble. `isNew`: the cluster was created just now, so there is no snapshot to look for. */
+  /**
+   * Loads the newest snapshot and the log entries after it. Rejects with a Trouble. If `isNew` is true, the cluster was just created, and
+   * the search for a snapshot is skipped.
+   */
   static async open(clusterId: string, isNew: boolean, dependencies: MetadataLogDependencies): Promise<MetadataLog> {
     const log = new MetadataLog(clusterId, dependencies);
     if (!isNew) log.#image = (await log.snapshots.load(clusterId)) ?? log.#image;
@@ -102,12 +107,14 @@ export class MetadataLog {
     return this.#image;
   }
 
-  /** Log bytes applied since the newest snapshot known here. */
+  /** The total size of the log entries that this broker has applied since the newest snapshot that it knows. */
   get bytesSinceSnapshot(): number {
     return this.#bytesSinceSnapshot;
   }
 
-  /** The slot that the image ends with, for brokers that follow. Undefined when it is large, or came from a snapshot. */
+  /**
+   * The last applied log entry, which can be sent to other brokers. It is undefined if it is large, or if the image came from a snapshot.
+   */
   get newestSlot(): SlotCopy | undefined {
     return this.#newest;
   }
@@ -116,7 +123,11 @@ export class MetadataLog {
     return { slot: this.#image.slot, floorStep: this.#floor.step };
   }
 
-  /** The key of an object of the log that was there at `mark`, and that no broker can have deleted. Undefined: it is still there. */
+  /**
+   * Checks whether the bucket has lost a part of the metadata log that this broker saw earlier. Returns the key of a missing object that no
+   * broker can have deleted, or undefined if there is none. For example, a missing entry 40 is a loss while the floor is 31. Once the floor
+   * is 41, the entry was deleted on purpose.
+   */
   async findLoss({ slot, floorStep }: LogMark): Promise<string | undefined> {
     if ((await this.#store.head(slotKey(slot))) !== undefined) return undefined;
     if ((await this.#floor.read()) <= slot) return slotKey(slot);
@@ -124,18 +135,18 @@ export class MetadataLog {
     return (await this.#store.head(key)) === undefined ? key : undefined;
   }
 
-  /** The listener is called until the result is disposed. */
+  /** Calls `listener` with each new image, until the returned handle is disposed. */
   onImage(listener: ImageListener): Disposable {
     this.#listeners.push(listener);
     return { [Symbol.dispose]: () => void this.#listeners.splice(this.#listeners.indexOf(listener), 1) };
   }
 
-  /** Applies every slot that exists now. Rejects with a Trouble. */
+  /** Reads and applies every log entry that exists now. Rejects with a Trouble. */
   readToEnd(firstWindow = 1): Promise<void> {
     return this.#reads.run(() => this.#readToEnd(firstWindow));
   }
 
-  /** Reads to the end if the image is below `slot`, which somebody has seen. */
+  /** Waits until the image includes the log entry `slot`, and reads the log if necessary. The caller must know that the entry exists. */
   async reach(slot: number): Promise<void> {
     if (this.#image.slot >= slot) return;
     const { promise: reached, resolve } = Promise.withResolvers<void>();
@@ -151,7 +162,10 @@ export class MetadataLog {
     }
   }
 
-  /** As `reach`, with a copy of the slot from a broker that has applied it, and so has checked the floor: if it is the next one here, nothing is read. */
+  /**
+   * Catches up to a log entry whose bytes another broker has sent. If it is the next entry, it is applied without any request to the object
+   * store. That is safe because the sender has applied the entry, and so has checked that it is not obsolete. Otherwise the log is read.
+   */
   async accept({ slot, bytes }: SlotCopy): Promise<void> {
     if (this.#image.slot >= slot) return;
     await this.#inTurn(async () => {
@@ -160,7 +174,7 @@ export class MetadataLog {
     await this.reach(slot);
   }
 
-  /** One request: is there a next slot? If so, reads on. */
+  /** Checks with one HEAD request whether the next log entry exists. If it does, the log is read to its end. */
   async pollSlot(): Promise<void> {
     const slot = this.#image.slot + 1;
     const next = await this.#store.head(slotKey(slot));
@@ -168,21 +182,24 @@ export class MetadataLog {
   }
 
   /**
-   * As `pollSlot`, for a slow object store. It asks for the slots themselves, which saves a round trip. An own proposal can delay the last
-   * slot for several more. So `onEnd` receives a preview of that slot before it is applied.
+   * Polls the log when the object store is slow. It uses GET instead of HEAD, which saves a round trip. A proposal of this broker can delay
+   * applying the last entry by several more round trips. So `onEnd` receives a preview of the image before that entry is applied.
    */
   pollSlowStore(onEnd: (preview: ImageDraft) => void): Promise<void> {
     return this.#readToEnd(SLOW_POLL_WINDOW, onEnd);
   }
 
-  /** One request: has the floor passed us by, so that the next slot will never be seen? If so, reads on. */
+  /**
+   * Checks with one request whether the next log entry is already obsolete. Such an entry may have been deleted, so `pollSlot` would never
+   * find it. In that case the broker loads a snapshot and reads on.
+   */
   async pollFloor(): Promise<void> {
     if ((await this.#floor.read()) > this.#image.slot + 1) await this.readToEnd(FIRST_READ_WINDOW);
   }
 
   /**
-   * Tries to make a batch the next slot. "won": it is certain, and `image` is the draft's. "lost": read to the end, then evaluate again. Rejects
-   * only when `signal` aborts.
+   * Tries to write the proposal as the next log entry. After "won", the entry is committed and `image` includes it. After "lost", the
+   * caller must read the log to its end and evaluate its changes again. An unavailable object store is retried until `signal` aborts.
    */
   propose(proposal: Proposal, signal: AbortSignal): Promise<SlotOutcome> {
     return this.#inTurn(async () => {
@@ -199,7 +216,9 @@ export class MetadataLog {
     });
   }
 
-  /** Counts a snapshot that another broker has written since the newest one known here. Rejects with a Trouble. */
+  /**
+   * Looks for a newer snapshot that another broker has written. If there is one, `bytesSinceSnapshot` starts again. Rejects with a Trouble.
+   */
   async findSnapshot(): Promise<void> {
     const { newestSlot } = this.snapshots;
     const bytesBefore = this.#bytesSinceSnapshot;
@@ -207,7 +226,10 @@ export class MetadataLog {
     if (this.snapshots.newestSlot > newestSlot) this.#bytesSinceSnapshot -= bytesBefore;
   }
 
-  /** Writes a snapshot of the image as it is now and removes what it makes superfluous. Rejects with a Trouble; the log goes on all the same. */
+  /**
+   * Writes a snapshot of the current image, and deletes the log entries and snapshots that are no longer needed. A failure rejects with a
+   * Trouble, and does not affect the log.
+   */
   async takeSnapshot(): Promise<void> {
     const bytesBefore = this.#bytesSinceSnapshot;
     await this.snapshots.write(this.#image);
@@ -220,9 +242,10 @@ export class MetadataLog {
       const first = this.#image.slot + 1;
       const keys = Array.from({ length: window }, (_, index) => slotKey(first + index));
       const found = await Promise.all(keys.map((key) => this.#store.get(key)));
-      // A poll that has nothing to apply leaves the floor to `pollFloor`.
+      // If a poll has found nothing to apply, it need not check for obsolete entries. `pollFloor` does that separately.
       if (onEnd !== undefined && found[this.#image.slot + 1 - first] === undefined && found.includes(undefined)) return;
-      // Read after the slots: what they held was live at this moment, or it is not applied.
+      // The floor, below which entries are obsolete, must be read after the entries. Only that order proves that they were still valid when
+      // they were fetched.
       const floor = await this.#floor.read();
       if (floor > first) {
         await this.#inTurn(async () => {
@@ -235,7 +258,7 @@ export class MetadataLog {
         try {
           if (count < window && first + count - 1 === this.#image.slot + 1) onEnd?.(this.#makeDraft(found[count - 1]!, keys[count - 1]!));
           await this.#inTurn(async () => {
-            // A proposal, a copy or another read may have brought some of them meanwhile.
+            // Some of these entries may have been applied meanwhile, by a proposal, by `accept` or by another read. Those are skipped.
             for (let index = this.#image.slot + 1 - first; index < count; index++) this.#applyBatch(found[index]!, keys[index]!);
           });
         } catch (error) {
@@ -247,7 +270,7 @@ export class MetadataLog {
     }
   }
 
-  /** `slot` exists. It is often the one that this broker is writing, which needs no read. */
+  /** Catches up to an entry that is known to exist. It waits for a running proposal first, because that is often the same entry. */
   async #readFrom(slot: number): Promise<void> {
     await this.#turn;
     if (this.#image.slot < slot) await this.readToEnd(FIRST_READ_WINDOW);

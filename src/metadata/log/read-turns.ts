@@ -1,6 +1,6 @@
 /**
- * Reads of the metadata log run one after another, because a later one often finds that an earlier one has done its work. A read that
- * takes long does not hold up the next: its connection may be dead, and the object store's client waits 15 s before it gives that up.
+ * Runs reads of the metadata log one after another, because a later read often finds that an earlier one has done its work. But a read
+ * delays the next one by at most 500 ms. Its connection may be dead, and the object store's client waits 15 s before it gives up.
  */
 import type { Clock } from "../../base/clock.ts";
 
@@ -8,7 +8,7 @@ const SLOW_READ_MS = 500;
 
 export class ReadTurns {
   readonly #clock: Pick<Clock, "schedule">;
-  /** Resolves when the newest read has ended or has become slow. */
+  /** This promise resolves when the newest read has finished or has run for 500 ms. The next read waits for it. */
   #free: Promise<void> = Promise.resolve();
 
   constructor(clock: Pick<Clock, "schedule">) {

@@ -1,10 +1,14 @@
 /**
  * Writes one entry (slot) of the metadata log with a conditional PUT, and finds out for certain which broker's write has won.
  *
- * Only an existing slot decides a PUT of unknown outcome. So the same bytes are sent until the store answers "created" or "exists"; "exists" is
- * decided by reading the slot and comparing the nonce. A slot won below the floor is lost: it had been deleted before.
- * Troubles of the store are waited out: an uncertain slot can neither be answered nor skipped. A slot that exists decides without an answer
- * to the PUT, so a broker that can only read learns that another one has written it.
+ * A PUT that times out may still have succeeded. So the writer sends the same bytes until the store says "created" or "exists":
+ * 1. Broker 1 sends entry 41 with the random nonce A. The object is created, but the response is lost.
+ * 2. Broker 1 retries, and the store says that the object exists.
+ * 3. Broker 1 reads entry 41. If it has the nonce A, the write has won. Any other nonce means that another broker has won.
+ * 4. A winner finally reads the floor (`floor.ts`). If the floor is above 41, the original entry 41 was deleted, and the write is lost.
+ *
+ * The writer retries for as long as the store is unavailable, because an uncertain entry can be neither acknowledged nor skipped. While a
+ * PUT is overdue, it also checks whether the object exists. So a broker that can read but not write still learns that another one has won.
  */
 import { assert } from "../../base/assert.ts";
 import { drawPauseMs } from "../../base/backoff.ts";
@@ -28,16 +32,19 @@ export interface SlotWriterDependencies {
 }
 
 /**
- * "won": the batch is in the log for certain. "lost": somebody else's batch has the slot, or the slot lies below the floor. In the second case an
- * earlier attempt, whose reply was lost, may have been applied before the floor rose; the image that is read next tells (`lastSequence`).
+ * The outcome of writing a metadata log entry. "won" means that the entry is certainly in the log. "lost" means that another broker has
+ * written that entry number, or that the number is already obsolete (below the floor).
+ *
+ * In the obsolete case, an earlier attempt whose response was lost may have been applied before the floor rose. The broker's `lastSequence`
+ * in the next image shows whether it was.
  */
 export type SlotOutcome = "won" | "lost";
 
-/** A PUT that has no answer for so long is overdue. The slot is then read as often. */
+/** If the PUT of a log entry has no response for this long, the writer begins to check at this interval whether the object exists. */
 export const SLOT_OVERDUE_MS = 1_500;
 const ATTEMPT_DEADLINE_MS = 10_000;
 const BACKOFF = { firstPauseMs: 40, maxPauseMs: 2_000 };
-/** Attempts before the trouble is logged, and the interval after. */
+/** A warning is logged once for each this many failed attempts. */
 const LOG_EVERY_ATTEMPTS = 8;
 
 export class SlotWriter {
@@ -48,7 +55,10 @@ export class SlotWriter {
     this.#deps = dependencies;
   }
 
-  /** Rejects only when `signal` aborts (the outcome is then unknown) or on a bug. One call at a time. */
+  /**
+   * Writes one log entry, and retries until the outcome is certain. If `signal` aborts, the call rejects and the outcome is unknown. It
+   * also rejects if it reads a metadata object that is damaged or too new. Only one call may run at a time.
+   */
   async write(slot: number, nonce: string, bytes: Uint8Array, signal: AbortSignal): Promise<SlotOutcome> {
     assert(!this.#inFlight, `slot ${slot} while another is in flight`);
     this.#inFlight = true;
@@ -66,7 +76,7 @@ export class SlotWriter {
     const created = await this.#create(key, bytes, signal);
     for (let failures = 0, isOurs = created; !isOurs; ) {
       const found = await this.#insist(key, signal, () => store.get(key, undefined, options));
-      // Gone between the two answers: whoever deleted it raised the floor above it first.
+      // The entry existed a moment ago and is now deleted. An entry is deleted only after it was declared obsolete, so this write is lost.
       if (found === undefined) return "lost";
       try {
         if (decodeLogBatch(found, key, this.#deps.crc32c).nonce !== nonce) return "lost";
@@ -79,7 +89,10 @@ export class SlotWriter {
     return slot >= lowest ? "won" : "lost";
   }
 
-  /** False: the slot exists, and may be anybody's. */
+  /**
+   * Sends the conditional PUT. Returns true if it created the object. Returns false if the object exists, which an earlier attempt of this
+   * broker or another broker may have written.
+   */
   async #create(key: string, bytes: Uint8Array, outer: AbortSignal): Promise<boolean> {
     const { store, clock } = this.#deps;
     const decided = new AbortController();
@@ -103,7 +116,7 @@ export class SlotWriter {
     }
   }
 
-  /** Repeats a call until it answers. */
+  /** Retries `call` with backoff until the object store responds or `signal` aborts. */
   async #insist<T>(key: string, signal: AbortSignal, call: () => Promise<T>): Promise<T> {
     const { clock, random, logger } = this.#deps;
     for (let attempt = 1; ; attempt++) {

@@ -1,15 +1,15 @@
 /**
- * The format of a metadata snapshot: the image after one log entry, as chunks of entities (entities.ts) and a manifest that names them. A
- * chunk's content is a function of the image alone, so writing it twice is harmless, and a chunk that has not changed since the last
- * snapshot is named again instead of written.
+ * The format of a metadata snapshot, which is the image after one log entry. A snapshot consists of chunks of entities (entities.ts), and a
+ * manifest that lists the chunks. A chunk's content depends only on the image, so writing it twice is harmless. If a chunk has not changed
+ * since the last snapshot, the new manifest lists the existing object.
  *
- * Both begin with: magic (8), format version u32 = 1, CRC32C of the rest u32.
+ * Both kinds of object begin with 8 bytes of magic, the format version 1 as a u32, and the CRC32C of the rest as a u32.
  *
  * | object   | magic    | rest                                                                                                       |
  * |----------|----------|------------------------------------------------------------------------------------------------------------|
  * | chunk    | WEIRSNAP | entities: kind u8, length varint, body                                                                     |
- * | manifest | WEIRMANI | cluster id uuid, slot i64, image hash u64, floor step i64, floor i64, chunks: count varint, then each        |
- * |          |          | key string (below the cluster's folder), size varint, xxHash64 of its bytes u64; to be read in this order   |
+ * | manifest | WEIRMANI | cluster id uuid, slot i64, image hash u64, floor step i64, floor i64, chunks: count varint, then each      |
+ * |          |          | key string (below the cluster's folder), size varint, xxHash64 of its bytes u64; to be read in this order  |
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type ByteReader, ByteWriter, DamagedBytes } from "../byte-codec.ts";
@@ -36,24 +36,26 @@ export interface SnapshotManifest {
 const CHUNK_MAGIC = "WEIRSNAP";
 const MANIFEST_MAGIC = "WEIRMANI";
 const VERSION = 1;
-/** Objects are chunked by number, so that chunks of old objects stay as they are. */
+/**
+ * A snapshot groups objects into chunks by their number. So the chunks of old objects rarely change, and later snapshots can reuse them.
+ */
 const OBJECTS_PER_CHUNK = 16_384;
-/** Topics are chunked by hash; about this many ranges and partitions in each chunk. */
+/** A snapshot groups topics into chunks by the hash of their id. Each chunk should have up to about this many ranges and partitions. */
 const ENTITIES_PER_TOPIC_CHUNK = 16_384;
 const MAX_TOPIC_CHUNKS = 256;
-/** Above it, the topics of a group go on in another chunk. A topic may have 100,000 partitions. */
+/** When a snapshot chunk of topics reaches this size, another chunk begins, even within a topic. A topic may have 100,000 partitions. */
 const TOPIC_CHUNK_BYTES = 2 * 1024 * 1024;
-/** About so many entities are written in one step. */
+/** The snapshot encoder yields after about this many entities, so that it does not block the event loop. */
 const STEP_ENTITIES = 128;
 
-/** A whole chunk, or undefined after a step of work on one. */
+/** The encoder yields a finished chunk, or undefined when it only pauses to let other work run. */
 type Steps = Generator<Uint8Array | undefined>;
 
 export function chunkHash(bytes: Uint8Array): bigint {
   return Bun.hash.xxHash64(bytes);
 }
 
-/** The chunks of an image, in the order in which they are to be read. Between two steps the caller can let others run. */
+/** Yields the chunks of a snapshot in the order in which they must be read. At each yield, the caller can let other work run. */
 export function* encodeChunks(image: ClusterImage, crc32c: Crc32c): Steps {
   yield sealChecked(encodeCluster(image), crc32c);
   yield* encodeObjects(image, crc32c);
@@ -61,7 +63,9 @@ export function* encodeChunks(image: ClusterImage, crc32c: Crc32c): Steps {
   yield* encodeTopics(image.parts.hiddenById, crc32c);
 }
 
-/** Calls `visit` for each entity of a chunk, with a reader at its body. Throws a Trouble that names `key`. */
+/**
+ * Calls `visit` for each entity of a snapshot chunk, with a reader at the entity's body. A damaged chunk throws a Trouble that names `key`.
+ */
 export function decodeChunk(bytes: Uint8Array, key: string, crc32c: Crc32c, visit: (kind: number, reader: ByteReader) => void): void {
   try {
     const reader = openChecked(bytes, CHUNK_MAGIC, VERSION, crc32c);
@@ -119,7 +123,7 @@ function encodeCluster({ parts }: ClusterImage): ByteWriter {
   for (const [, wal] of sortedEntries(parts.wals)) writeEntity(writer, ENTITY.wal, wal);
   const { remoteWals, suspicions, removedNodeId } = parts.takeovers;
   for (const [, remoteWal] of sortedEntries(remoteWals)) writeEntity(writer, ENTITY.remoteWal, remoteWal);
-  // These node ids are sorted as texts.
+  // These node ids are sorted as strings, so 10 comes before 9.
   for (const nodeId of [...suspicions.keys()].sort()) writeEntity(writer, ENTITY.suspicion, suspicions.get(nodeId)!);
   if (removedNodeId > 0) writeEntity(writer, ENTITY.removedNodeId, removedNodeId);
   const configs = [...parts.configs.values()].flatMap((ofType) => [...ofType.values()]);

@@ -8,10 +8,10 @@ import { manifestKey } from "./keys.ts";
 import { troubleOf } from "./log-batch.ts";
 import { chunkHash, decodeChunk, type SnapshotChunkRef, type SnapshotManifest } from "./snapshot-format.ts";
 
-/** So many bytes of chunks are read ahead of the one that is decoded. */
+/** While a snapshot chunk is decoded, about this many bytes of further chunks are prefetched. */
 const READ_AHEAD_BYTES = 32 * 1024 * 1024;
 
-/** Rejects with Trouble "metadata-damaged", "metadata-format-unknown", or the store's. */
+/** Loads the image of a snapshot. Rejects with the Trouble "metadata-damaged" or "metadata-format-unknown", or with the object store's. */
 export async function readSnapshot(store: ObjectStore, manifest: SnapshotManifest, crc32c: Crc32c): Promise<ClusterImage> {
   const loader = new ImageLoader(manifest.clusterId);
   for await (const [chunk, bytes] of readChunks(store, manifest.chunks)) {
@@ -24,7 +24,7 @@ export async function readSnapshot(store: ObjectStore, manifest: SnapshotManifes
   }
 }
 
-/** Rejects with Trouble "metadata-damaged" if it is missing. */
+/** Reads an object that must exist. Rejects with the Trouble "metadata-damaged" if it is missing. */
 export async function requireObject(store: ObjectStore, key: string): Promise<Uint8Array> {
   const bytes = await store.get(key);
   if (bytes === undefined) throw troubleOf(new DamagedBytes("is missing"), key);
@@ -37,7 +37,7 @@ async function* readChunks(store: ObjectStore, chunks: readonly SnapshotChunkRef
   for (const chunk of chunks) {
     for (; begunCount < chunks.length && aheadBytes < READ_AHEAD_BYTES; begunCount++) {
       const read = readChunk(store, chunks[begunCount]!);
-      // It is awaited in its turn, unless an earlier one fails.
+      // This handler prevents an unhandled rejection. The read is awaited later, unless an earlier chunk fails first.
       read.catch(() => {});
       reads.push(read);
       aheadBytes += chunks[begunCount]!.sizeBytes;

@@ -1,13 +1,18 @@
 /**
- * Metadata snapshots in the bucket: writing one, loading the newest, and deleting the log entries and snapshots that they replace. Several
- * brokers may do each of it at the same time.
+ * Writes metadata snapshots to the bucket, loads the newest one, and deletes the log entries and snapshots that they replace. Several
+ * brokers may do any of this at the same time.
  *
- * The two newest whole ones are kept, whoever wrote them. Order of removal: the floor is raised to just above the older one's slot, durably; then slots below the floor
- * go, then chunks that no manifest from the older one on names. So whoever is not below the floor finds every slot it needs, and a damaged newest
- * snapshot can be replaced by the older one and the log.
+ * The two newest complete snapshots are kept, whoever wrote them. With snapshots after the log entries 100, 200 and 300, pruning does this:
+ * 1. It durably raises the floor (`floor.ts`) to 201, which declares the entries up to 200 obsolete.
+ * 2. It deletes the log entries up to 200.
+ * 3. It deletes the manifest of snapshot 100, and then the older chunks that neither snapshot 200 nor snapshot 300 lists.
  *
- * A chunk of an earlier snapshot is named again only if the newest manifest in the bucket names it and it is listed. Somebody who prunes deletes it only after two
- * later snapshots are whole. If that happens during a very slow write, the snapshot lacks a chunk: it is then not whole, so it replaces no other.
+ * So a broker that is not behind the floor finds every entry that it needs. And if snapshot 300 is damaged, snapshot 200 and the entries
+ * from 201 on replace it.
+ *
+ * A new snapshot reuses a chunk only if the newest manifest lists it and the bucket still has it. Pruning deletes such a chunk only after
+ * two later snapshots are complete. If that happens during a very slow write, the slow snapshot lacks a chunk. It then counts as
+ * incomplete, and no other snapshot is deleted in its favor.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -38,16 +43,19 @@ export interface SnapshotsDependencies {
   readonly crc32c: Crc32c;
 }
 
-/** What lies below the snapshot prefix. */
+/** The manifests and chunks that a listing of `meta/snapshot/` has found. */
 interface Listing {
-  /** Ascending. */
+  /** The log entry numbers of the snapshots that have a manifest, in ascending order. */
   readonly manifestSlots: readonly number[];
   readonly chunkKeys: ReadonlySet<string>;
 }
 
 const WHOLE_KEPT = 2;
 const LOAD_ATTEMPTS = 3;
-/** The AWS SDK reads a listing, and writes a deletion, in one turn of the event loop. 1,000 keys take tens of milliseconds. */
+/**
+ * Obsolete log entries are listed and deleted this many at a time. The AWS SDK parses a listing, or encodes a deletion, without yielding to
+ * the event loop. That takes tens of milliseconds for 1,000 keys.
+ */
 const SLOTS_PER_PAGE = 100;
 
 export class Snapshots {
@@ -59,17 +67,17 @@ export class Snapshots {
     this.#deps = dependencies;
   }
 
-  /** Slot of the newest snapshot known here; 0 when none. */
+  /** The log entry number of the newest snapshot that this broker knows, or 0 if it knows none. */
   get newestSlot(): number {
     return this.#newest?.slot ?? 0;
   }
 
-  /** Size of the newest snapshot known here; 0 when none. */
+  /** The size of the newest snapshot that this broker knows, or 0 if it knows none. */
   get newestBytes(): number {
     return this.#newest?.chunks.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) ?? 0;
   }
 
-  /** The newest readable snapshot, or undefined when the bucket has none. Rejects with a Trouble when there are some and none can be read. */
+  /** Loads the newest readable snapshot, or returns undefined if the bucket has none. Rejects with a Trouble if all are unreadable. */
   async load(clusterId: string): Promise<ClusterImage | undefined> {
     for (let attempt = 1; ; attempt++) {
       const { manifestSlots } = await this.#list();
@@ -79,12 +87,12 @@ export class Snapshots {
     }
   }
 
-  /** Looks for one that another broker wrote: `newestSlot` then counts it. Rejects with a Trouble. */
+  /** Looks for a newer snapshot that another broker has written, and updates `newestSlot`. Rejects with a Trouble. */
   async findNewest(): Promise<void> {
     await this.#findNewestOf(await this.#list());
   }
 
-  /** Writes a snapshot of `image`. Rejects with a Trouble; then nothing refers to what was written. */
+  /** Writes a snapshot of `image`. The manifest is written last, so a failure (a Trouble) never leaves a manifest with unwritten chunks. */
   async write(image: ClusterImage): Promise<void> {
     const { store, floor, crc32c } = this.#deps;
     const listing = await this.#list();
@@ -116,11 +124,13 @@ export class Snapshots {
       chunks,
     };
     const { outcome } = await store.createOnce(manifestKey(image.slot), encodeManifest(manifest, crc32c));
-    // Somebody else's manifest of the same slot may name other chunks.
+    // If another broker has written the manifest for this log entry first, its list of chunks may differ, so it is read.
     this.#learn(outcome === "created" ? manifest : await this.#readManifest(image.slot));
   }
 
-  /** Raises the floor and removes what lies below it. Does nothing before there are two whole snapshots. */
+  /**
+   * Deletes the log entries and snapshots that the two newest complete snapshots make unnecessary. With fewer snapshots it does nothing.
+   */
   async prune(): Promise<void> {
     const listing = await this.#list();
     const staying: SnapshotManifest[] = [];
@@ -148,13 +158,13 @@ export class Snapshots {
         this.#learn(manifest);
         return image;
       } catch (error) {
-        // A snapshot of a newer release is no damage that an older snapshot could replace.
+        // Only a damaged snapshot falls back to an older one. A snapshot in the format of a newer release is an error.
         if (!(error instanceof Trouble) || error.code !== "metadata-damaged") throw error;
         logger.error("metadata.snapshot-unreadable", error.message, { slot });
         failure ??= error;
       }
     }
-    // Removed while it was being read, perhaps: a newer one is listed then.
+    // The snapshots may have been pruned while they were read. The caller lists them again, and then finds a newer one.
     if (isLastAttempt) throw failure;
     return undefined;
   }
@@ -173,7 +183,7 @@ export class Snapshots {
     return decodeManifest(await requireObject(this.#deps.store, key), key, this.#deps.crc32c);
   }
 
-  /** Undefined: damaged, or removed since it was listed. */
+  /** Reads a snapshot's manifest. Returns undefined if it is damaged, or was deleted after it was listed. */
   #tryReadManifest(slot: number): Promise<SnapshotManifest | undefined> {
     return unlessTrouble(this.#readManifest(slot), "metadata-damaged");
   }
@@ -216,7 +226,7 @@ export class Snapshots {
     }
   }
 
-  /** Manifests before `slot` first, so that no manifest names a missing chunk. */
+  /** Deletes the snapshots before log entry `slot`. The manifests are deleted first, so that no manifest lists a missing chunk. */
   async #deleteSnapshotsBefore(slot: number, { manifestSlots, chunkKeys }: Listing, staying: readonly SnapshotManifest[]): Promise<void> {
     const { store } = this.#deps;
     const named = new Set(staying.flatMap((manifest) => manifest.chunks.map((chunk) => chunk.key)));

@@ -10,8 +10,8 @@ function declareNote<Value>(name: string, codec: Codec<Value>): MetadataMap<numb
 }
 
 /**
- * Under the first cluster format, a registration describes its process here. A note of the broker's present epoch proves that its process
- * reads format 2. When the format rises, the notes become `broker-member` records.
+ * In cluster format 1, which has no `broker-member` record, a broker stores the details of its process here. A note with the broker's
+ * current epoch proves that the process can read format 2. When the format is raised, the notes become `broker-member` records.
  */
 export const MEMBER_NOTES = declareNote<MemberState>("member", {
   format(state) {
@@ -23,15 +23,17 @@ export const MEMBER_NOTES = declareNote<MemberState>("member", {
 });
 
 /**
- * A clean stop leaves the broker epoch of its sign-off here, under every format. The note is true while that sign-off is the broker's
- * newest registration, whichever release comes next.
+ * A broker that stops cleanly, with an empty WAL, stores the broker epoch of its final registration here. The note is valid only while that
+ * epoch is the broker's newest one. So a restart invalidates the note, even with a release that does not know it.
  */
 export const EMPTY_WAL_NOTES = declareNote("empty-wal", NUMBER);
 
-/** The mark of the broker's `delegation.token.secret.key` (`cluster/token-keys.ts`). */
+/**
+ * Stores a fingerprint of each broker's `delegation.token.secret.key`, so that brokers can compare their keys (`cluster/token-keys.ts`).
+ */
 export const TOKEN_KEY_NOTES = declareNote("token-key", TEXT);
 
-/** Whether nothing of the broker's partitions lies in its WAL alone. */
+/** Returns whether the broker has stopped cleanly, so that its WAL holds no record that was not uploaded. */
 export function isEmptyWalNoted(source: ConfigSource, { nodeId, brokerEpoch }: BrokerState): boolean {
   return EMPTY_WAL_NOTES.getText(source, nodeId) === String(brokerEpoch);
 }

@@ -1,11 +1,13 @@
 /**
- * Broker epochs that have ended and whose writers may have left objects that were uploaded and never committed. The slot that ends an epoch notes it, so that whoever
- * is the controller later finds it. The note goes after the last sweep (`controller/gc/orphan-sweep.ts`).
+ * Lists the broker epochs that have ended, and that may have left orphans. An orphan is an object that was uploaded but never committed.
+ * The log entry that ends an epoch also adds it here, so that any later controller finds it. The controller searches twice for the epoch's
+ * orphans, and then removes the epoch (`controller/gc/orphan-sweep.ts`).
  *
- * Earlier releases end epochs without a note. So each election notes the controller's epoch, too: if the controller before it left no such note, it ran an earlier
- * release, and all epochs count as noted once.
+ * Earlier releases end epochs without listing them. To detect that, each election also stores the new controller epoch. For example,
+ * controller epoch 8 finds that the stored epoch is 6. So controller 7 ran an earlier release, and all ended epochs are searched once.
  *
- * In a cluster with remote sides, the wall time of the first sweep replaces the note's value. Its brokers may not live until the second one.
+ * In a cluster with remote WAL replicas, every broker may be replaced between the two searches. So there the entry also stores the wall
+ * time of the first search.
  */
 import type { BrokerState } from "../entities.ts";
 import type { ClusterImage } from "../image.ts";
@@ -19,10 +21,10 @@ const CONTROLLER = "controller";
 const EVERY = "every";
 const SWEPT_AT = "swept:";
 
-/** What is swept at once: the objects of one ended epoch, or (undefined) of every ended epoch. */
+/** The scope of one search for uncommitted objects. It is one ended broker epoch, or undefined for all ended epochs. */
 export type EndedEpoch = number | undefined;
 
-/** `firstAtMs`: the wall time of the epoch's first sweep, if the log has it. */
+/** The ended broker epochs whose uncommitted objects must still be deleted. `firstAtMs` is the time of the first pass, if it was stored. */
 export const ENDED_EPOCHS = new MetadataMap<EndedEpoch, { readonly firstAtMs?: number }>({
   ...PLACE,
   name: (epoch) => String(epoch ?? EVERY),
@@ -38,7 +40,10 @@ export function endedEpochNote(epoch: EndedEpoch): MetadataRecord {
   return ENDED_EPOCHS.record(epoch, {});
 }
 
-/** The records for an election, with the epoch of the controller before it. */
+/**
+ * Returns the records that a controller election adds. If the previous controller (`epochBefore`) did not store its own epoch, it ran an
+ * earlier release. The records then request a search for the uncommitted objects of all ended broker epochs.
+ */
 export function electionNotes(source: ConfigSource, epochBefore: number, epoch: number): readonly MetadataRecord[] {
   const election = ELECTED_EPOCH.record(CONTROLLER, epoch);
   return (ELECTED_EPOCH.get(source, CONTROLLER) ?? 0) === epochBefore ? [election] : [endedEpochNote(undefined), election];
@@ -49,19 +54,25 @@ export function readEndedEpochs(source: ConfigSource): readonly EndedEpoch[] {
   return names.map((name) => (name === EVERY ? undefined : Number(name)));
 }
 
-/** Whether a sweep of the epoch's objects is still to come. */
+/** Returns whether the controller has yet to finish deleting the uncommitted objects of this broker epoch. */
 export function isAwaitingSweep(epoch: number, source: ConfigSource): boolean {
   return (ENDED_EPOCHS.get(source, epoch) ?? ENDED_EPOCHS.get(source, undefined)) !== undefined;
 }
 
-/** The change that removes the notes of `forgotten`, and notes the first sweep of `swept`. Epochs without a note are passed over. */
+/**
+ * Returns the change that records the progress of deleting uncommitted objects. The epochs in `forgotten` are finished and are removed.
+ * Those in `swept` get the time of their first pass. Epochs that are not listed in the metadata log are skipped.
+ */
 export function noteEpochSweeps(source: ConfigSource, forgotten: readonly EndedEpoch[], swept: readonly EndedEpoch[], nowMs: number) {
   const edits = [...forgotten.map((epoch) => [epoch, undefined] as const), ...swept.map((epoch) => [epoch, { firstAtMs: nowMs }] as const)];
   const noted = edits.filter(([epoch]) => ENDED_EPOCHS.get(source, epoch) !== undefined);
   return ENDED_EPOCHS.change(source, RESOURCE, noted);
 }
 
-/** Whether no process can commit objects under the epoch any more. It is the slot of a registration, so one above the image's slot has not been seen yet. */
+/**
+ * Returns whether no process can commit objects under this broker epoch any more. A broker epoch is the number of the log entry that
+ * registered the broker. So an image at entry 50 has not seen epoch 52 yet, and must not take it for ended.
+ */
 export function hasEnded(epoch: number, { slot, parts }: ClusterImage): boolean {
   const isCurrent = (broker: BrokerState): boolean => broker.brokerEpoch === epoch && !broker.isFenced;
   return epoch <= slot && ![...parts.brokersById.values()].some(isCurrent);

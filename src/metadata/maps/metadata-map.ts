@@ -1,16 +1,16 @@
 /**
- * A typed map in the metadata log. Each entry is a `config` record of a resource type that Kafka does not have (`../own-resources.ts`),
- * so every release stores it, and it needs no cluster format of its own.
+ * A typed map in the metadata log. Each entry is a `config` record with a resource type that Kafka does not have (`../own-resources.ts`).
+ * Every release can store such records, so a new map needs no new cluster format.
  *
- * A key has two stored parts: a resource and a name in it. The image copies a whole resource when one of its entries changes, and a change
- * from a broker is atomic within one resource. Several maps may share a resource type if their names differ.
+ * A key is stored in two parts, a resource and a name within that resource. The image copies a whole resource when one of its entries
+ * changes. A broker's change is atomic within one resource. Several maps may share a resource type if their names differ.
  *
- * The controller writes a map with `record` and `remove`. Every other broker passes `change` or `planChanges` to `alterConfigs`.
+ * The controller writes to a map with `record` and `remove`. Other brokers pass the result of `change` or `planChanges` to `alterConfigs`.
  */
 import type { ConfigChange } from "../cluster-metadata.ts";
 import type { MetadataRecord } from "../records.ts";
 
-/** An image or a draft. */
+/** Anything from which stored settings can be read. Both a metadata image and the draft of the next image qualify. */
 export interface ConfigSource {
   getConfigs(resourceType: number, resourceName: string): ReadonlyMap<string, string> | undefined;
 }
@@ -19,15 +19,15 @@ export interface ResourceSource extends ConfigSource {
   configuredResources(resourceType: number): Iterable<string>;
 }
 
-/** An image. */
+/** A source that also has tokens for detecting changes. A finished metadata image has them, but a draft does not. */
 export interface MapSource extends ResourceSource {
   getConfigsToken(resourceType: number): object;
 }
 
-/** Both texts are a stored format: other releases read them. */
+/** Converts a map's values to text and back. Other releases read that text from the metadata log, so its format must stay compatible. */
 export interface Codec<Value> {
   format(value: Value): string;
-  /** Undefined: the entry counts as absent. */
+  /** Parses a stored value. If the result is undefined, the entry counts as absent. */
   parse(text: string): Value | undefined;
 }
 
@@ -36,16 +36,16 @@ export interface MapLayout<Key, Value> {
   resource(key: Key): string;
   name(key: Key): string;
   readonly codec: Codec<Value>;
-  /** For maps that are read often: a value is parsed once, and again after its resource has changed. */
+  /** If true, parsed values are cached until their resource changes. Set it for maps that are read often. */
   readonly keepsParsed?: boolean;
 }
 
-/** An undefined value removes the entry. */
+/** A key and its new value. An undefined value removes the entry. */
 export type MapEdit<Key, Value> = readonly [key: Key, value: Value | undefined];
 
 export const TEXT: Codec<string> = { format: (text) => text, parse: (text) => text };
 export const NUMBER: Codec<number> = { format: String, parse: Number };
-/** For a map that is a set of keys. */
+/** The codec for a map that is only a set of keys, so that its values carry no information. */
 export const PRESENT: Codec<true> = { format: () => "1", parse: () => true };
 
 const NO_TEXTS: ReadonlyMap<string, string> = new Map();
@@ -65,7 +65,7 @@ export class MetadataMap<Key, Value> {
     return layout.keepsParsed ? this.#parseOnce(texts).get(layout.name(key)) : this.#parse(texts.get(layout.name(key)));
   }
 
-  /** For a draft. It changes its entries in place, so the cache of `keepsParsed` would be stale. */
+  /** Reads a value without the cache of parsed values. Use it on the draft of an image, whose entries change in place. */
   getUncached(source: ConfigSource, key: Key): Value | undefined {
     return this.#parse(this.getText(source, key));
   }
@@ -74,17 +74,17 @@ export class MetadataMap<Key, Value> {
     return text === undefined ? undefined : this.layout.codec.parse(text);
   }
 
-  /** As it is stored, whether or not it parses. */
+  /** Returns the stored text of an entry without parsing it. */
   getText(source: ConfigSource, key: Key): string | undefined {
     return this.getTexts(source, this.layout.resource(key)).get(this.layout.name(key));
   }
 
-  /** The stored entries of a resource, by name. It is the same map until one of them changes. */
+  /** Returns the stored texts of a resource by name. The result is the same Map object until one of them changes. */
   getTexts(source: ConfigSource, resource: string): ReadonlyMap<string, string> {
     return source.getConfigs(this.layout.type, resource) ?? NO_TEXTS;
   }
 
-  /** Those that have an entry. */
+  /** Lists the resources of this map's type that have at least one entry. */
   resources(source: ResourceSource): IteratorObject<string> {
     return Iterator.from(source.configuredResources(this.layout.type));
   }
@@ -93,19 +93,22 @@ export class MetadataMap<Key, Value> {
     return this.#record(this.layout.resource(key), this.layout.name(key), this.#format(value));
   }
 
-  /** Adds no record if the entry is absent. */
+  /** Adds a record to `editor` that removes the entry. Nothing is added if the entry does not exist. */
   remove(editor: { readonly draft: ConfigSource; add(record: MetadataRecord): void }, key: Key): void {
     if (this.getText(editor.draft, key) !== undefined) editor.add(this.record(key, undefined));
   }
 
-  /** The records that empty the chosen resources, also of names that this release does not know. */
+  /** Returns the records that remove all entries of the chosen resources, including entries whose names this release does not know. */
   listRemovals(source: ResourceSource, isChosen: (resource: string) => boolean): MetadataRecord[] {
     return [...this.resources(source).filter(isChosen)].flatMap((resource) =>
       Array.from(this.getTexts(source, resource).keys(), (name) => this.#record(resource, name, undefined)),
     );
   }
 
-  /** Edits of one resource. The change conflicts if one of these entries is no longer as in `source`, even one that keeps its value. */
+  /**
+   * Returns an atomic compare-and-set for entries of one resource. The controller rejects it as a conflict if any edited entry is no longer
+   * as it is in `source`. That also applies to an edit that leaves its entry's value unchanged.
+   */
   change(source: ConfigSource, resource: string, edits: readonly MapEdit<Key, Value>[]): ConfigChange {
     const texts = this.getTexts(source, resource);
     const sets = edits.map(([key, value]) => {
@@ -115,7 +118,7 @@ export class MetadataMap<Key, Value> {
     return { resource: { kind: "other", type: this.layout.type, name: resource }, sets };
   }
 
-  /** One change for each resource, without the edits that are stored already. Of two edits of one key the last counts. */
+  /** Groups edits into one change for each resource, and omits edits that are stored already. If a key has two edits, the last one wins. */
   planChanges(source: ConfigSource, edits: readonly MapEdit<Key, Value>[]): ConfigChange[] {
     return [...Map.groupBy(edits, ([key]) => this.layout.resource(key))].flatMap(([name, ofResource]) => {
       const { resource, sets: all } = this.change(source, name, ofResource);
@@ -124,12 +127,12 @@ export class MetadataMap<Key, Value> {
     });
   }
 
-  /** The same object as long as no entry of the resource type has changed. */
+  /** Returns a token for caches. The token stays the same object until an entry of this map's resource type changes. */
   getToken(source: MapSource): object {
     return source.getConfigsToken(this.layout.type);
   }
 
-  /** Returns a function that calls `compute` at its first call and after each change, and otherwise repeats the last result. */
+  /** Returns a memoized version of `compute`. It computes again only after an entry of this map's resource type has changed. */
   derive<Result>(compute: (source: MapSource, before: Result | undefined) => Result): (source: MapSource) => Result {
     let last: { readonly token: object; readonly result: Result } | undefined;
     return (source) => {

@@ -1,6 +1,6 @@
 /**
- * The key of a metadata map with an entry for each partition. The resource is `TOPIC_ID:CHUNK`, for 16 partitions each, because a change
- * copies the whole resource. The name is the partition.
+ * The key of a metadata map that has an entry for each partition. A change copies a whole resource, so each resource holds only 16
+ * partitions. For example, partition 35 is stored under the name `35` in the resource `TOPIC_ID:2`.
  */
 
 export type PartitionKey = readonly [topicId: string, partition: number];

@@ -1,7 +1,12 @@
 /**
- * Records which boot ids probably belong to one machine, so that its WALs are found after a reboot. `MemberInfo.machineId` changes at each
- * boot. A broker that returns with its WAL shows where the disks of its former boot are now. The note stays while another broker is still
- * registered from that boot, so that the brokers of the new boot look for its WAL (`broker/search/rebooted-wals.ts`).
+ * Records which boot ids probably belong to the same machine, so that its WALs are found after a reboot. `MemberInfo.machineId` is a boot
+ * id, and so changes at each boot.
+ *
+ * 1. Brokers 1 and 2 run on a machine with the boot id A. The machine reboots, and gets the boot id B.
+ * 2. Broker 1 registers from B with its old WAL. That shows that the disks of A are now at B, so the pair "A B" is stored.
+ * 3. The brokers on B now also look for the WAL of broker 2 (`broker/search/rebooted-wals.ts`).
+ *
+ * The pair is kept while a broker is still registered from A.
  */
 import { hasLeft } from "../broker-status.ts";
 import type { ImageDraft } from "../image-draft.ts";
@@ -9,14 +14,14 @@ import { OwnResourceType } from "../own-resources.ts";
 import type { MetadataRecord } from "../records.ts";
 import { type ConfigSource, MetadataMap, PRESENT } from "./metadata-map.ts";
 
-/** A key is "FORMER-BOOT LATER-BOOT". */
+/** The set of known reboots. Each key is the boot id before a reboot and the boot id after it, separated by a space. */
 export const REBOOTS = new MetadataMap<string, true>({ type: OwnResourceType.REBOOT, resource: () => "", name: String, codec: PRESENT });
 
 export function isRebootOf(source: ConfigSource, formerId: string, machineId: string): boolean {
   return REBOOTS.get(source, `${formerId} ${machineId}`) ?? false;
 }
 
-/** What a registration adds and removes. `draft` does not have it yet. */
+/** Returns the records that add and remove known reboots when a broker registers. `draft` must not include that registration yet. */
 export function listRebootNotes(draft: ImageDraft, nodeId: number, walId: string, machineId: string): readonly MetadataRecord[] {
   const before = [...REBOOTS.getTexts(draft, "").keys()];
   const formerId = draft.getBroker(nodeId)?.walId === walId ? draft.getMember(nodeId)?.member.machineId : undefined;

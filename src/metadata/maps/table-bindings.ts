@@ -1,30 +1,38 @@
 /**
- * Which Iceberg table a topic has. A committer writes the entry before it creates the table, so that a later change of settings cannot
- * begin a second table unnoticed. The entry stays while the table is off, and while the deleted topic can be undeleted. `weir table drop`
- * removes it.
+ * Records which Iceberg table belongs to a topic. The broker that commits to the table writes this entry before it creates the table. So a
+ * later change of settings cannot start a second table unnoticed. The entry stays while the table is turned off, and while the deleted
+ * topic can be undeleted. `weir table drop` removes it.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import { MetadataMap } from "./metadata-map.ts";
 
-/** Stored as JSON. */
+/** The Iceberg table of one topic. The value is stored as JSON. */
 export interface TableBinding {
   readonly name: string;
   readonly mode: string;
-  /** `Catalog.identity` */
+  /** Identifies the Iceberg catalog that has the table (`Catalog.identity`). */
   readonly catalog: string;
   readonly boundAtMs: number;
-  /** This partition and all higher ones had deleted no record at that time. So the table owes them from offset 0. */
+  /**
+   * When the table was bound to the topic, the partitions from this index on had not deleted any record. So the table must have their
+   * records from offset 0.
+   */
   readonly wholeFrom: number;
-  /** Likewise, log compaction had not been in this partition or a higher one. */
+  /** When the table was bound to the topic, the partitions from this index on had never been compacted. */
   readonly uncompactedFrom: number;
-  /** The registry's count of permanent deletions when the table was created. Absent: none, or it is not known. */
+  /**
+   * The schema registry's count of permanent deletions when the table was created. The field is absent if that count was 0 or is unknown.
+   */
   readonly schemaPurges?: number;
-  /** The end of each partition when `weir table resume` last ran. */
+  /** The end offset of each partition when `weir table resume` last ran. */
   readonly acceptedEnds?: readonly number[] | undefined;
-  /** The table began with a deleted topic that this one was undeleted from (`../undelete/kept-tables.ts`). */
+  /** If true, the table was created for a deleted topic, and this topic inherited it by undeletion (`../undelete/kept-tables.ts`). */
   readonly isInherited?: boolean;
-  /** A resync has replaced that topic by this one. The table goes on at these offsets at the latest, and waits until the copy has them. */
+  /**
+   * This field is set if a cluster link's resync has replaced the topic `topicId` by this one. The table resumes at `endOffsets` at the
+   * latest, and waits until the new topic has reached those offsets.
+   */
   readonly resynced?: { readonly topicId: string; readonly endOffsets: readonly number[] };
 }
 
@@ -55,7 +63,7 @@ function parseBinding(text: string): TableBinding | undefined {
   };
 }
 
-/** By topic id. */
+/** Maps a topic id to the description of the topic's Iceberg table. */
 export const TABLE_BINDINGS = new MetadataMap<string, TableBinding>({
   type: OwnResourceType.TABLE_BINDING,
   resource: (topicId) => topicId,

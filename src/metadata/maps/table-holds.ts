@@ -1,17 +1,23 @@
-/** Since when records are retained for an Iceberg table that lacks them, so that `table.hold.ms` ends despite moves and restarts. */
+/**
+ * Records since when expired records are being kept only because an Iceberg table still lacks them. The time is in the metadata log, so
+ * that the limit `table.hold.ms` is not reset when a partition moves or a broker restarts.
+ */
 import { tryParseJson } from "../../base/text/json.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import { MetadataMap } from "./metadata-map.ts";
 import { BY_PARTITION } from "./partition-key.ts";
 
-/** The records from the previous mark up to `endOffset` became due at `sinceMs`, or a little later. */
+/** Says that the records between the previous mark and `endOffset` became due for removal at `sinceMs`, or slightly later. */
 export type HoldMark = readonly [endOffset: number, sinceMs: number];
 
 export type HoldKey = readonly [topicId: string, partition: number, removal: string];
 
 const isMark = (value: unknown): value is HoldMark => Array.isArray(value) && typeof value[0] === "number" && typeof value[1] === "number";
 
-/** The oldest mark first, stored as JSON. The deletion of the topic removes them. */
+/**
+ * Maps a partition to the times since which its records are kept for an Iceberg table, oldest first. The value is stored as JSON. Deleting
+ * the topic removes its entries.
+ */
 export const TABLE_HOLDS = new MetadataMap<HoldKey, readonly HoldMark[]>({
   type: OwnResourceType.TABLE_HOLD,
   resource: ([topicId, partition]) => BY_PARTITION.resource([topicId, partition]),

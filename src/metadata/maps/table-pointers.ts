@@ -1,19 +1,22 @@
-/** The built-in Iceberg catalog: for each table, the metadata file that is current. A commit swaps the entry. */
+/** The built-in Iceberg catalog. It stores a pointer to each table's current metadata file, and a table commit replaces that pointer. */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import { MetadataMap } from "./metadata-map.ts";
 
-/** Its `Catalog.identity`, as a binding stores it. */
+/** The `Catalog.identity` of the built-in Iceberg catalog. A topic's `TableBinding` stores this text. */
 export const BUILT_IN_IDENTITY = "built-in";
 
-/** Stored as JSON. */
+/** The built-in catalog's entry for one Iceberg table. The value is stored as JSON. */
 export interface TablePointer {
   readonly topicId: string;
   /** The URI of the table's folder, without a slash at its end. */
   readonly location: string;
-  /** Relative to `location`. */
+  /** The path of the table's current Iceberg metadata file, relative to `location`. */
   readonly metadataFile: string;
-  /** Where the cluster was that created the table, unless `table.store` was a part of it (`table/catalog/table-home.ts`). */
+  /**
+   * The location of the cluster that created the table. It is absent if `table.store` was inside that location
+   * (`table/catalog/table-home.ts`).
+   */
   readonly home?: string | undefined;
 }
 
@@ -26,7 +29,7 @@ function parsePointer(text: string): TablePointer | undefined {
   return { topicId, location, metadataFile, ...(home === undefined ? {} : { home: String(home) }) };
 }
 
-/** By the table's name. The table of a deleted topic has another one (`../undelete/kept-tables.ts`). */
+/** Maps a table's name to its catalog entry. The table of a deleted topic is kept as `NAME@TOPIC_ID` (`../undelete/kept-tables.ts`). */
 export const TABLE_POINTERS = new MetadataMap<string, TablePointer>({
   type: OwnResourceType.TABLE_POINTER,
   resource: (name) => name,

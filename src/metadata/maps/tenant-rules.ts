@@ -1,24 +1,30 @@
-/** Rules for tenants, such as the partition limit. A broker checks them for the message, and the controller again to decide. */
+/**
+ * The rules for tenants, such as the partition limit. A broker checks them first, to give the client a helpful error message. The
+ * controller checks them again, and its result decides.
+ */
 import type { ConfigChange, ImageView } from "../cluster-metadata.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import type { ResourceSource } from "./metadata-map.ts";
 import { findTenantOfName, listTenants, TENANTS, type Tenant, toTenantPrefix } from "./tenants.ts";
 
-/** An image or a draft. */
+/** The queries that the tenant rules need. Both a metadata image and the draft of the next image provide them. */
 type RuleSource = ResourceSource & Pick<ImageView, "topics" | "hiddenTopics" | "countTenantPartitions">;
 
-/** Kafka's ConfigResource.Type. */
+/** The value of Kafka's ConfigResource.Type for groups. */
 const GROUP_SETTINGS = 32;
 
-/** Something with the prefix of a tenant that does not exist yet. */
+/** An existing topic, group or principal that blocks the creation of a tenant, because its name already has the tenant's prefix. */
 export interface Obstacle {
-  /** "the topic shop.orders" */
+  /** Describes the obstacle for an error message, such as `the topic "shop.orders"`. */
   readonly what: string;
-  /** False: it belongs to a principal, which would lose its permissions and see other names. */
+  /**
+   * If true, the new tenant may adopt the obstacle. A principal cannot be adopted, because it would lose its permissions and see other
+   * names.
+   */
   readonly isAdoptable: boolean;
 }
 
-/** Why the topic's tenant may not have `addedCount` more partitions. */
+/** Returns an error message if `addedCount` more partitions would exceed the limit of the topic's tenant. */
 export function findPartitionExcess(source: RuleSource, topic: string, addedCount: number): string | undefined {
   const tenant = findTenantOfName(source, topic);
   const limit = tenant?.limits.partitions;
@@ -29,7 +35,7 @@ export function findPartitionExcess(source: RuleSource, topic: string, addedCoun
   return `The tenant ${tenant.name} has ${count} of at most ${limit} partitions, so ${addedCount} more cannot be created. ${remedy}`;
 }
 
-/** Whether the change would create a tenant that has an obstacle. */
+/** Returns whether the change would create a tenant whose prefix an existing topic, group or principal already uses in a forbidden way. */
 export function isTenantObstructed(source: RuleSource, { resource, sets }: ConfigChange): boolean {
   if (resource.kind === "topic" || resource.type !== OwnResourceType.TENANT) return false;
   const created = sets.flatMap(({ expected, value }) => (expected === undefined && value ? (TENANTS.layout.codec.parse(value) ?? []) : []));
@@ -46,7 +52,10 @@ export function findObstacle(source: RuleSource, { name, adopts }: Tenant): Obst
   return undefined;
 }
 
-/** The layouts are those of `security/credential-store.ts`, `security/acl-store.ts` and `security/token-store.ts`. */
+/**
+ * Yields every principal that the metadata names. It reads the stored formats of `security/credential-store.ts`, `security/acl-store.ts`
+ * and `security/token-store.ts`.
+ */
 function* listPrincipals(source: RuleSource, tenant: string): Generator<readonly [what: string, principal: string]> {
   const { USER, ACL, DELEGATION_TOKEN } = OwnResourceType;
   for (const user of source.configuredResources(USER)) yield ["a password of", `User:${user}`];
@@ -62,7 +71,7 @@ function* listPrincipals(source: RuleSource, tenant: string): Generator<readonly
 
 function* listNames(source: RuleSource): Generator<readonly [what: string, name: string]> {
   for (const { name } of source.topics()) yield ["the topic", name];
-  // A member could undelete it.
+  // Deleted topics count too, because a user of the new tenant could undelete them.
   for (const { name } of source.hiddenTopics()) yield ["the deleted topic", name];
   for (const groupId of source.configuredResources(GROUP_SETTINGS)) yield ["the group", groupId];
 }

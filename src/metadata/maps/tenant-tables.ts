@@ -1,6 +1,6 @@
 /**
- * The names of the Iceberg tables of tenants. All tables share a namespace, so the tenant `shop` has every name that begins with `shop_`,
- * and no other one. A tenant's name has no underscore, so no table's name fits two tenants.
+ * The naming rule for the Iceberg tables of tenants. All tables share one namespace. The tenant `shop` owns exactly the table names that
+ * begin with `shop_`. A tenant's name has no underscore, so a table name never matches two tenants.
  */
 import { readTableMode, readTableName, TABLE_NAME_SETTING } from "../../config/tables/topic-table.ts";
 import type { ImageView } from "../cluster-metadata.ts";
@@ -10,7 +10,7 @@ import { findTenantOfName, TENANTS, tryReadTenantName } from "./tenants.ts";
 
 const tryReadOwner = (table: string): string | undefined => /^([^_]+)_/.exec(table)?.[1];
 
-/** Why the topic cannot get a table of this name. It does not depend on which tables exist. */
+/** Returns an error if the table name and the topic do not belong to the same tenant. The result does not depend on which tables exist. */
 export function findForeignTableName(source: ConfigSource, topic: string, table: string): { cause: string; remedy: string } | undefined {
   const own = findTenantOfName(source, topic)?.name;
   const owner = TENANTS.get(source, tryReadOwner(table) ?? "")?.name;
@@ -21,7 +21,7 @@ export function findForeignTableName(source: ConfigSource, topic: string, table:
   return { cause: `Tables that begin with ${owner}_ are reserved for a tenant`, remedy: `Set ${TABLE_NAME_SETTING} to another name` };
 }
 
-/** A table whose name would belong to a new tenant, although its topic would not. */
+/** Finds a table that blocks the creation of a tenant. The table's name has the tenant's prefix, but its topic's name does not. */
 export function findTableInTheWay(
   image: ConfigSource & Pick<ImageView, "topics">,
   tenant: string,

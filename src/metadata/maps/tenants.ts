@@ -1,42 +1,47 @@
 /**
- * Tenants. The tenant `shop` has every topic, group, transactional id and user whose stored name begins with `shop.`, and each principal
- * `User:shop.NAME` is its member. An entry is JSON, so a field keeps its name and its meaning. A deleted tenant keeps a closed entry until
- * an operator releases its name. A certificate or a token may outlive its tenant, and must not become an ordinary user then.
+ * The tenants of the cluster. The tenant `shop` owns every topic, group, transactional id and user whose stored name begins with `shop.`.
+ * Each principal `User:shop.NAME` is one of its members. An entry is stored as JSON, so a field must never change its name or its meaning.
+ *
+ * A deleted tenant keeps a closed entry until an operator releases its name. A certificate or a token may outlive its tenant, and its
+ * holder must not then become an ordinary user outside all tenants.
  */
 import { OwnResourceType } from "../own-resources.ts";
 import { type ConfigSource, MetadataMap, type ResourceSource } from "./metadata-map.ts";
 
-/** A missing limit means none. The rates and the request time hold for each broker, as Kafka's quotas do. */
+/** The limits of a tenant. An absent field means no limit. The byte rates and the request time apply per broker, as Kafka's quotas do. */
 export interface TenantLimits {
   readonly partitions?: number | undefined;
   readonly produceBytesPerSecond?: number | undefined;
   readonly fetchBytesPerSecond?: number | undefined;
-  /** As Kafka's `request_percentage`. */
+  /** This limit has the meaning of Kafka's quota `request_percentage`. */
   readonly requestPercentage?: number | undefined;
-  /** On each broker. */
+  /** The maximum number of connections that the tenant may have to each broker. */
   readonly connections?: number | undefined;
 }
 
 export interface Tenant {
   readonly name: string;
-  /** Principals, such as `User:shop.alice` or `Group:shop-admins`. They may do everything inside the tenant. */
+  /** The tenant's administrators, such as `User:shop.alice` or `Group:shop-admins`. They may do everything inside the tenant. */
   readonly admins: readonly string[];
   readonly limits: TenantLimits;
-  /** Its members cannot log in, and have no permissions. Its data stays. */
+  /** If true, the tenant's users cannot log in and have no permissions. The tenant's data is kept. */
   readonly isClosed: boolean;
-  /** Its creation was allowed to take over topics and groups that had the prefix already. */
+  /** If true, the tenant was allowed to take over existing topics and groups with its prefix when it was created. */
   readonly adopts?: boolean;
-  /** Patterns of the identity provider's groups and OAuth clients that belong to it (`security/tenants/assigned-names.ts`). */
+  /**
+   * Patterns for the identity provider's groups that belong to the tenant. `clients` has such patterns for OAuth clients
+   * (`security/tenants/assigned-names.ts`).
+   */
   readonly groups?: readonly string[];
   readonly clients?: readonly string[];
-  /** It is also closed. Only its name is left. */
+  /** If true, the tenant was deleted, and the entry only reserves its name. A deleted tenant is also closed. */
   readonly isDeleted?: boolean;
 }
 
 export const TENANT_NAME = /^[a-z0-9]{1,32}$/;
 const USER = "User:";
 
-/** By name. */
+/** Maps a tenant's name to its entry. */
 export const TENANTS = new MetadataMap<string, Tenant>({
   type: OwnResourceType.TENANT,
   resource: String,
@@ -49,29 +54,32 @@ export function toTenantPrefix(tenant: string): string {
   return `${tenant}.`;
 }
 
-/** The tenant that a stored name would belong to, if it existed. */
+/** Returns the part of a stored name before the first dot, such as `shop` for `shop.orders`. A tenant of that name need not exist. */
 export function tryReadTenantName(storedName: string): string | undefined {
   const dot = storedName.indexOf(".");
   return dot > 0 ? storedName.slice(0, dot) : undefined;
 }
 
-/** The name of the user in `User:NAME`. Undefined for other principals. */
+/** Returns NAME for the principal `User:NAME`, and undefined for other kinds of principals. */
 export function tryReadUserName(principal: string): string | undefined {
   return principal.startsWith(USER) ? principal.slice(USER.length) : undefined;
 }
 
-/** The tenant whose member a principal would be, if it existed. */
+/** Returns the tenant name in a principal, such as `shop` for `User:shop.alice`. A tenant of that name need not exist. */
 export function tryReadMemberTenant(principal: string): string | undefined {
   return tryReadTenantName(tryReadUserName(principal) ?? "");
 }
 
-/** For the stored name of a topic, group, transactional id or user. `source` is an image, or a draft in which no tenant has changed. */
+/**
+ * Returns the tenant that owns the topic, group, transactional id or user with this stored name. The lookup is cached, so `source` must be
+ * a finished image, or a draft in which no tenant has changed.
+ */
 export function findTenantOfName(source: ConfigSource, storedName: string): Tenant | undefined {
   const name = tryReadTenantName(storedName);
   return name === undefined ? undefined : TENANTS.get(source, name);
 }
 
-/** Empty: the name belongs to no tenant. */
+/** Returns the prefix of the tenant that owns this name, such as `shop.`. The result is empty if no tenant owns the name. */
 export function findNamePrefix(source: ConfigSource, storedName: string): string {
   const tenant = findTenantOfName(source, storedName);
   return tenant === undefined ? "" : toTenantPrefix(tenant.name);
@@ -81,12 +89,12 @@ export function findTenantOfMember(source: ConfigSource, principal: string): Ten
   return findTenantOfName(source, tryReadUserName(principal) ?? "");
 }
 
-/** In order of name. The deleted ones are included, because their principals must stay locked out. */
+/** Lists all tenants in order of name. Deleted tenants are included, because their principals must stay locked out. */
 export function listTenants(source: ResourceSource): Tenant[] {
   return [...TENANTS.resources(source)].sort().flatMap((name) => TENANTS.get(source, name) ?? []);
 }
 
-/** What users are shown: `listTenants` without the deleted ones. */
+/** Lists the tenants that are not deleted, in order of name. Users are shown this list. */
 export function listLiveTenants(source: ResourceSource): Tenant[] {
   return listTenants(source).filter(({ isDeleted }) => isDeleted !== true);
 }

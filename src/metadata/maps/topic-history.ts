@@ -1,6 +1,6 @@
 /**
- * The history of a topic that its Iceberg table must know: the names of the topics that it was forked from, and when it last gained
- * partitions. The controller writes both entries as JSON, and a fork inherits them. A controller of 0.1.3 or earlier has written none.
+ * The parts of a topic's history that its Iceberg table needs. They are the names of the topics that it was cloned from, and its last
+ * increase of partitions. The controller writes both as JSON, and a clone inherits them. Controllers up to release 0.1.3 wrote neither.
  */
 import { isObject, tryParseJson } from "../../base/text/json.ts";
 import type { TopicState } from "../entities.ts";
@@ -8,11 +8,11 @@ import { OwnResourceType } from "../own-resources.ts";
 import type { MetadataRecord } from "../records.ts";
 import { type ConfigSource, MetadataMap, type ResourceSource } from "./metadata-map.ts";
 
-/** The last time that a topic with records has got more partitions. Its keys may have moved to other partitions then. */
+/** The last increase in the partition count of a topic that had records. From then on, a key may be written to another partition. */
 export interface Growth {
-  /** Afterwards. */
+  /** The topic's partition count after the increase. */
   readonly partitionCount: number;
-  /** The end offsets of the partitions before. */
+  /** The end offsets that the existing partitions had at the time of the increase. */
   readonly endOffsets: readonly number[];
 }
 
@@ -31,21 +31,27 @@ function declare<Value>(name: string, isValue: (value: unknown) => boolean): Met
 
 const isListOf = (type: string, value: unknown): boolean => Array.isArray(value) && value.every((item) => typeof item === type);
 
-/** By topic id: the topics that a fork has its first records from, the nearest first. The subjects of those records have these names. */
+/**
+ * Maps a cloned topic's id to the names of the topics that it inherited records from, with its direct source first. The schema subjects of
+ * the inherited records are named after those topics.
+ */
 export const SOURCE_NAMES = declare<readonly string[]>("sources", (value) => isListOf("string", value));
-/** By topic id. */
+/** Maps a topic id to the last increase of the topic's partition count. */
 export const GROWTHS = declare<Growth>(
   "growth",
   (value) => isObject(value) && typeof value.partitionCount === "number" && isListOf("number", value.endOffsets),
 );
 
-/** `topic` is as before the growth. */
+/** Returns the record that stores an increase of the partition count, unless the topic is empty. Pass the topic as it was before. */
 export function noteGrowth({ topicId, partitions }: TopicState, partitionCount: number): MetadataRecord[] {
   const endOffsets = partitions.map(({ committedEndOffset }) => committedEndOffset);
   return endOffsets.some((offset) => offset > 0) ? [GROWTHS.record(topicId, { partitionCount, endOffsets })] : [];
 }
 
-/** For a new fork of `source`. A hidden fork has no entries of its own, so the sources of the source count too. */
+/**
+ * Returns the records that give a new clone the history of `source`. A hidden copy that is kept for undeletion has no history entries, so
+ * the entries of the source's own sources are used too.
+ */
 export function inheritHistory(image: ConfigSource, source: TopicState, topicId: string): MetadataRecord[] {
   const ids = [source.topicId, ...(source.fork?.sources.map((each) => each.topicId).reverse() ?? [])];
   const names = [...new Set([source.name, ...ids.flatMap((id) => SOURCE_NAMES.get(image, id) ?? [])])];
@@ -56,7 +62,7 @@ export function inheritHistory(image: ConfigSource, source: TopicState, topicId:
   ];
 }
 
-/** Removes both entries of the topics that are neither there nor hidden. */
+/** Returns the records that remove the history of topics that no longer exist and cannot be undeleted. */
 export function forgetHistories(image: ResourceSource & { getTopicOrHidden(topicId: string): unknown }): MetadataRecord[] {
   return GROWTHS.listRemovals(image, (topicId) => image.getTopicOrHidden(topicId) === undefined);
 }

@@ -1,4 +1,7 @@
-/** The old objects that a metadata page lists, and their summary in the image. Page and page-in record share the encoding. Pure. */
+/**
+ * A metadata page is an object in the bucket that lists old objects, its members. This file encodes that list, and the summary of it that
+ * the image keeps. The page and the log record "paged-in" use the same encoding of the list.
+ */
 import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 import { ByteWriter } from "../byte-codec.ts";
 import { FLAG, I64, type Layout, list, optional, SHARED_STRING, STRING, struct, VARINT } from "../layout.ts";
@@ -21,19 +24,22 @@ const PAGE_MEMBER = struct({
   replacedAtMs: optional(I64),
 });
 
-/** An object with its one range. In a page of replaced objects the range is empty, and `replacedAtMs` is that of `ObjectState`. */
+/**
+ * One object that a metadata page lists, with its single offset range. If merging or compaction has replaced the object, the range is empty
+ * and `replacedAtMs` is the time of that replacement.
+ */
 export interface PageMember extends RangeEntry {
   readonly replacedAtMs?: number | undefined;
 }
 
-/** A missing property is written like an undefined one. */
+/** The encoding of a page's list. The cast is safe, because an absent optional property is encoded like an undefined one. */
 export const PAGE_LIST = list(PAGE_MEMBER) as Layout<readonly PageMember[]>;
 
 export function toReplacedMember(state: { readonly object: SegmentObject; readonly replacedAtMs?: number }): PageMember {
   return { baseOffset: 0, endOffset: 0, maxTimestampMs: -1, sizeBytes: 0, object: state.object, replacedAtMs: state.replacedAtMs };
 }
 
-/** xxHash64 of the list, as 16 hex digits. */
+/** Returns the xxHash64 of a page's encoded list, as 16 hex digits. */
 export function hashMembers(members: readonly PageMember[]): string {
   const writer = new ByteWriter(4_096);
   PAGE_LIST.write(writer, members);
@@ -51,12 +57,12 @@ export function describePage(members: readonly PageMember[]): PageNote {
   return { depth, hash: hashMembers(members), objectCount, storedBytes, hasYielded };
 }
 
-/** 0 for a segment object. */
+/** Returns how many levels of metadata pages an object stands for. The result is 0 for an ordinary segment object. */
 export function depthOf({ page }: SegmentObject): number {
   return page?.depth ?? 0;
 }
 
-/** The range that takes the place of consecutive ranges. */
+/** Returns the single offset range that replaces consecutive ranges when they move to the metadata page `object`. */
 export function spanMembers(members: readonly RangeEntry[], object: SegmentObject): RangeEntry {
   return {
     baseOffset: members[0]!.baseOffset,
@@ -67,7 +73,7 @@ export function spanMembers(members: readonly RangeEntry[], object: SegmentObjec
   };
 }
 
-/** The ranges that a log has of a page. A fork's range may end within the page, and the rest belongs to its source. */
+/** Returns a page's ranges up to `endOffset`. A cloned topic may end within a page, and the later records belong only to its source. */
 export function cutMembers(members: readonly PageMember[], endOffset: number): readonly RangeEntry[] {
   return members.filter(({ baseOffset }) => baseOffset < endOffset).map((member) => cutRange(member, endOffset));
 }

@@ -15,12 +15,12 @@ export { PAGE_MISSING, pageMissing } from "../../storage/stream/paged-ranges.ts"
 
 export const PAGE_DAMAGED = "page-damaged";
 
-/** About 2,000 pages. */
+/** The cache holds about 2,000 metadata pages. */
 const CACHE_BYTES = 16 * 1024 * 1024;
 const MEMBER_BYTES = 256;
-/** Bytes that were changed on their way are no damage. */
+/** A page that looks damaged is read up to this many times, because its bytes may only have been corrupted in transit. */
 const READ_ATTEMPTS = 3;
-/** A GET that takes longer may hang, so later readers send their own. */
+/** Readers of the same page share one GET for this long. A slower GET may be hanging, so later readers send their own. */
 const SHARED_FOR_MS = 2_000;
 
 type Outcome = "read" | "missing" | "damaged" | "failed";
@@ -38,7 +38,7 @@ export class PageReader {
   readonly #clock: Clock | undefined;
   readonly #reads: Readonly<Record<Outcome, Counter>> | undefined;
 
-  /** A command that reads once needs no `broker`. */
+  /** `broker` provides the clock and the metrics. A command that reads pages only once can omit it. */
   constructor(store: ObjectStore, crc32c: Crc32c, broker?: { readonly clock: Clock; readonly metrics: Metrics }) {
     this.#store = store;
     this.#crc32c = crc32c;
@@ -60,8 +60,8 @@ export class PageReader {
   }
 
   /**
-   * `hash` is that of the page's note. Undefined: the bucket has no such object, which never means that the page is empty. Rejects with
-   * the store's Trouble, or with "page-damaged".
+   * Returns the objects that a metadata page lists. `hash` is the hash that the image has for that list. The result is undefined if the
+   * bucket lacks the page, which a caller must never treat as an empty page. Rejects with the object store's Trouble, or "page-damaged".
    */
   async read(key: string, hash: string): Promise<readonly PageMember[] | undefined> {
     const cached = this.#cache.get(key);
@@ -85,7 +85,7 @@ export class PageReader {
   }
 }
 
-/** As `PageReader.read`, without a cache. */
+/** Reads and verifies a metadata page as `PageReader.read` does, but without a cache. */
 export async function readPage(store: ObjectStore, crc32c: Crc32c, key: string, hash: string): Promise<readonly PageMember[] | undefined> {
   for (let attempt = 1; ; attempt++) {
     const bytes = await store.get(key);

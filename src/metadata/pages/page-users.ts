@@ -1,6 +1,6 @@
 /**
- * Finds the forks of a topic that share offset ranges, and decides whether these may move from the image to a metadata page. The controller
- * judges by it, and owners ask it before they write a page. The rules have the names of `README.md`. Pure.
+ * Decides whether offset ranges may move from the in-memory image to a metadata page in the bucket, and finds the cloned topics that share
+ * them. A partition leader checks this before it writes a page, and the controller checks it again. `README.md` has the rules P1 to P5.
  */
 import type { StreamId } from "../../storage/types.ts";
 import type { ObjectState, PartitionState, TopicState } from "../entities.ts";
@@ -9,17 +9,23 @@ import { isSettled } from "../maps/settled-counts.ts";
 import type { RangeEntry } from "../range-run.ts";
 import { hashMembers } from "./page-members.ts";
 
-/** An image or a draft. */
+/** The queries that the rules for pages need. Both a metadata image and the draft of the next image provide them. */
 export interface PageSource extends ConfigSource {
   getObject(key: string): ObjectState | undefined;
   getTopicOrHidden(topicId: string): TopicState | undefined;
   topicsAndHidden(): Iterable<TopicState>;
 }
 
-/** `users`: the topics whose partition has the ranges, with the one that was asked about. */
+/**
+ * Says whether offset ranges may move to a metadata page. If they may, `users` lists all topics that share them, including the topic that
+ * was asked about. Otherwise `refusal` gives the reason.
+ */
 export type RunVerdict = { readonly users: readonly TopicState[] } | { readonly refusal: string };
 
-/** Rules P2, P4 and P5. `run` are consecutive ranges of `stream`, as `source` has them. */
+/**
+ * Checks whether consecutive ranges of a partition may move to a metadata page. Nothing else may refer to their objects, except clones with
+ * the same ranges (rule P2). No undo of log compaction may need their offsets (P4). The orphan search must skip their objects (P5).
+ */
 export function judgeRun(source: PageSource, stream: StreamId, run: readonly RangeEntry[]): RunVerdict {
   const states = run.map(({ object }) => source.getObject(object.key)!);
   const users = listCandidates(source, stream, states[0]!).filter(({ partitions }) => hasRun(partitions[stream.partition], run));
@@ -31,20 +37,20 @@ export function judgeRun(source: PageSource, stream: StreamId, run: readonly Ran
   return unsettled === undefined ? { users } : { refusal: unsettled };
 }
 
-/** Rule P5. Returns why one of the objects must stay in the image. */
+/** Returns a reason if the search for orphans could still delete one of these objects once it has left the image (rule P5). */
 export function findUnsettled(source: ConfigSource, states: readonly ObjectState[]): string | undefined {
   const found = states.find(({ object }) => !isSettled(source, object.key));
   return found && `${found.object.key} is not below the settled count of its writer`;
 }
 
-/** The topics whose partition has a range in the page, hidden ones too. `baseOffset` is that of its first member. */
+/** Lists the topics, including hidden copies, whose partition refers to a metadata page. `baseOffset` is the page's first offset. */
 export function findPageUsers(source: PageSource, stream: StreamId, page: ObjectState, baseOffset: number): readonly TopicState[] {
   const namesPage = ({ partitions }: TopicState): boolean =>
     partitions[stream.partition]?.ranges.find(baseOffset)?.object.key === page.object.key;
   return listCandidates(source, stream, page).filter(namesPage);
 }
 
-/** Most objects have one reference, which saves the walk over all topics. */
+/** Lists the topics that may refer to an object. Most objects have one reference, and then no other topic needs to be checked. */
 function listCandidates(source: PageSource, { topicId }: StreamId, { references }: ObjectState): readonly TopicState[] {
   if (references > 1) return [...source.topicsAndHidden()];
   const topic = source.getTopicOrHidden(topicId);

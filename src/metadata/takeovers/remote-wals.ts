@@ -1,31 +1,35 @@
-/** Rules about WALs with a remote replica (side) that the controller, recovering brokers and starting brokers must apply alike. */
+/** The rules about WALs that have a remote replica. The controller, recovering brokers and starting brokers must all apply them alike. */
 import { tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import { isRunning } from "../broker-status.ts";
 import type { BrokerState } from "../entities.ts";
 import type { RemoteWal, TakeoverAttempt } from "./takeover-state.ts";
 
-/** How long the first attempt may go without a slot before another one begins. */
+/** The first attempt to recover a failed broker's WAL may be replaced if it writes nothing to the metadata log for this long. */
 const FIRST_TIMEOUT_MS = 10_000;
 const MAX_TIMEOUT_MS = 3_600_000;
 
-/** The WAL has a remote side and is not retired, so it may hold records that are nowhere else. */
+/** Returns whether the WAL has a remote replica and is not retired. Such a WAL may hold records that exist nowhere else. */
 export function isInUse(remoteWal: RemoteWal | undefined): remoteWal is RemoteWal & { readonly retiredSlot: undefined } {
   return remoteWal !== undefined && remoteWal.retiredSlot === undefined;
 }
 
-/** The WALs in use whose listed side is a replica on that broker. */
+/** Lists the WALs in use whose current remote replica is stored on the broker `nodeId`. */
 export function listHeldBy(remoteWals: Iterable<RemoteWal>, nodeId: number): readonly RemoteWal[] {
   return [...remoteWals].filter((remoteWal) => isInUse(remoteWal) && tryHolderId(remoteWal.side.place) === nodeId);
 }
 
-/** An attempt that has failed signs off, so the registration of the WAL's broker is no longer the attempt's. */
+/**
+ * Returns whether an attempt to recover a WAL has given up. An attempt registers in the failed broker's name, and registers again as
+ * stopped if it fails. So the broker's epoch then differs from the attempt's.
+ */
 export function isGivenUp({ brokerEpoch }: TakeoverAttempt, broker: Pick<BrokerState, "brokerEpoch"> | undefined): boolean {
   return broker?.brokerEpoch !== brokerEpoch;
 }
 
 /**
- * For how long the attempt must have made no slot before the next one may begin. It is 0 once the recovering broker's epoch has ended. The
- * time doubles with each attempt, so recovering brokers do not replace each other for ever during a long scan.
+ * Returns how long an attempt to recover a WAL must have written nothing to the metadata log before another attempt may replace it. The
+ * result is 0 if the recovering broker has itself stopped or registered again. Otherwise it doubles with each attempt (10 s, 20 s, 40 s, up
+ * to an hour), so that brokers do not keep replacing each other during a long scan of the WAL.
  */
 export function getAttemptTimeoutMs(
   { count, recoveringBroker }: TakeoverAttempt,
@@ -36,7 +40,7 @@ export function getAttemptTimeoutMs(
   return getFullAttemptTimeoutMs(count);
 }
 
-/** For the attempt with that number, while its recovering broker runs. */
+/** Returns the timeout of the `count`-th attempt to recover a WAL, which applies while the recovering broker is running. */
 export function getFullAttemptTimeoutMs(count: number): number {
   return Math.min(MAX_TIMEOUT_MS, FIRST_TIMEOUT_MS * 2 ** (count - 1));
 }

@@ -1,8 +1,9 @@
 /**
- * How far the obsolete replicas (sides) of a WAL have been deleted from their buckets (`controller/gc/wal-sweep.ts`). It is in the log
- * because a broker may live for less time than lies between two sweeps.
+ * Records how far the obsolete replicas (sides) of a WAL have been deleted from their buckets (`controller/gc/wal-sweep.ts`). The deletion
+ * makes two passes (sweeps). The progress is in the metadata log, because the broker that made the first pass may be gone before the
+ * second.
  *
- * A note is stored as `BELOW_SIDE` after both sweeps, and as `BELOW_SIDE;FIRST_AT_MS` between them.
+ * The value is `BELOW_SIDE;FIRST_AT_MS` between the two passes, and `BELOW_SIDE` after the second.
  */
 
 import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";
@@ -10,23 +11,26 @@ import { OwnResourceType } from "../own-resources.ts";
 import type { RemoteWal } from "./takeover-state.ts";
 
 export interface SweepNote {
-  /** The sides with a lower number were swept. */
+  /** The objects of the WAL's replicas with a lower number than this have been deleted. */
   readonly belowSide: number;
-  /** The wall time of the first sweep. Undefined: the second one has run too. */
+  /** The wall time of the first pass of the deletion. It is undefined once the second pass has run too. */
   readonly firstAtMs: number | undefined;
 }
 
-/** As `belowSide`, for a retired WAL. */
+/** This value of `belowSide` covers all replicas of a WAL. It is used for a WAL that is retired, and so needs none of them. */
 export const ALL_SIDES = Number.MAX_SAFE_INTEGER;
 
 const NOTHING_TO_SWEEP: SweepNote = { belowSide: 1, firstAtMs: undefined };
 
-/** The sides with a lower number are never needed again. A higher number than the listed one may be a side that the owner is filling. */
+/**
+ * Returns the number below which a WAL's replicas (sides) may be deleted. If the metadata log names replica 3, then 1 and 2 are obsolete.
+ * Replica 4 must stay, because the broker may be filling it right now. All replicas of a retired WAL are obsolete.
+ */
 export function getDeadSideLimit({ side, retiredSlot }: RemoteWal): number {
   return retiredSlot === undefined ? side.number : ALL_SIDES;
 }
 
-/** By WAL id. */
+/** Maps a WAL id to the progress of deleting that WAL's obsolete replicas. */
 export const SWEEP_NOTES = new MetadataMap<string, SweepNote>({
   type: OwnResourceType.WAL_SWEEP,
   resource: String,

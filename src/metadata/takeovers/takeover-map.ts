@@ -1,6 +1,8 @@
 /**
- * The failover state (`TakeoverState`) of a metadata image that is being made. Guards: side numbers rise, the side of a WAL does not change
- * once a takeover has begun, and a retired WAL stays retired.
+ * The failover state (`TakeoverState`) of a metadata image that is being built. The class asserts three rules:
+ * - A WAL's remote replicas (sides) get increasing numbers. After replica 3, the log cannot name replica 2.
+ * - A WAL's replica cannot change once a failover has begun. So every attempt recovers from the same replica.
+ * - A retired WAL is never used again.
  */
 import { assert } from "../../base/assert.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
@@ -10,7 +12,7 @@ import type { RecordBodies, TakeoverRecord } from "../records.ts";
 import type { RemoteWal, Suspicion, TakeoverState } from "./takeover-state.ts";
 
 export class TakeoverMap {
-  /** Replaced with each change. Most slots make none, and share it with the image before. */
+  /** Each change replaces this value. Most log entries change nothing here, and then the new image shares it with the previous one. */
   state: TakeoverState;
   readonly #hash: ImageHash;
   readonly #slot: number;
@@ -53,7 +55,7 @@ export class TakeoverMap {
     }
   }
 
-  /** Also when a registration is replaced or ends. */
+  /** Withdraws the report that a broker is unresponsive, if there is one. This also happens when the broker registers again or leaves. */
   closeSuspicion(nodeId: number): void {
     if (this.state.suspicions.has(nodeId)) this.#setSuspicion(nodeId, undefined);
   }

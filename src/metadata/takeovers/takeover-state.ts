@@ -9,7 +9,10 @@ import { type Layout, list, optional, STRING, struct, VARINT, type ValueOf } fro
 
 const SIDE_KIND = { bucket: 1, peer: 2 } as const;
 
-/** Number varint, kind u8, then for a bucket the store as a string, and for a peer the holder's node id as a varint. */
+/**
+ * The encoding of a WAL replica's location. It begins with the replica's number as a varint and its kind as a u8. A replica in a bucket
+ * then has the store as a string. A replica on another broker has that broker's node id as a varint.
+ */
 export const SIDE: Layout<SideListing> = {
   minBytes: 3,
   write(w, { number, place }) {
@@ -26,7 +29,7 @@ export const SIDE: Layout<SideListing> = {
   },
 };
 
-/** A varint, in which 0 stands for no slot. */
+/** Encodes an optional log entry number as a varint. Entries are numbered from 1, so 0 means none. */
 const SLOT_OR_NONE: Layout<number | undefined> = {
   minBytes: 1,
   write: (w, slot) => w.varint(slot ?? 0),
@@ -37,51 +40,58 @@ export const RECOVERING_BROKER = struct({ nodeId: VARINT, brokerEpoch: VARINT })
 export type RecoveringBroker = ValueOf<typeof RECOVERING_BROKER>;
 
 const ATTEMPT = struct({
-  /** 1 for the first. */
+  /** The number of this attempt to recover the WAL. The first attempt has the number 1. */
   count: VARINT,
-  /** The evacuator has registered under it, in the name of the WAL's broker. */
+  /** The broker epoch under which the recovering process has registered in the name of the failed broker. */
   brokerEpoch: VARINT,
-  /** Undefined: a starting broker or a command. */
+  /** The running broker that recovers the WAL. It is undefined if a starting broker or a command does the recovery. */
   recoveringBroker: optional(RECOVERING_BROKER),
 });
 export type TakeoverAttempt = ValueOf<typeof ATTEMPT>;
 
-/** The state of a WAL that has a remote side. A device-only WAL has none. */
+/** The state of a WAL that has a remote replica (side). A WAL that exists only on a local device has no such state. */
 export const REMOTE_WAL = struct({
   walId: STRING,
-  /** It has every released commit above the WAL's committed position. */
+  /** The WAL's current remote replica. It has every acknowledged write above the position up to which the WAL is uploaded. */
   side: SIDE,
   listedSlot: VARINT,
-  /** The buckets other than the cluster's own in which a side of this WAL was ever listed. */
+  /** All buckets that have ever held a replica of this WAL, except the cluster's own bucket. */
   stores: list(STRING),
-  /** The newest attempt to take the WAL over. From the first one on, the committed position does not move. */
+  /**
+   * The newest attempt to recover the WAL after its broker has failed. From the first attempt on, the WAL's committed position is frozen.
+   */
   attempt: optional(ATTEMPT),
-  /** From this slot on all its records are in segment objects, and nobody reads or writes the WAL. */
+  /**
+   * The number of the log entry that retired the WAL. From then on all its records are in segment objects, and nobody reads or writes it.
+   */
   retiredSlot: SLOT_OR_NONE,
 });
 export type RemoteWal = ValueOf<typeof REMOTE_WAL>;
 
 export const ACCUSATION = {
-  /** The suspect. */
+  /** The node id of the broker that is reported as unresponsive. */
   nodeId: VARINT,
   brokerEpoch: VARINT,
-  /** The suspect's own node id if the sender has no registration. */
+  /** The node id of the broker that sent the report. If the sender is not registered, this is the suspected broker's own node id. */
   senderNodeId: VARINT,
-  /** How many brokers the sender reaches, itself included. */
+  /** The number of brokers that the sender of the report can reach, including itself. */
   reachedCount: VARINT,
 };
 
-/** It is open from its slot until the suspect answers, or its registration ends. */
+/**
+ * A suspicion is a report in the metadata log that a broker is unresponsive. It stays open until that broker responds, or until its
+ * registration ends.
+ */
 export const SUSPICION = struct({ ...ACCUSATION, slot: VARINT });
 export type Suspicion = ValueOf<typeof SUSPICION>;
 export type Accusation = Omit<Suspicion, "slot">;
 
 export interface TakeoverState {
-  /** By WAL id. */
+  /** Maps a WAL id to its state, for each WAL that has a remote replica. */
   readonly remoteWals: ReadonlyMap<string, RemoteWal>;
-  /** By the suspect's node id. */
+  /** Maps a node id to the open report that this broker is unresponsive. */
   readonly suspicions: ReadonlyMap<number, Suspicion>;
-  /** The highest node id whose registration was removed, or 0. */
+  /** The highest node id whose broker registration was removed, or 0. It is kept so that such ids are not assigned again. */
   readonly removedNodeId: number;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Marks a topic that `weir restore --topic` is still filling (`api/own/restore-request.ts`). No client reads or writes such a topic.
+ * Marks a topic that `weir restore --topic` is still filling (`api/own/restore-request.ts`). No client may read or write such a topic.
  *
- * The mark is the topic's setting `weir.restore`, as "LEADER-EPOCH SOURCE". The partitions begin with that leader epoch, which is above
- * those of the restored batches. The source names the backup, the point and the topic. Only the command interprets it.
+ * The mark is the topic setting `weir.restore`, whose value is "LEADER_EPOCH SOURCE". The partitions begin with that leader epoch, which is
+ * above the epochs of the restored batches. SOURCE names the backup, the restore point and the topic. Only the command interprets it.
  */
 import { RESTORE_SETTING } from "../../config/topic-settings.ts";
 import type { TopicView } from "../cluster-metadata.ts";
@@ -23,7 +23,7 @@ export function findRestoreMark(topic: Configured | undefined): RestoreMark | un
   return text === undefined ? undefined : { leaderEpoch: Number.parseInt(text, 10), source: text.slice(text.indexOf(" ") + 1) };
 }
 
-/** All settings of a topic while it is restored. Neither retention nor log compaction touches it. */
+/** Returns all settings that a topic has while it is being restored. They turn off retention and log compaction. */
 export function toRestoringConfigs({ leaderEpoch, source }: RestoreMark): ReadonlyMap<string, string> {
   return new Map([
     [RESTORE_SETTING, `${leaderEpoch} ${source}`],

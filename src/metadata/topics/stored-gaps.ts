@@ -1,7 +1,9 @@
 /**
- * Finds the gaps of a partition in its stored ranges, so that each broker knows them without opening the log. Pure.
+ * Finds the large gaps in a partition's offsets, which a restore, a lost WAL or a link's failover leaves. It uses only the stored offset
+ * ranges, so every broker knows the gaps without opening the partition's log.
  *
- * A range with more offsets than bytes has a gap. A page of more than 2 GiB can hide one, which then only the open log tells.
+ * A gap spans at least 2^31 offsets. So a range with that many offsets but fewer bytes must contain one. A metadata page that stands for 2
+ * GiB or more can hide a gap, which then only the opened log shows.
  */
 import { GAP_STEP, type Gap, type Gaps } from "../../base/collections/offset-gaps.ts";
 import type { PartitionState } from "../entities.ts";
@@ -9,7 +11,7 @@ import type { RangeRun } from "../range-run.ts";
 
 const KNOWN = new WeakMap<RangeRun, Gaps>();
 
-/** Undefined: there are none. */
+/** Returns the large gaps in a partition's offsets, or undefined if it has none. */
 export function findStoredGaps({ ranges, logStartOffset, committedEndOffset }: PartitionState): Gaps {
   if (committedEndOffset < GAP_STEP || logStartOffset >= committedEndOffset) return undefined;
   if (KNOWN.has(ranges)) return KNOWN.get(ranges);

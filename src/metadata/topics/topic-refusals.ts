@@ -1,4 +1,6 @@
-/** What clients may not do with a topic that a feature of the broker owns. That is the `_schemas` of Weir's registry, or one that is being restored. */
+/**
+ * Rejects client operations on topics that a broker feature owns. Those are the `_schemas` of Weir's registry, and a topic being restored.
+ */
 import type { TopicView } from "../cluster-metadata.ts";
 import { isRegistryTopic, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../registry-notes.ts";
 import { describeRestoring, isRestoring } from "./restoring-topics.ts";
@@ -21,7 +23,9 @@ const REGISTRY_REFUSALS = {
 
 export type TopicOperation = keyof typeof REGISTRY_REFUSALS;
 
-/** Returns the message for the user, or undefined if the operation is allowed. Produce calls it for every batch. */
+/**
+ * Returns an error message if clients may not do this operation on the topic, and undefined otherwise. Produce calls it for every batch.
+ */
 export function findTopicRefusal(topic: Pick<TopicView, "name" | "configs">, operation: TopicOperation): string | undefined {
   if (isRestoring(topic)) return operation === "delete" ? undefined : describeRestoring(topic.name);
   return isRegistryTopic(topic) ? REGISTRY_REFUSALS[operation] : undefined;

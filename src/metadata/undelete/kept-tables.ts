@@ -1,9 +1,10 @@
 /**
- * The table of a deleted topic stays as long as the topic can be undeleted. These edits share a slot with the deletion or the undeletion, so
- * no crash separates a topic from its table. Pure.
+ * Keeps a deleted topic's Iceberg table for as long as the topic can be undeleted. These records are written in the same metadata log entry
+ * as the deletion or the undeletion, so a crash cannot separate a topic from its table.
  *
- * In the built-in catalog, the pointer moves to the name `NAME@TOPIC_ID`. That frees the table's name, and every commit in flight conflicts.
- * An undeletion gives pointer and binding to the new topic. Its committer then writes the new id into the table (`table/commit/find-table.ts`).
+ * In the built-in catalog, deleting the topic renames the table's entry to `NAME@TOPIC_ID`. That frees the name, and makes every commit in
+ * flight fail with a conflict. An undeletion passes the catalog entry and the table binding to the new topic. The broker that commits to
+ * the table then writes the new topic id into it (`table/commit/find-table.ts`).
  */
 import { readTableName } from "../../config/tables/topic-table.ts";
 import { allows } from "../cluster-format.ts";
@@ -23,7 +24,7 @@ function move(from: string, to: string, pointer: TablePointer): MetadataRecord[]
   return [TABLE_POINTERS.record(from, undefined), TABLE_POINTERS.record(to, pointer)];
 }
 
-/** For a topic that becomes a hidden fork. */
+/** Returns the records that rename a deleted topic's table to `NAME@TOPIC_ID`, so that it is kept for an undeletion. */
 export function keepTable(source: ResourceSource, topicId: string): MetadataRecord[] {
   const names = TABLE_POINTERS.resources(source).filter((name) => TABLE_POINTERS.getText(source, name)?.includes(topicId) === true);
   return [...names].flatMap((name) => {
@@ -32,7 +33,10 @@ export function keepTable(source: ResourceSource, topicId: string): MetadataReco
   });
 }
 
-/** Why the tables of these topics may not be kept, as a sentence. A release without tenants drops them as soon as it is the controller. */
+/**
+ * Returns the reason if the tables of these topics might not survive the topics' deletion. A broker of a release before 0.2.0 drops such
+ * tables as soon as it becomes the controller.
+ */
 export function findKeepingObstacle(
   image: ResourceSource & Pick<ClusterImage, "brokers" | "getMember" | "isGone">,
   topicIds: readonly string[],
@@ -45,7 +49,7 @@ export function findKeepingObstacle(
   return `Broker ${early.nodeId} runs a release before 0.2.0, which drops the tables of deleted topics.`;
 }
 
-/** The name of its pointer. Undefined: the deleted topic has no table in the built-in catalog. */
+/** Returns the name under which the built-in catalog keeps a deleted topic's table, or undefined if it keeps none. */
 export function findKeptTable(source: ResourceSource, topicId: string): string | undefined {
   return TABLE_POINTERS.resources(source).find(
     (name) => isKeptName(name, topicId) && TABLE_POINTERS.getUncached(source, name) !== undefined,
@@ -57,7 +61,7 @@ export function listKeepingTables(image: ResourceSource): ReadonlySet<string> {
   return new Set(TABLE_POINTERS.resources(image).flatMap((name) => name.split("@").slice(1)));
 }
 
-/** The pointers whose topic neither exists nor can be undeleted with them. */
+/** Lists the tables in the built-in catalog whose topic no longer exists, and that no undeletion can bring back. */
 export function listOrphanedTables(image: ResourceSource & Pick<ImageView, "getTopicById" | "hiddenTopics">): string[] {
   let hiddenIds: ReadonlySet<string> | undefined;
   const isOrphan = (name: string): boolean => {
@@ -70,7 +74,10 @@ export function listOrphanedTables(image: ResourceSource & Pick<ImageView, "getT
   return TABLE_POINTERS.resources(image).filter(isOrphan).toArray();
 }
 
-/** "name-taken": a living topic has the table that the new topic's settings name. */
+/**
+ * Returns the records that pass a deleted topic's Iceberg table to the undeleted topic. Returns "name-taken" if an existing topic already
+ * has a table with the name that the new topic's settings ask for.
+ */
 export function passTableOn(
   source: ResourceSource,
   deletedId: string,
@@ -83,12 +90,12 @@ export function passTableOn(
   if (kept !== undefined) {
     const holder = TABLE_POINTERS.getUncached(source, name);
     if (TABLE_POINTERS.getText(source, name) !== undefined && (holder === undefined || isLiving(holder.topicId))) return "name-taken";
-    // The controller has not dropped that table yet.
+    // The name belongs to another deleted topic's table, which the controller has not dropped yet. That table is renamed out of the way.
     if (holder !== undefined) records.push(TABLE_POINTERS.record(toKeptName(name, holder.location.slice(-36)), holder));
     records.push(...move(kept, name, { ...TABLE_POINTERS.getUncached(source, kept)!, topicId: topic.topicId }));
   }
   if (binding === undefined) return records;
-  // What an operator has accepted was about the records of the former topic.
+  // `acceptedEnds` is not inherited, because the operator's `weir table resume` referred to the records of the deleted topic.
   const inherited = { ...binding, acceptedEnds: undefined, name: kept === undefined ? binding.name : name, isInherited: true };
   return [...records, TABLE_BINDINGS.record(deletedId, undefined), TABLE_BINDINGS.record(topic.topicId, inherited)];
 }
