@@ -9,7 +9,7 @@ export const QUEUE_DIFFERENCES: readonly QueueDifference[] = [
   {
     where:
       /^share (?:offsets: (?:two of four|without lag)|acknowledgements|delivery limit|dead letters).*\(DescribeShareGroupOffsets v\d\): .*\.startOffset$/,
-    text: "The stored start offset of a share group moves with the acknowledgement that moves it. Kafka stores it with the next write, so it shows an older one.",
+    text: "When an acknowledgement advances the start offset of a share group, Weir stores the new start offset at once. Kafka stores it with the next write, so Kafka shows an older one.",
   },
   {
     where: /^share offsets: (?:after|made by) a reset .*Epoch$/,
