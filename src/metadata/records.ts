@@ -142,8 +142,8 @@ const RECORDS = {
   /** Makes a topic that was just created a clone of the source topic. Each partition shares the source's objects up to its end offset. */
   "topic-forked": record(24, FORKED_TOPIC),
   /**
-   * Forbids clones of the partition that end below `offset`. Log compaction has removed records in favor of newer ones, which were written
-   * or committed only just below `offset`. A shorter clone could have neither the old record nor the new one.
+   * Forbids clones of the partition that end below `offset`. Log compaction has removed records in favor of newer ones, which a shorter
+   * clone would not have, or would not see committed. Such a clone could lack a key entirely.
    */
   "fork-limit": record(25, { ...PARTITION, offset: VARINT }),
   /**

@@ -44,7 +44,7 @@ export type SlotOutcome = "won" | "lost";
 export const SLOT_OVERDUE_MS = 1_500;
 const ATTEMPT_DEADLINE_MS = 10_000;
 const BACKOFF = { firstPauseMs: 40, maxPauseMs: 2_000 };
-/** A warning is logged once for each this many failed attempts. */
+/** While the object store is unavailable, every eighth failed attempt logs a warning. */
 const LOG_EVERY_ATTEMPTS = 8;
 
 export class SlotWriter {
