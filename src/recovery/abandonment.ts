@@ -1,12 +1,19 @@
 /**
- * Reopens the partitions of a WAL that is lost for good: `weir wal abandon`. Records that were acknowledged and not uploaded are lost.
- * Consumers may have read some of them, so each partition continues after a gap (`partition/offset-gap.ts`). A transaction that is open
- * there gets its marker after the gap if its commit is proven now, because the coordinator's log may be rewritten before a broker asks.
- * The partitions' next owners end all other transactions.
+ * `weir wal abandon`: reopens the partitions of a WAL that is lost for good.
  *
- * This process registers as the WAL's broker, which must not run (`liveness.ts`), with a WAL in memory. Once the gaps are in the object
- * store, nothing depends on that WAL. The partitions go to the other brokers, or wait for the next start of their own broker with any
- * WAL. If this process ends earlier, they depend on its WAL instead of the lost one. The repeated command abandons that WAL too.
+ * Records that were acknowledged and not uploaded are lost. Consumers may have read some of them, so their offsets must not be assigned
+ * again. Each partition therefore continues after a gap (`partition/offset-gap.ts`). For example:
+ * 1. The bucket has offsets 0 to 99. The lost WAL had offsets 100 to 120, and a consumer has read up to 110.
+ * 2. This command appends empty batches from offset 100 on, which cover far more offsets than the WAL can have had.
+ * 3. New records come after that gap, so the consumer misses none of them.
+ *
+ * A transaction may be open where the gap begins. If its commit can be proven, this command writes the commit marker after the gap. It does
+ * so at once, because the coordinator's log may be rewritten before a broker asks for the outcome. The partitions' next leaders end all
+ * other transactions.
+ *
+ * This process registers under the node id of the WAL's broker, which must not run (`liveness.ts`). It uses a temporary WAL in memory. Once
+ * the gaps are in the object store, the partitions go to the other brokers, or wait until their own broker starts with any WAL. If this
+ * process is killed before that, the partitions depend on the temporary WAL. Repeating the command abandons that WAL too.
  */
 
 import { assert } from "../base/assert.ts";
@@ -44,9 +51,9 @@ import { findRecoverable, type RecoverableWal } from "./remote-remains.ts";
 
 export interface LostPartition extends StreamId {
   readonly topic: string;
-  /** Records from here on are lost, if there were any. */
+  /** The offset at which the uploaded records end. Any records from this offset on are lost. */
   readonly committedEndOffset: number;
-  /** The length of its gap. */
+  /** How many offsets the partition skips, so that no lost offset is assigned again. */
   readonly skippedOffsets: number;
 }
 
@@ -54,19 +61,19 @@ export interface Loss {
   readonly nodeId: number;
   readonly partitions: readonly LostPartition[];
   readonly transactions: readonly TransactionAtGap[];
-  /** Present: nothing is lost, because the WAL is evacuated from its remote side. */
+  /** This is set if the WAL has a remote replica. The records are then recovered from that replica, and nothing is lost. */
   readonly recoverable?: RecoverableWal;
 }
 
 export interface AbandonRequest {
   readonly walId: string;
-  /** Asked before anything is changed; false: nothing is. */
+  /** Is shown what would be lost, before anything is changed. If it returns false, the command changes nothing. */
   readonly accept: (loss: Loss) => boolean;
-  /** As in `LivenessOptions`. Default false. */
+  /** True if `--force` was given, which skips the checks that cannot tell whether the broker or its WAL still exists. */
   readonly isForced?: boolean;
 }
 
-/** Rejects with a Trouble. */
+/** Gives up a lost WAL, or recovers it if it has a remote replica. Rejects with a Trouble. */
 export async function abandonWal(config: Config, world: World, { walId, accept, isForced = false }: AbandonRequest): Promise<void> {
   const undo = new Undo();
   try {
@@ -85,7 +92,7 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
     const walIds = [...new Set([walId, ...listUnfinished(image, nodeId)])];
     const partitions = walIds.flatMap((id) => listPartitions(image, id));
     const transactions = await listOpenTransactions({ config, world, cluster, walIds });
-    // A WAL with a remote side keeps its node id from starting again until it is retired, also without partitions.
+    // A WAL with a remote replica must be abandoned even if it has no partitions. Until then, no broker can start with its node id.
     const isNeeded = partitions.length > 0 || awaitsHandOver(image, nodeId) || isInUse(image.getRemoteWal(walId));
     if (!accept({ nodeId, partitions, transactions }) || !isNeeded) return;
     await liveness.refuseWriting();
@@ -98,7 +105,7 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
   }
 }
 
-/** The WALs of earlier attempts that were interrupted. They were in memory, so they ended with their process. */
+/** Lists the temporary WALs of interrupted runs of this command. Those WALs were in memory, so they were lost with their process. */
 function listUnfinished(image: ClusterImage, nodeId: number): readonly string[] {
   const broker = image.getBroker(nodeId);
   const finishedId = broker !== undefined && isEmptyWalNoted(image, broker) ? broker.walId : undefined;
@@ -110,7 +117,7 @@ function isInMemory(image: ClusterImage, walId: string): boolean {
   return image.getRemoteWal(walId) === undefined && tryWalKindAt(findWalPlace(image, walId)) === MEMORY_WAL;
 }
 
-/** An earlier attempt has made the gaps, and has reached no broker that takes the partitions. */
+/** Whether an earlier run has written the offset gaps but not reassigned the partitions, and a running broker could now take them. */
 function awaitsHandOver(image: ClusterImage, nodeId: number): boolean {
   const broker = image.getBroker(nodeId);
   if (broker === undefined || !isEmptyWalNoted(image, broker) || !isInMemory(image, broker.walId)) return false;
@@ -120,17 +127,17 @@ function awaitsHandOver(image: ClusterImage, nodeId: number): boolean {
 export interface ContinueStep {
   readonly config: Config;
   readonly world: World;
-  /** Opened as the broker whose WALs are lost. */
+  /** The cluster's metadata, opened under the node id of the broker whose WALs are lost. */
   readonly cluster: OpenedCluster;
   readonly walIds: readonly string[];
   readonly transactions: readonly TransactionAtGap[];
-  /** The epoch of the registration that was checked. A broker that has started since is not fenced. */
+  /** The epoch that the broker had when it was found dead. If it has restarted since, the step fails and does not fence it. */
   readonly expectedEpoch: number | undefined;
-  /** No broker is left to take the partitions. The next one that starts gets them, whichever it is. */
+  /** True if no broker is left to take the partitions. The next broker that starts then gets them all. */
   readonly isClusterLost: boolean;
 }
 
-/** Makes the change, without any check. Rejects with a Trouble. */
+/** Abandons the WALs and reopens their partitions. The caller must have checked that the broker is dead. Rejects with a Trouble. */
 export async function continueWithout(step: ContinueStep): Promise<void> {
   const { config, world, cluster, walIds, expectedEpoch, isClusterLost } = step;
   const { nodeId } = cluster;
@@ -146,7 +153,7 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
     const getSignOff = () => ({ signOff: true, isWalEmpty, waitsForStore: isWalEmpty });
     const acting = await actAsBroker({ config, world, cluster, wal, expectedEpoch, getSignOff }, undo);
     metadata = acting.metadata;
-    // Until the registration, running brokers may have placed new partitions on the lost WAL.
+    // The partitions are listed again, because running brokers may have placed new ones on the lost WAL until this process registered.
     const lost = new Map([...lostBefore, ...listLost()].map((id) => [streamKey(id), id]));
     isWalEmpty = await Promise.race([reopenPartitions(acting, lost, step), acting.fenced]);
   } finally {
@@ -166,7 +173,7 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
   });
 }
 
-/** Returns whether all that was appended is in the object store. */
+/** Writes each partition's offset gap, and reassigns the partitions. Returns whether all that it appended is in the object store. */
 async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<StreamKey, StreamId>, step: ContinueStep): Promise<boolean> {
   const { metadata, storage, ownership, handOver } = acting;
   const { world, cluster, walIds, transactions, isClusterLost } = step;
@@ -188,7 +195,10 @@ async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<StreamKe
   return storage.isAllCommitted(ids);
 }
 
-/** A side of a mirror may return after all, and then rescues its records. */
+/**
+ * Stores in the bucket where the lost WAL is assumed to end. If a replica of the WAL reappears, the records after that position are saved
+ * for the operator.
+ */
 async function noteAssumedEnd(walId: string, image: ClusterImage, { world, cluster }: ContinueStep): Promise<void> {
   if (!isInUse(image.getRemoteWal(walId))) return;
   const end = { position: toWalPosition(findWal(image, walId).committed), isKnown: false };
@@ -211,7 +221,7 @@ export function listPartitions(image: ClusterImage, walId: string): readonly Los
   );
 }
 
-/** Partitions that depend on another WAL of the broker count too. */
+/** Whether the broker leads any partition, including those that depend on one of its former WALs. */
 function ownsPartitions(image: ClusterImage, nodeId: number): boolean {
   return [...image.topics()].some(({ partitions }) => partitions.some(({ ownerNodeId }) => ownerNodeId === nodeId));
 }
@@ -222,18 +232,21 @@ interface SkipStep {
   readonly world: World;
 }
 
-/** Appends the gap, and the markers of `commits`. Nobody else may have appended: the partition has a leader epoch of its own here. */
+/**
+ * Appends empty batches that skip the lost offsets, and then a commit marker for each of `commits`. Nobody else can have appended before,
+ * because abandoning the WAL gave the partition a new leader epoch.
+ */
 async function skipOffsets({ topicId, partition }: StreamId, commits: readonly TransactionAtGap[], step: SkipStep): Promise<void> {
   const { metadata, storage, world } = step;
   const view = metadata.image.getPartition(topicId, partition);
-  // Deleted meanwhile.
+  // The topic has been deleted since its partitions were listed.
   if (view === undefined) return;
   const skippedOffsets = countSkippedOffsets(metadata.image, topicId, partition);
   if (skippedOffsets === 0) return;
   const { leaderEpoch, committedEndOffset } = view;
-  // DeleteRecords may have moved the log start into the lost tail. The gap begins at the committed end all the same.
+  // DeleteRecords may have moved the log start offset into the lost records. The gap still begins where the uploaded records end.
   const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);
-  // The next owner reads these batches like all others.
+  // This process writes no checkpoint of the partition's state. The next leader replays these batches like all others.
   const checkpointSource = { takeCheckpoint: () => undefined };
   const stream = storage.openStream({ topicId, partition }, { leaderEpoch, committedEndOffset, logStartOffset, checkpointSource });
   assert(stream.nextOffset === committedEndOffset, `the gap begins at ${stream.nextOffset}, not at ${committedEndOffset}`);
@@ -250,7 +263,8 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
     await append(batch, MAX_EMPTY_OFFSETS, NO_TIMESTAMP);
   }
   for (const commit of commits) {
-    // A last upload has arrived since the transactions were listed. Another one may be open now.
+    // The broker's last upload may have been committed after the transactions were listed. The producer may then have another transaction
+    // open, which this marker would wrongly commit.
     if (commit.committedEndOffset !== committedEndOffset) continue;
     const nowMs = world.clock.latestWallMs();
     await append(makeMarker({ ...commit, isCommit: true, transactionVersion: 0 }, nowMs, false, world.crc32c), 1, nowMs);

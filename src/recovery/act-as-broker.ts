@@ -25,48 +25,54 @@ import { watchFence } from "./existing-cluster.ts";
 
 export interface ActingWal {
   readonly header: WalHeader;
-  /** Called after the registration, with the committed position. The device is closed with the storage. */
+  /**
+   * Stops all writes to the WAL's replicas, and returns a device to read them. It is called after the registration. `from` is the position
+   * up to which the WAL is uploaded. Closing the storage closes the device.
+   */
   seal(from: WalPosition): Promise<WalDevice>;
-  /** As `MemberInfo.walPlace`. */
+  /** Where the WAL's device is, such as a file path. The registration stores it as `MemberInfo.walPlace`. */
   readonly place: string;
-  /** Where that place is. Default: on this machine. */
+  /** The machine that has the WAL's device. The default is this machine. */
   readonly machineId?: string | undefined;
 }
 
 export interface ActAsBrokerOptions {
   readonly config: Config;
   readonly world: World;
-  /** Opened with the broker's node id. */
+  /** The cluster's metadata, opened under the failed broker's node id. */
   readonly cluster: OpenedCluster;
   readonly wal: ActingWal;
-  /** The registration whose end is proven. If the broker has registered again since, it is not fenced, and the call rejects. */
+  /** The epoch that the broker had when it was found dead. If it has registered again since, the call rejects and fences nobody. */
   readonly expectedEpoch: number | undefined;
-  /** For a WAL with a remote side. */
+  /** Tells the controller which replica is read, and why the broker may be fenced. It is set only for a WAL with a remote replica. */
   readonly takeover?: TakeoverClaim | undefined;
   readonly witness?: BrokerRegistration["witness"];
   readonly relay?: Relay | undefined;
   readonly onRegistered?: (brokerEpoch: number) => void;
-  /** Aborts the registration. */
+  /** Aborting this signal cancels the registration and all later metadata changes. */
   readonly signal?: AbortSignal;
-  /** Receives `registerMs` and `recoverMs`. */
+  /** Records how long the registration (`registerMs`) and the scan of the WAL (`recoverMs`) take. */
   readonly steps?: StepTimes;
-  /** Called with each slot of the metadata log after the registration. */
+  /** Called with each new entry (slot) of the metadata log after the registration. */
   readonly onSlot?: (news: EvacuationNews) => void;
-  /** Asked when `undo` runs. By default the process ends without signing off. */
+  /** Says at shutdown whether this process records its stop in the metadata log (signs off). By default it does not. */
   readonly getSignOff?: () => Parameters<BrokerMetadata["close"]>[0];
 }
 
 export interface ActingBroker extends OwnedPartitions {
   readonly metadata: BrokerMetadata;
-  /** Where the scan has ended. */
+  /** The position after the last valid commit that the scan of the WAL has found. */
   readonly end: WalPosition;
-  /** Rejects when the broker itself, or another process in its name, has registered. */
+  /** Rejects when this process is fenced, because the broker itself or another recovery process has registered with the node id. */
   readonly fenced: Promise<never>;
-  /** Ends the registration. Returns why it cannot, when a partition still depends on the WAL. */
+  /** Unregisters the broker. If a partition still depends on the WAL, the broker stays registered and the reason is returned. */
   leave(): Promise<string | undefined>;
 }
 
-/** Rejects with a Trouble. `undo` closes what was opened, also after a rejection. */
+/**
+ * Registers under the failed broker's node id, scans its WAL, and opens its partitions. Rejects with a Trouble. `undo` closes what was
+ * opened, also after a rejection.
+ */
 export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Promise<ActingBroker> {
   const { world, cluster, wal, expectedEpoch, takeover, witness, relay, signal, steps, onSlot, onRegistered, getSignOff } = options;
   const { nodeId, clusterStore } = cluster;
@@ -99,7 +105,8 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
 
   const leave = async (): Promise<string | undefined> => {
     const refusal = await metadata.leave("evacuated");
-    // This process holds the WAL's lock or has retired the WAL, so nobody has registered with it since.
+    // No new partition can depend on the WAL. This process holds its lock or has taken it out of use, so nobody has registered with it
+    // since.
     if (refusal === undefined) assert(!metadata.image.hasPartitionsOf(walId), `broker ${nodeId} has left, but WAL ${walId} has partitions`);
     return refusal;
   };

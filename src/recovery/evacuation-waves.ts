@@ -1,6 +1,6 @@
 /**
- * Gives a failed broker's partitions new leaders in waves, each as soon as its WAL records are uploaded. So those with little to upload are
- * back first, and one upload is built while others are written and committed.
+ * Gives a failed broker's partitions new leaders in groups (waves). Each wave moves as soon as its WAL records are uploaded. So the
+ * partitions with little to upload are available first, and one upload is built while others are written and committed.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import type { Random } from "../base/random.ts";
@@ -8,11 +8,11 @@ import type { HandOver } from "../partition/hand-over.ts";
 import type { LocalStorage } from "../storage/local-storage.ts";
 import type { StreamId } from "../storage/types.ts";
 
-/** A wave's records are one object. Smaller waves cost more requests and slots than they save. */
+/** The size of one wave of partitions, whose records are uploaded as one object. Smaller waves cost more requests than they save time. */
 const WAVE_BYTES = 8 * 1024 * 1024;
-/** A larger rest is in larger waves. */
+/** A WAL with more than 128 MiB to upload is split into larger waves, so that their number stays near this limit. */
 const MAX_WAVES = 16;
-/** One is committed while the next ones are uploaded. */
+/** Several waves of partitions run at once, so that one is committed while the next ones are uploaded. */
 const PARALLEL_WAVES = 4;
 
 export interface WavesOptions {
@@ -20,7 +20,7 @@ export interface WavesOptions {
   readonly storage: Pick<LocalStorage, "getWaitingBytes">;
 }
 
-/** Returns how many partitions have moved. Rejects with a Trouble; waves that were handed over stay so. */
+/** Uploads and reassigns the partitions, and returns how many have moved. If it rejects with a Trouble, finished moves stay valid. */
 export async function handOverInWaves(ids: readonly StreamId[], { handOver, storage }: WavesOptions): Promise<number> {
   const waves = planWaves(ids.map((id) => ({ id, bytes: storage.getWaitingBytes([id]) })));
   let movedCount = 0;
@@ -37,8 +37,9 @@ export interface SinglyOptions extends Pick<WavesOptions, "handOver"> {
 }
 
 /**
- * For a WAL whose evacuation has failed again and again, perhaps because of one batch. A partition that fails stays with the WAL, and the
- * others go on. The order is random, so a partition that ends the process lets others pass in each attempt.
+ * Reassigns the partitions one at a time, after the failover has failed several times, perhaps because of one bad batch. A partition that
+ * fails stays offline, and the others go on. The order is random, so a partition that crashes the process does not block the same
+ * partitions in every attempt.
  */
 export async function handOverSingly(ids: readonly StreamId[], { handOver, random, onFailed }: SinglyOptions): Promise<number> {
   const left = [...ids];
@@ -54,7 +55,7 @@ export async function handOverSingly(ids: readonly StreamId[], { handOver, rando
   return movedCount;
 }
 
-/** The partitions with the fewest bytes come first. Those without any are a wave by themselves, which needs no upload. */
+/** Groups the partitions into waves, smallest first. Partitions with nothing to upload form a wave of their own. */
 export function planWaves(partitions: readonly { readonly id: StreamId; readonly bytes: number }[]): StreamId[][] {
   const totalBytes = partitions.reduce((sum, { bytes }) => sum + bytes, 0);
   const limitBytes = Math.max(WAVE_BYTES, totalBytes / MAX_WAVES);

@@ -1,15 +1,19 @@
 /**
- * Failover (*evacuation*): recovers a failed broker's WAL, and gives its partitions to running brokers. Every kind of WAL takes this path:
+ * Failover (*evacuation*): recovers a failed broker's WAL, and gives its partitions to running brokers.
+ * Every kind of WAL takes this path:
  *
- * 1. Reach the WAL, and find the reason to fence its broker (`takeover-plan.ts`). Otherwise nobody is fenced.
- * 2. Fence: register in that broker's name, which ends its epoch.
- * 3. Seal the WAL's sides, scan them from the committed position, and note where they end (`side-reading.ts`). Nothing is appended.
- * 4. Upload the tails and hand the partitions over, in waves.
- * 5. End the registration, which retires a WAL with a remote side. Partitions that nobody could take wait for a broker.
+ * 1. Open the WAL, and establish that its broker may be fenced (`takeover-plan.ts`). If either fails, nobody is fenced.
+ * 2. Fence the broker by registering under its node id. If it had epoch 40 and the registration is entry 57 of the metadata log, the
+ *    controller rejects every later request with epoch 40.
+ * 3. Stop all writes to the WAL's replicas (seal its *sides*). Scan them from the last uploaded position, and record where they end
+ *    (`side-reading.ts`). Nothing is appended.
+ * 4. Upload the records that only the WAL has, and reassign the partitions, a group at a time.
+ * 5. Unregister the broker. A WAL with a remote replica is never used again after that. Partitions that no broker could take wait for the
+ *    next one that starts.
  *
- * An evacuation runs in a process of its own (`weir wal evacuate`), so records that cannot be recovered end no serving broker. During an
- * outage of the object store the WAL is released, because its broker may be started again. The evacuation then starts over. After
- * any other failure it signs off, so that the next attempt need not wait.
+ * An evacuation runs in a process of its own (`weir wal evacuate`), so a record that crashes the recovery crashes no serving broker.
+ * During an outage of the object store the process releases the WAL, because its broker may be restarted. The evacuation then starts over.
+ * After any other failure the process records in the metadata log that it gives up, so that the next attempt need not wait for a timeout.
  */
 import { assert } from "../base/assert.ts";
 import { messageOf, mistake, Trouble } from "../base/trouble.ts";
@@ -45,32 +49,40 @@ import { BROKER_LIVES, planTakeover, type TakeoverPlan } from "./takeover-plan.t
 export interface EvacuationResult {
   readonly movedCount: number;
   readonly tookMs: number;
-  /** Where the time went, by step. */
+  /** The duration of each step of the failover, in milliseconds, by the step's name. */
   readonly steps: Readonly<Record<string, number>>;
 }
 
 export interface EvacuationOptions {
-  /** Called with each new slot of the metadata log, in which partitions may have new owners. */
+  /** Called with each new entry (slot) of the metadata log, because that entry may give partitions new leaders. */
   readonly onSlot?: (news: EvacuationNews) => void;
-  /** Has read most of the log already. It is closed here. */
+  /** A reader that has loaded most of the metadata log in advance. The evacuation closes it. */
   readonly standby?: Standby;
-  /** To the recovering broker. It is used only with a verdict, which needs a cluster format in which every controller accepts it. */
+  /**
+   * Sends requests to the controller through the broker that started this process. It is used only if the order has a `verdict`. Verdicts
+   * exist only in cluster formats in which every controller accepts relayed requests.
+   */
   readonly relay?: Relay;
 }
 
-/** What one process remembers from attempt to attempt. */
+/** What this process remembers between its attempts at a failover: the broker epoch under which it last registered. */
 interface Attempts {
   ownEpoch: number | undefined;
 }
 
-/** Between two attempts. A broker that waits for its WAL asks for the lock ten times in this time. */
+/** The pause between two attempts. A restarted broker that waits for its WAL tries to lock it ten times during this pause. */
 const ATTEMPT_PAUSE_MS = 1_000;
-/** From this attempt on, the partitions that have a tail are opened one by one, and a side that fails is left out. */
+/**
+ * From this attempt of a failover on, partitions with records in the WAL are recovered one by one, and an unreadable replica is skipped.
+ */
 const CAREFUL_FROM_ATTEMPT = 3;
 const FENCED_EXIT_CODE = 70;
 const REPEATED_CODES = [STORE_STALLED, REGISTRATION_CHANGED];
 
-/** `config`: of any broker of the cluster. Rejects with a Trouble, BROKER_LIVES when the broker is alive. */
+/**
+ * Recovers a failed broker's WAL and reassigns its partitions. `config` may be that of any broker of the cluster. Rejects with a Trouble,
+ * whose code is BROKER_LIVES if the broker is alive.
+ */
 export async function evacuate(
   config: Config,
   world: World,
@@ -84,7 +96,7 @@ export async function evacuate(
       return await attempt({ config, world, order, attempts, onSlot, relay, standby: reader });
     } catch (error) {
       if (!(error instanceof Trouble) || !REPEATED_CODES.includes(error.code)) throw error;
-      // The recovering broker judges again.
+      // The failed broker's registration has changed, so the broker that ordered this failover must decide again whether it is needed.
       if (error.code === REGISTRATION_CHANGED && order.verdict !== undefined) throw overtaken(nodeId);
       const message = `the WAL of broker ${nodeId} is released, and its failover begins again: ${error.message}`;
       world.logger.warn("takeover.interrupted", message, { peer: nodeId, code: error.code });
@@ -115,7 +127,7 @@ async function attempt(step: AttemptStep): Promise<EvacuationResult> {
     const isDeviceOnly = image.getWal(broker.walId) !== undefined && image.getRemoteWal(broker.walId) === undefined;
     if (order.doubtsDevice === true && !isDeviceOnly) await saveRemains(order.devicePlace ?? "", cluster, world);
     if (isDone(image, broker)) return { movedCount: 0, tookMs: 0, steps: steps.fields };
-    // The proof holds for this registration only. The broker may have been started again with another WAL.
+    // The proof that the broker is dead holds only for this epoch. The broker may have been restarted since with another WAL.
     const expectedEpoch = broker.brokerEpoch;
     if (verdict !== undefined && expectedEpoch !== verdict.brokerEpoch && expectedEpoch !== attempts.ownEpoch) throw overtaken(nodeId);
     steps.done("readLogMs");
@@ -142,7 +154,7 @@ interface TakeOverStep extends AttemptStep {
   readonly outcome: { readonly hasFailed: boolean };
 }
 
-/** Steps 2 to 5. Returns how many partitions have moved. */
+/** Fences the broker, scans its WAL, reassigns its partitions and unregisters it. Returns how many partitions have moved. */
 async function takeOver(step: TakeOverStep): Promise<number> {
   const { config, world, order, attempts, relay, cluster, broker, plan, steps, undo, outcome } = step;
   const { nodeId, walId, brokerEpoch: expectedEpoch } = broker;
@@ -152,7 +164,7 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   let isKnown = false;
   const wal = {
     header: sources[0]!.header,
-    // The registration keeps saying where the device is, unless this process has found it here.
+    // The new registration keeps the device's location from the old one, unless the order names a device on this machine.
     place: order.devicePlace ?? member?.walPlace ?? "",
     machineId: order.devicePlace === undefined ? member?.machineId : undefined,
     async seal(from: WalPosition): Promise<WalDevice> {
@@ -176,7 +188,8 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   const hasRecords = claim !== undefined && claim.source.kind !== "none";
   const noteEnd = () => noteWalEnd(cluster.clusterStore, walId, { position: acting.end, isKnown });
   const noting = hasRecords ? getStartRetry(world).run("noting the end of the WAL", noteEnd) : Promise.resolve();
-  // Once a partition has a new owner, its offsets from that end on are assigned again.
+  // An end of the WAL that is only assumed must be recorded before any partition moves. The new leaders assign the offsets after that end
+  // again, so records that turn up there later must be recognized as missed.
   if (!isKnown) await unlessEnded(noting);
   const [movedCount] = await unlessEnded(Promise.all([handOverAll(acting, world), noting]));
   steps.done("handOverMs");
@@ -188,9 +201,12 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   return movedCount;
 }
 
-/** An evacuated volume gets deleted, even with replicas or more than a takeover has recovered. True: records were rescued. */
+/**
+ * Uploads what else a volume holds, because the volume is deleted after its evacuation. That may be replicas of other brokers' WALs, or
+ * records that an earlier failover has missed. Returns true if anything was saved.
+ */
 export async function saveRemains(devicePlace: string, { image, clusterStore }: OpenedCluster, world: World): Promise<boolean> {
-  // The lock proves that no holder writes to these copies.
+  // Opening the device locks it, which proves that no broker still writes to the WAL replicas on it.
   const device = await world.openWalDevice(parseWal(devicePlace, "--device"));
   try {
     const read = await readHeader(device, world.crc32c);
@@ -213,7 +229,7 @@ function isDone(image: ClusterImage, broker: BrokerState): boolean {
   return hasLeft(broker) || image.getRemoteWal(broker.walId)?.retiredSlot !== undefined;
 }
 
-/** Returns how many partitions have moved. */
+/** Uploads the recovered records and reassigns all partitions of the failed broker. Returns how many partitions have moved. */
 async function handOverAll({ storage, ownership, handOver, metadata }: ActingBroker, { random, logger }: World): Promise<number> {
   for (const id of storage.getRecoveredStreams())
     if (ownership.leaderEpochOf(id.topicId, id.partition) === undefined) storage.dropRecovered(id);
@@ -235,7 +251,10 @@ async function handOverAll({ storage, ownership, handOver, metadata }: ActingBro
   return movedCount;
 }
 
-/** The next broker that serves gets the partitions. False: some of their records are still in the WAL alone. */
+/**
+ * Uploads everything and records that the WAL is empty, so that the next broker that serves gets the partitions. Returns false if some
+ * records are still only in the WAL.
+ */
 async function leaveUnassigned({ storage, ownership, metadata }: ActingBroker): Promise<boolean> {
   await storage.flushToObjects();
   if (!storage.isAllCommitted([...ownership.list()])) return false;

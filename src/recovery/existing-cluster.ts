@@ -9,18 +9,22 @@ import { type OpenedCluster, openClusterMetadata } from "../controller/open-clus
 import { findClusterId } from "../metadata/log/cluster-id.ts";
 import { checkFromOutside } from "./outside-presence.ts";
 
-/** One for each process, because a store that has answered once is no mistake in the configuration when it is opened again. */
+/** Each process keeps one retry policy. Once the object store has responded, a later failure is an outage and not a wrong setting. */
 const startRetries = new WeakMap<World, StartRetry>();
 
-/** How this process waits out an outage of the object store. `isStoreKnown`, at the first call: a running broker has the same settings. */
+/**
+ * Returns the policy by which this process retries during an outage of the object store. `isStoreKnown` says that a running broker uses the
+ * same settings, so they cannot be wrong. Only its value in the first call counts.
+ */
 export function getStartRetry(world: World, isStoreKnown = false): StartRetry {
   const events = { failing: "recovery.waiting", working: "recovery.resumed" } as const;
   return startRetries.getOrInsertComputed(world, () => new StartRetry({ ...world, isWalClaimed: isStoreKnown, events }));
 }
 
 /**
- * Opens it as the broker that is asked for. Never makes a cluster: rejects with Trouble "cluster-missing". `undo` closes the store.
- * With `askedId`, the `cluster.id` of the settings, it rejects with Trouble "cluster-id-mismatch" if the bucket has recorded another.
+ * Finds the cluster in the bucket, and returns a function that opens its metadata under a node id. `undo` closes the store.
+ * It never creates a cluster, and rejects with Trouble "cluster-missing" if there is none.
+ * `askedId` is the setting `cluster.id`. If the bucket has recorded another id, the call rejects with Trouble "cluster-id-mismatch".
  */
 export async function findCluster(world: World, undo: Undo, askedId?: string): Promise<(nodeId: number) => Promise<OpenedCluster>> {
   const store = undo.add(await world.openObjectStore());
@@ -29,13 +33,13 @@ export async function findCluster(world: World, undo: Undo, askedId?: string): P
   if (!found.exists) throw mistake("cluster-missing", `${store.description} holds no cluster`, "check object.store");
   if (askedId !== undefined)
     await startRetry.run("reading the cluster's id", () => confirmAskedId(store, found.clusterId, askedId, world.crc32c));
-  // This process may not have the brokers' replaced.object.retention.ms, so it leaves all replaced objects to them.
+  // This process may not know the brokers' replaced.object.retention.ms, so it deletes no object that has been rewritten.
   const replacedRetentionMs = Number.POSITIVE_INFINITY;
   const options = { ...world, store, found, allowSeveralBrokers: true, replacedRetentionMs, checkPresence: checkFromOutside(world) };
   return (nodeId) => startRetry.run("opening the metadata log", () => openClusterMetadata({ ...options, nodeId }));
 }
 
-/** Rejects when the broker itself has started meanwhile, which may be before anybody waits for it. */
+/** Returns a promise that rejects when this process is fenced, for example by a restart of the broker. Nobody has to await it. */
 export function watchFence(metadata: Pick<BrokerMetadata, "onFenced">): Promise<never> {
   const { promise, reject } = Promise.withResolvers<never>();
   promise.catch(() => undefined);

@@ -1,15 +1,13 @@
 /**
- * The checks before a WAL is given up: its broker does not run, and the WAL is not on this machine. A running broker would be fenced, and
- * would lose what it has acknowledged and not uploaded.
+ * The checks before a WAL is given up: its broker does not run, and the WAL is not on this machine.
+ * A running broker would be fenced, and would lose what it has acknowledged and not uploaded.
  *
- * | Finding                                                                        | Result                                           |
- * |--------------------------------------------------------------------------------|--------------------------------------------------|
- * | its process exists, its WAL is locked, or an address answers as that broker    | refused                                          |
- * | an address accepts connections and does not identify itself                    | refused, unless forced                           |
- * | the place of the WAL cannot be read                                            | refused, unless forced                           |
- * | no address can be reached, which a firewall or a changed address explains too  | refused if it writes to the bucket while watched |
+ * - The command fails if the broker's process exists, its WAL is locked, or one of its addresses responds as that broker.
+ * - Without `--force`, it fails if an address accepts connections and does not identify itself, or if the WAL's location cannot be read.
+ * - If no address can be reached, a firewall or a changed address may be the cause. The command then watches the metadata log, and fails if
+ *   the broker writes to it.
  *
- * From cluster format 6 on, such a broker is also suspected, which makes an idle one write.
+ * From cluster format 6 on, the command also logs a suspicion against an unreachable broker, which even an idle broker must respond to.
  */
 
 import { mistake } from "../base/trouble.ts";
@@ -30,24 +28,24 @@ export interface LivenessOptions {
   readonly config: Config;
   readonly world: World;
   readonly cluster: OpenedCluster;
-  /** The operator vouches for what cannot be checked. It never overrides a proof of life. */
+  /** True with `--force`, by which the operator vouches for what cannot be checked. It never overrides a proof that the broker runs. */
   readonly isForced: boolean;
-  /** What to do about a running broker. */
+  /** The advice that the error gives the operator if the broker turns out to be running. */
   readonly remedy: string;
 }
 
 const ANSWER_WITHIN_MS = 3_000;
-/** A broker that has acknowledged records commits an upload within upload.interval.ms, plus the time for the upload. */
+/** The time allowed for one upload. A broker that has acknowledged records commits them within upload.interval.ms plus this time. */
 const UPLOAD_MS = 2_000;
 const LONGEST_WATCH_MS = 30_000;
 const WATCH_STEP_MS = 500;
 
-/** All methods reject with a Trouble that has exit code 2. */
+/** Checks that a broker is dead and its WAL is lost. A check that fails rejects with a Trouble that has exit code 2. */
 export class Liveness {
   readonly #options: LivenessOptions;
   readonly #image: ClusterImage;
   readonly #wals: WalSearch;
-  /** Brokers that gave no sign of life, but whose end is not proven. */
+  /** The brokers that did not respond, but are not proven to be dead. */
   readonly #silent: BrokerState[] = [];
 
   constructor(options: LivenessOptions) {
@@ -94,7 +92,7 @@ export class Liveness {
     return kind === "free" || kind === "locked";
   }
 
-  /** A WAL that is there is better recovered. */
+  /** Rejects if the WAL is on this machine, because it should then be recovered and not given up. */
   async refusePresent(walId: string, nodeId: number): Promise<void> {
     const wal = await this.#wals.find(walId);
     if (wal.kind === "free" || wal.kind === "locked") {
@@ -107,7 +105,10 @@ export class Liveness {
     }
   }
 
-  /** After `refuseRunning`, and only before a change, because it waits for an upload interval. Every broker reaches the bucket. */
+  /**
+   * Rejects if a broker that `refuseRunning` could not reach still writes to the metadata log. A running broker reaches the bucket even
+   * from behind a firewall. The check waits for a whole upload interval, so call it only when a change is about to be made.
+   */
   async refuseWriting(): Promise<void> {
     const { config, world, cluster } = this.#options;
     if (this.#silent.length === 0) return;
@@ -122,7 +123,7 @@ export class Liveness {
         attempts++;
         return cluster.reach(cluster.image.slot + 1);
       });
-      // A living broker cannot write during an outage either, so the watch begins again after one.
+      // A retry means that the object store had an outage. A running broker could not write then either, so the watch starts over.
       if (attempts > 1) step = -1;
       for (const { nodeId, brokerEpoch, lastSequence } of this.#silent) {
         const now = cluster.image.getBroker(nodeId);

@@ -35,13 +35,13 @@ export interface TransactionAtGap extends StreamId {
   readonly firstOffset: number;
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** From the producer's last marker in the partition; -1 before the first. */
+  /** The coordinator epoch of the producer's last transaction marker in the partition, or -1 if there is no marker yet. */
   readonly coordinatorEpoch: number;
-  /** The transaction is open at this offset. */
+  /** The offset at which the partition's uploaded records end. The transaction is still open there. */
   readonly committedEndOffset: number;
-  /** null: no uploaded record of a coordinator names the producer. */
+  /** The id is null if no uploaded record of a transaction coordinator names the producer. */
   readonly transactionalId: string | null;
-  /** "undecided": the outcome is in a WAL that is not given up, or cannot be read now. */
+  /** The outcome is "undecided" if it may be in a WAL that is not given up, or if it cannot be read now. */
   readonly outcome: "commit" | "abort" | "undecided";
 }
 
@@ -49,7 +49,7 @@ export interface TransactionSearch {
   readonly config: Config;
   readonly world: World;
   readonly cluster: OpenedCluster;
-  /** The WALs that are given up. */
+  /** The ids of the lost WALs that the command gives up. */
   readonly walIds: readonly string[];
 }
 
@@ -62,10 +62,10 @@ interface Found {
 
 const NOBODY = -1;
 const PARALLEL_READS = 16;
-/** Bytes that were damaged on their way must not hide a transaction, or the proof of its commit. */
+/** A failed read is retried, so that bytes damaged in transit hide neither a transaction nor the proof of its commit. */
 const READ_TRIES = 3;
 
-/** A partition that cannot be read is logged and left out. */
+/** Lists the open transactions in the partitions of the lost WALs. A partition that cannot be read is logged and left out. */
 export async function listOpenTransactions(search: TransactionSearch): Promise<readonly TransactionAtGap[]> {
   const { image } = search.cluster;
   if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return [];
@@ -115,7 +115,7 @@ class TransactionFinder {
     const found: Found[] = [];
     await forEachAtOnce(waiting, PARALLEL_READS, async ({ topic, ...id }) => {
       for (const open of (await this.#read(id, async (log) => log.listOpenTransactions(), READ_TRIES)) ?? []) {
-        // A fork aborts what was open in its source, with or without a loss.
+        // A forked (cloned) topic aborts the transactions that were open in its source anyway, so the lost WAL does not affect them.
         if (open.firstOffset < (this.#ranges.getForkedEnd(id) ?? 0)) continue;
         found.push({ id, topic, open, history: new TransactionHistory({ ...open, topic, partition: id.partition }) });
       }
@@ -123,7 +123,10 @@ class TransactionFinder {
     return found;
   }
 
-  /** A history is final if the coordinator that knows its producer will never have more than what is uploaded. */
+  /**
+   * Fills the producers' histories from the logs of the transaction coordinators. A history is final if its coordinator's WAL is lost too,
+   * because that coordinator will never have more than what is uploaded.
+   */
   async #readCoordinators(histories: readonly TransactionHistory[]) {
     const { topicId, partitionCount } = this.#image.getTopic(TRANSACTIONS_TOPIC)!;
     const { blockCodecs } = this.#search.world;
@@ -161,7 +164,7 @@ class TransactionFinder {
     return this.#search.walIds.includes(this.#image.getPartitionState(topicId, partition)!.ownerWalId);
   }
 
-  /** With more than one try, `look` must have no side effects. */
+  /** Calls `look` with the partition's log, or returns undefined if it cannot be read. With retries, `look` must have no side effects. */
   async #read<Result>(id: StreamId, look: (log: PartitionLog) => Promise<Result>, tries = 1): Promise<Result | undefined> {
     try {
       return await this.#reader.inspect(id, this.#image.getPartition(id.topicId, id.partition)!, look);
@@ -179,7 +182,7 @@ class TransactionFinder {
   }
 }
 
-/** Storage needs a WAL. This one is in memory and stays empty. */
+/** Opens a reader of the partitions in the bucket. The storage layer requires a WAL, so it gets one in memory that stays empty. */
 async function openReader(search: TransactionSearch, image: ClusterImage, ranges: CommittedRangesPort, undo: Undo) {
   const { world, cluster } = search;
   const config = new LiveConfig(search.config);

@@ -1,6 +1,7 @@
 /**
- * Makes the recovery of a failed broker release the WAL during an outage of the object store. It cannot finish then, and the broker needs
- * its WAL if it restarts. Slow uploads do not tell an outage from a large backlog, so a small probe object is written meanwhile.
+ * Makes the recovery of a failed broker release the WAL during an outage of the object store. The recovery cannot finish then, and the
+ * broker needs its WAL if it restarts. Slow uploads may also mean a large backlog, so the outage is detected by writing a small test
+ * object.
  */
 
 import type { TimerHandle } from "../base/clock.ts";
@@ -12,9 +13,12 @@ import { probeConditionalWrites } from "../objectstore/probe-store.ts";
 
 export const STORE_STALLED = "store-stalled";
 
-/** Most evacuations have ended before the first probe. */
+/** The interval between test writes to the object store. Most failovers have finished before the first one. */
 const PROBE_EVERY_MS = 2_000;
-/** Well below the default of `drain.timeout.ms`, which is how long a start waits for its WAL. */
+/**
+ * The WAL is released after this long without a successful write. A starting broker waits `drain.timeout.ms` for its WAL, and this is well
+ * below the default of that setting.
+ */
 const OUTAGE_MS = 15_000;
 
 export class OutageWatch {
@@ -25,7 +29,7 @@ export class OutageWatch {
   readonly #tasks: PeriodicTasks;
   #limit: TimerHandle | undefined;
 
-  /** `store`: the cluster's folder. */
+  /** `store` is the object store, scoped to the cluster's prefix. */
   constructor(store: ObjectStore, world: Pick<World, "clock" | "random" | "onBug">) {
     this.#store = store;
     this.#world = world;
@@ -35,12 +39,12 @@ export class OutageWatch {
     this.#tasks.every(PROBE_EVERY_MS, () => this.#probe());
   }
 
-  /** Aborts with Trouble STORE_STALLED. */
+  /** This signal aborts with Trouble STORE_STALLED when the object store has accepted no write for 15 s. */
   get signal(): AbortSignal {
     return this.#outage.signal;
   }
 
-  /** Rejects at the same moment. */
+  /** This promise rejects with Trouble STORE_STALLED when the object store has accepted no write for 15 s. */
   get stalled(): Promise<never> {
     return this.#stalled.promise;
   }

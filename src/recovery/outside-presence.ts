@@ -1,8 +1,8 @@
 /**
- * Tells whether a broker is alive and may receive partitions, for recovery commands, which have no connections to the brokers.
+ * Tells whether a broker is alive and may receive partitions. It serves the recovery commands, which have no connections to the brokers.
  *
- * A process that can be seen on this machine is looked at. Any other one must complete a TLS handshake at its `peer.listener` with the
- * certificate of its registration. Only that very process can, and only while it runs. The connection is closed at once.
+ * For a broker on this machine, the state of its process decides. Any other broker must complete a TLS handshake at its `peer.listener`,
+ * with the certificate that it registered. Only the registered process can do that, and only while it runs.
  */
 
 import type { Clock } from "../base/clock.ts";
@@ -17,7 +17,7 @@ const IGNORED = { data: () => {}, drained: () => {}, ended: () => {} };
 export function checkFromOutside(world: Pick<World, "neighbours" | "makePeerTransport" | "clock">): CheckPresence {
   const { neighbours, clock } = world;
   let transport: Pick<PeerTransport, "connect"> | undefined;
-  /** By fingerprint. An evacuation hands over in several waves, and only the first one waits for a silent broker. */
+  /** The certificate fingerprints of the brokers that did not respond. A failover asks several times, and waits for each only once. */
   const missed = new Set<string>();
 
   return async (_broker, member) => {
@@ -33,7 +33,7 @@ export function checkFromOutside(world: Pick<World, "neighbours" | "makePeerTran
   };
 }
 
-/** Whether the process with that certificate answers at its peer listener. */
+/** Whether the broker completes a TLS handshake at its peer listener in time, with the certificate that it registered. */
 export function shakeHands(
   transport: Pick<PeerTransport, "connect">,
   listener: PeerListener,

@@ -5,10 +5,13 @@ import type { World } from "../broker/world.ts";
 import type { PageRepair } from "../controller/changes.ts";
 import { findCluster } from "./existing-cluster.ts";
 
-/** The slot names its writer as the controller. No broker answers under this id, so the next one with a change takes over. */
+/**
+ * The repair writes a metadata log entry, which makes this node id the controller. No broker responds under this id, so the next broker
+ * with a change becomes the controller.
+ */
 const OUTSIDER_NODE_ID = 2 ** 31 - 1;
 
-/** Rejects with a Trouble. `askedId`: as in `findCluster`. */
+/** Writes the repairs to the metadata log. `askedId` is the setting `cluster.id`, which must match the bucket. Rejects with a Trouble. */
 export async function repairPages(world: World, repairs: readonly PageRepair[], askedId: string | undefined): Promise<void> {
   const undo = new Undo();
   try {

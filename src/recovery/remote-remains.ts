@@ -1,8 +1,9 @@
 /**
- * Checks whether a WAL still has a remote replica, before `weir wal abandon` gives it up. With a replica in a bucket or on a running
- * broker, the WAL is not lost, and is recovered instead.
+ * Checks whether a WAL still has a remote replica, before `weir wal abandon` gives it up.
+ * With a replica in a bucket or on a running broker, the WAL is not lost, and is recovered instead.
  *
- * `--force` gives such a WAL up only after a takeover has been tried, because then some of its records cannot be recovered.
+ * `--force` gives up a WAL with a readable replica in a bucket only after a failover has been tried. A failover that has failed shows that
+ * some of the records cannot be recovered.
  */
 import { mistake, Trouble } from "../base/trouble.ts";
 import { Undo } from "../broker/undo.ts";
@@ -16,11 +17,11 @@ import { describeSide } from "../storage/wal/sides/wal-side.ts";
 import { checkFromOutside } from "./outside-presence.ts";
 import { reachBucket } from "./wal-sources.ts";
 
-/** A WAL that an evacuation recovers without its machine. */
+/** A WAL that can be recovered from its remote replica, although its machine is lost. */
 export interface RecoverableWal {
   readonly walId: string;
   readonly nodeId: number;
-  /** For people. */
+  /** Where the remote replica is, in words for the command's output. */
   readonly side: string;
 }
 
@@ -31,7 +32,10 @@ export interface RemainsStep {
   readonly isForced: boolean;
 }
 
-/** Undefined: the WAL may be given up. Rejects with a Trouble if its holder runs, or if its bucket does not answer. */
+/**
+ * Looks for a remote replica from which the WAL can be recovered. Returns undefined if the WAL may be given up. Rejects with a Trouble if
+ * the replica is on a running broker, or if its bucket does not respond.
+ */
 export async function findRecoverable(step: RemainsStep, walId: string): Promise<RecoverableWal | undefined> {
   const { config, world, cluster, isForced } = step;
   const { image } = cluster;
@@ -49,7 +53,7 @@ export async function findRecoverable(step: RemainsStep, walId: string): Promise
       world.logger.warn("broker.keeps-copies", message, { walIds: walId });
       return undefined;
     }
-    // A holder that has come back with a blank volume has no copy, and only its log says so.
+    // The broker that stored the replica may have restarted with a blank volume. Only its own log output shows that, so --force decides.
     if (isForced) return undefined;
     const remedy = `wait for its takeover; if the log of broker ${holder.nodeId} says that the replica is gone or damaged, use --force`;
     throw mistake("wal-present", `WAL ${walId} is not lost: broker ${holder.nodeId} runs and stores its replica`, remedy);

@@ -1,4 +1,4 @@
-/** Finds the remote replica of a failed broker's WAL: in its bucket, on the recovering broker's device, or uploaded by another broker. */
+/** Finds the remote replica of a failed broker's WAL. It is in a bucket, on this machine's device, or was uploaded by another broker. */
 import { Trouble } from "../base/trouble.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import type { EvacuationOrder } from "../machine/evacuation-order.ts";
@@ -13,7 +13,7 @@ export interface RemoteStep extends SourceStep {
 }
 
 export class RemoteSources {
-  /** Why a place could not be reached. */
+  /** The latest error from an attempt to open the remote replica. */
   trouble: Trouble | undefined;
   readonly #step: RemoteStep;
   readonly #remoteWal: RemoteWal;
@@ -24,12 +24,12 @@ export class RemoteSources {
     this.#remoteWal = remoteWal;
   }
 
-  /** Its bucket has answered that the side is not there. */
+  /** Whether the replica belongs in a bucket, and that bucket has responded that the replica does not exist. */
   get isGone(): boolean {
     return this.#remoteWal.side.place.kind === "bucket" && this.trouble !== undefined && isSideGone(this.trouble);
   }
 
-  /** Returns the sources that have not been reached before. */
+  /** Tries every location of the remote replica, and returns the copies that no earlier call has returned. */
   async reachMore(): Promise<readonly WalSource[]> {
     const step = this.#step;
     const { walId, side, attempt } = this.#remoteWal;

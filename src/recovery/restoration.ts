@@ -1,6 +1,7 @@
 /**
- * Gives a cluster back whose machines are lost: `weir restore`. The object store has everything that was uploaded. Each WAL that is lost is
- * abandoned (`abandonment.ts`), and each broker signs off, so that the next broker that starts, on any machine, gets all partitions.
+ * `weir restore`: brings back a cluster that has lost all its machines. The object store has everything that was uploaded.
+ * Each lost WAL is abandoned (`abandonment.ts`), and each broker is recorded as stopped. The next broker that starts, on any machine, then
+ * gets all partitions.
  */
 import { Trouble } from "../base/trouble.ts";
 import { getAskedId } from "../broker/start/asked-id-check.ts";
@@ -27,9 +28,9 @@ export interface LostWal {
 
 export interface ClusterLoss {
   readonly clusterId: string;
-  /** Empty: nothing is lost. */
+  /** The WALs that the restore gives up. If the list is empty, no record is lost. */
   readonly wals: readonly LostWal[];
-  /** They are evacuated from their remote sides. */
+  /** The WALs that are recovered from their remote replicas, without any loss. */
   readonly recoverable: readonly RecoverableWal[];
   readonly transactions: readonly TransactionAtGap[];
 }
@@ -37,8 +38,9 @@ export interface ClusterLoss {
 const REMEDY = "to continue without the write-ahead log of one broker, use `weir wal abandon`; to restore, stop all brokers first";
 
 /**
- * `accept` is asked before anything is changed; false: nothing is. Rejects with a Trouble, also when a broker is alive or its WAL is on
- * this machine. `isForced`: as in `LivenessOptions`.
+ * Restores the cluster. `accept` is shown what would be lost, and nothing is changed if it returns false.
+ * Rejects with a Trouble, for example when a broker is alive or its WAL is on this machine.
+ * `isForced` is `--force`, which skips the checks that cannot tell whether a broker or its WAL still exists.
  */
 export async function restoreCluster(
   config: Config,
@@ -56,10 +58,10 @@ export async function restoreCluster(
     const transactions = await listOpenTransactions({ config, world, cluster, walIds: wals.map(({ walId }) => walId) });
     if (!accept({ clusterId: image.clusterId, wals, recoverable, transactions })) return;
     await liveness.refuseWriting();
-    // Each of them may wait for the response to a suspicion.
+    // The recoveries run in parallel, because each may wait 10 s for its broker to show a sign of life.
     const evacuations = await Promise.allSettled(recoverable.map(({ nodeId }) => evacuate(config, world, { nodeId })));
     for (const evacuation of evacuations) if (evacuation.status === "rejected") throw evacuation.reason;
-    // Under the first cluster format, an older registration can be renewed only when the newest one has signed off.
+    // The newest broker comes first. In cluster format 1, an older broker can register again only after the newest one has stopped.
     const brokers = image.brokers().toSorted((left, right) => right.brokerEpoch - left.brokerEpoch);
     const troubles: Trouble[] = [];
     for (const { nodeId, brokerEpoch } of brokers) {
@@ -97,7 +99,7 @@ async function findLostWals(step: RemainsStep, liveness: Liveness): Promise<Pick
         continue;
       }
       const partitions = listPartitions(image, walId);
-      // A start without the lost WAL made it, and nothing is in it.
+      // This WAL is empty and need not be given up. The broker created it when it was started without its lost WAL.
       if (partitions.length === 0 && (await liveness.isPresent(walId))) continue;
       await liveness.refusePresent(walId, nodeId);
       wals.push({ walId, nodeId, partitions });
@@ -106,7 +108,10 @@ async function findLostWals(step: RemainsStep, liveness: Liveness): Promise<Pick
   return { wals, recoverable };
 }
 
-/** Those with records that may be in no other place, and that of a broker that has not signed off. */
+/**
+ * Lists the broker's WALs that a restore must deal with. These may have records that exist nowhere else, or belong to a broker that has not
+ * recorded a clean stop.
+ */
 function listUnreleased(image: ClusterImage, broker: BrokerState): readonly string[] {
   const isNeeded = (walId: string): boolean => {
     if (isInUse(image.getRemoteWal(walId))) return true;

@@ -1,8 +1,13 @@
 /**
- * Reads a failed broker's WAL from all replicas (*sides*) that can be reached. None is trusted alone if another may have more records.
+ * Reads a failed broker's WAL from all replicas (*sides*) that can be reached. No replica is trusted alone if another may have more.
  *
- * The end of a WAL is known if a side has noted it, or if both the device and the remote side were read. A fence in a bucket notes it,
- * and so does a holder that closes its replica. Otherwise it is assumed: the last commits may be damaged, or the volume may be a snapshot.
+ * The end of a WAL is *known* in these cases:
+ * - The replica is in a bucket, where the object that fences the writer marks the end.
+ * - The broker that stores the replica has closed it, and has written the end into its header.
+ * - Both the failed broker's device and the remote replica were read.
+ *
+ * Otherwise the end is only *assumed*. For example, a device ends with commit 7. It may be an old snapshot of the volume, or commit 8 may
+ * have been acknowledged and damaged later.
  */
 import { Trouble } from "../base/trouble.ts";
 import type { World } from "../broker/world.ts";
@@ -24,14 +29,14 @@ interface FailedSurvey {
 
 export interface SealStep {
   readonly world: World;
-  /** The owner may run, so its remote side must reject it. */
+  /** True if the WAL's broker may still run. The remote replica must then be closed to its writes, or the attempt fails. */
   readonly mustSeal: boolean;
-  /** A side that cannot be read now fails the attempt, because the next one may read it. */
+  /** If true, a replica that is temporarily unreadable fails this attempt, because the next attempt may be able to read it. */
   readonly isPatient: boolean;
 }
 
 export interface Surveys {
-  /** Without old snapshots, which tell nothing. */
+  /** The replicas that could be read. An outdated snapshot of a volume counts as failed, because it says nothing about the WAL's end. */
   readonly read: readonly SourceSurvey[];
   readonly failed: readonly FailedSurvey[];
 }
@@ -41,7 +46,7 @@ export interface SealedWal {
   readonly isEndKnown: boolean;
 }
 
-/** Seals each source, and reads it. */
+/** Closes each replica of the WAL to writes, and scans it from the position `from`. */
 export async function surveySources(sources: readonly WalSource[], from: WalPosition, world: World): Promise<Surveys> {
   const survey = async (source: WalSource): Promise<SourceSurvey | FailedSurvey> => {
     try {
@@ -63,7 +68,7 @@ export function isEndKnown(sources: readonly WalSource[]): boolean {
   return sources.some(({ notesEnd, isMoved }) => notesEnd && isMoved !== true) || (has("device") && has("side"));
 }
 
-/** After the fence. Rejects with a Trouble. */
+/** Closes the WAL's replicas to writes, and combines them into one device. The broker must be fenced first. Rejects with a Trouble. */
 export async function sealSources(sources: readonly WalSource[], from: WalPosition, step: SealStep): Promise<SealedWal> {
   const { world, mustSeal, isPatient } = step;
   if (sources.length === 1) return { device: await sources[0]!.seal(from), isEndKnown: isEndKnown(sources) };
@@ -82,7 +87,10 @@ export async function sealSources(sources: readonly WalSource[], from: WalPositi
   return { device: await combineSides(read, from, world), isEndKnown: isKnown };
 }
 
-/** Sides also differ by the commits that were in flight. No commit proves a release of those. */
+/**
+ * Warns of each replica that is damaged or outdated. Replicas may also differ by the commits that were in flight at the failure. That is
+ * normal and is not reported, because no later commit shows that those were acknowledged.
+ */
 function reportDifferences(surveys: readonly SideSurvey[], { logger }: World): void {
   const releasedLsn = Math.max(...surveys.map(({ scan }) => scan.releasedLsn));
   const endLsn = Math.max(...surveys.map(({ scan }) => scan.end.lsn));

@@ -1,15 +1,13 @@
 /**
- * Makes a failover wait for the second replica of a WAL, if the first one may lack its end (`side-reading.ts`). The wait comes before the
- * broker is fenced. Machines that have lost power together return one after the other.
+ * Makes a failover wait for the second replica (*side*) of a WAL, if the first one may lack the newest records (`side-reading.ts`).
+ * Machines that have lost power together return one after the other. The wait comes before the broker is fenced.
  *
- * | What it has                                                     | It waits for            |
- * |-----------------------------------------------------------------|-------------------------|
- * | a side that ends with remains of a commit                       | `takeover.side.wait.ms` |
- * | a side that ends cleanly, as an old snapshot does too           | `takeover.side.wait.ms` |
- * | the same, if the other side's broker has gone on without it     | 10 s                    |
- * | an end that an earlier attempt has assumed already              | nothing                 |
+ * - If the available replica ends with a torn or damaged commit, the failover waits for `takeover.side.wait.ms`.
+ * - If it ends cleanly, the wait is the same, because an old snapshot of a volume ends cleanly too.
+ * - If it ends cleanly and the other replica is not expected to return, the wait is at most 10 s.
+ * - If an earlier attempt has already assumed the same end, there is no wait.
  *
- * What a side has more when it returns later is rescued (`controller/gc/rescue.ts`).
+ * If the other replica returns later with more records, those are saved for the operator (`controller/gc/rescue.ts`).
  */
 import { isRunning } from "../metadata/broker-status.ts";
 import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";
@@ -22,18 +20,18 @@ import type { WalSource } from "./wal-sources.ts";
 
 export interface SideWaitStep extends RemoteStep {
   readonly remoteWal: RemoteWal;
-  /** `takeover.side.wait.ms` */
+  /** The longest wait for the WAL's other replica, from `takeover.side.wait.ms`. */
   readonly mostMs: number;
-  /** Returns the sources that have not been reached before. */
+  /** Tries the WAL's remote replica again, and returns the copies that no earlier call has returned. */
   readonly reachMore: () => Promise<readonly WalSource[]>;
-  /** Pauses and follows the log. Rejects if another process has begun the takeover. */
+  /** Waits while it follows the metadata log. Rejects if another process has begun the failover meanwhile. */
   readonly pause: (forMs: number) => Promise<void>;
 }
 
 const GIVEN_UP_WAIT_MS = 10_000;
 const POLL_MS = 500;
 
-/** Returns the sources that can be read, at least one. Rejects with the Trouble of a source if there is none. */
+/** Waits for the WAL's other replica if necessary, and returns the readable replicas. If there is none, it rejects with the read error. */
 export async function awaitOtherSide(reached: readonly WalSource[], step: SideWaitStep): Promise<readonly WalSource[]> {
   if (reached.some(({ notesEnd }) => notesEnd)) return reached;
   const { world, remoteWal, mostMs } = step;
@@ -74,8 +72,11 @@ async function wasAssumed(read: readonly SourceSurvey[], { cluster, remoteWal }:
 }
 
 /**
- * A holder that has started again since has uploaded its replica before registering, or has none. Without the device, only a recovering
- * broker expects it. Anybody else is the broker itself on another volume, or an operator's command.
+ * Whether the missing replica of the WAL is unlikely to return.
+ * - If the remote replica is missing, that is so when the broker that stored it has restarted. Such a broker uploads its replicas before it
+ *   registers, so it has none left.
+ * - If the device is missing, that is so unless another broker has ordered this failover. The caller is then the failed broker itself on a
+ *   new volume, or an operator's command.
  */
 function isOtherSideGivenUp({ cluster: { image }, remoteWal, order }: SideWaitStep, hasDevice: boolean): boolean {
   if (!hasDevice) return order.verdict === undefined;

@@ -1,6 +1,7 @@
 /**
- * Follows the metadata log in a standby process, so that the next failover starts fast. It reads only when it is notified of a new entry,
- * so an idle cluster costs nothing more. What it has read decides nothing: the failover reads the log to its end first.
+ * Follows the metadata log in a standby process, so that the next failover starts fast.
+ * The process reads only when it is told of a new entry, so it costs nothing in an idle cluster.
+ * It may lag behind without harm, because a failover first reads the log to its end.
  */
 import { Trouble } from "../base/trouble.ts";
 import { Undo } from "../broker/undo.ts";
@@ -21,12 +22,12 @@ export class Standby {
     this.#world = world;
   }
 
-  /** False: the process was started for its evacuation, and did not stand by. */
+  /** Whether this process has waited as a standby. It is false if the process was started only when the failover began. */
   get hasFollowed(): boolean {
     return this.#hasFollowed;
   }
 
-  /** What cannot be read now is left to the next call. */
+  /** Reads the metadata log up to the entry `slot`. If a read fails, the next call tries again. */
   follow(slot: number): Promise<void> {
     this.#hasFollowed = true;
     this.#reading ??= this.#reach(slot).finally(() => {
@@ -35,7 +36,7 @@ export class Standby {
     return this.#reading;
   }
 
-  /** The cluster as it is now, once. Rejects with a Trouble. */
+  /** Reads the metadata log to its end, and opens the cluster under that node id. Call it only once. Rejects with a Trouble. */
   async openAs(nodeId: number): Promise<OpenedCluster> {
     await this.#reading;
     const cluster = this.#cluster;
@@ -57,7 +58,7 @@ export class Standby {
   }
 
   async #open(nodeId: number): Promise<OpenedCluster> {
-    // The store of an attempt that has failed.
+    // An earlier attempt that failed may have left its object store open, so that one is closed first.
     await this.#undo.run();
     return (await findCluster(this.#world, this.#undo))(nodeId);
   }

@@ -1,10 +1,12 @@
 /**
- * The first step of a failover: decides from where the failed broker's WAL is read, and proves that the broker may be fenced.
+ * The first step of a failover: decides from where the failed broker's WAL is read, and establishes that the broker may be fenced.
  *
- * | WAL                | Read from                      | The broker may be fenced because                            |
- * |--------------------|--------------------------------|-------------------------------------------------------------|
- * | device only        | the device                     | the device's lock is free                                   |
- * | with a remote side | every side that can be reached | of a recovering broker's verdict, a free lock, or an open suspicion |
+ * A WAL without a remote replica is read from its device. Its broker may be fenced if the device's lock is free.
+ *
+ * A WAL with a remote replica (*side*) is read from every replica that can be reached. Its broker may be fenced in three cases:
+ * - The broker that ordered this failover has found it dead (the *verdict*).
+ * - The lock of its device is free.
+ * - It has not responded in time to a *suspicion*, which is a metadata log entry that asks it for a sign of life.
  */
 import { mistake, Trouble } from "../base/trouble.ts";
 import { askListeners } from "../broker/start/peer-check.ts";
@@ -21,40 +23,49 @@ import { awaitOtherSide } from "./side-wait.ts";
 import { reachDevice, reachNothing, type WalSource } from "./wal-sources.ts";
 
 export interface TakeoverPlan {
-  /** At least one. A device comes first. */
+  /** The replicas from which the WAL is read. There is at least one. If the broker's own device is among them, it comes first. */
   readonly sources: readonly WalSource[];
-  /** Undefined for a device-only WAL. */
+  /** What the controller checks before it fences the broker. It is undefined for a WAL without a remote replica. */
   readonly claim: TakeoverClaim | undefined;
 }
 
 export interface PlanStep extends RemoteStep {
   readonly machineId: string;
-  /** The epoch of this process's own attempt before this one. */
+  /** The broker epoch under which this process registered in its previous attempt, if there was one. */
   readonly ownEpoch: number | undefined;
-  /** `takeover.side.wait.ms` */
+  /** The longest wait for the WAL's other replica, from `takeover.side.wait.ms`. */
   readonly sideWaitMs: number;
-  /** Called during a wait for a side, so that a recovering broker does not take this process for stalled. */
+  /** Called repeatedly during the wait for a WAL replica, so that the parent broker does not kill this process as stalled. */
   readonly onWaiting: () => void;
 }
 
-/** The code of the Trouble for a broker that lives. It is the one of a lock that is held. */
+/** The error code for a broker that turns out to be alive. It is the same code as for a WAL device that another process has locked. */
 export const BROKER_LIVES = "wal-device-busy";
 
-/** A process that has never reached the suspect gives it so long to answer. A lone broker reads the log only every 4 s. */
+/**
+ * How long a suspected broker has to respond when the suspecting process has never been connected to it. The time is long because a broker
+ * that is alone in its cluster reads the metadata log only every 4 s.
+ */
 export const STRANGER_WAIT_MS = 10_000;
-/** The process that has the device waits no longer for another attempt. Only one has it, so two cannot keep replacing each other. */
+/**
+ * A process that has locked the WAL's device waits at most this long for another process's failover that makes no progress. Only one
+ * process can have the lock, so two cannot keep replacing each other.
+ */
 const DEVICE_PATIENCE_MS = 10_000;
 const LISTENER_WAIT_MS = 1_500;
 const POLL_MS = 100;
 
-/** Rejects with a Trouble: BROKER_LIVES, REGISTRATION_CHANGED when the plan must be made again, or why the WAL cannot be reached. */
+/**
+ * Opens the failed broker's WAL, and establishes that the broker may be fenced. Rejects with a Trouble: BROKER_LIVES if the broker is
+ * alive, REGISTRATION_CHANGED if the plan must be made again, or the reason why the WAL cannot be reached.
+ */
 export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const { image, broker, order } = step;
   const remoteWal = image.getRemoteWal(broker.walId);
   const devicePlace = findDevicePlace(step);
   if (remoteWal === undefined) {
     if (devicePlace === undefined) throw unreachable(step, image.getMember(broker.nodeId)?.walPlace ?? "place unknown");
-    // Before the lock, which would hold up a broker that is just starting.
+    // The broker is checked before its device is locked, because the lock would hold up a broker that is just starting.
     if (order.doubtsDevice === true && mayRun(step)) await refuseLiving(step);
     return { sources: [await reachDevice(step, devicePlace)], claim: undefined };
   }
@@ -74,7 +85,7 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const pause = (forMs: number): Promise<void> => watchLog(step, () => forMs).then(step.onWaiting);
   const mostMs = remote.isGone && device !== undefined ? 0 : step.sideWaitMs;
   const sources = await awaitOtherSide(reached, { ...step, remoteWal, mostMs, reachMore: () => remote.reachMore(), pause });
-  // The controller rejects the claim of a side if the log lists another one by then.
+  // The controller rejects this claim if the broker has switched to another remote replica in the meantime.
   return { sources, claim: { source: sources.at(-1)!.claim, suspicionSlot, recoveringBroker: order.verdict?.recoveringBroker } };
 }
 
@@ -83,7 +94,10 @@ function findDevicePlace({ image, broker, order, machineId }: PlanStep): string 
   return order.devicePlace ?? (member !== undefined && isWalReachable(member, machineId) ? member.walPlace : undefined);
 }
 
-/** A recovering broker may take over a process that holds its lock, such as a stopped one. */
+/**
+ * Locks the WAL's device, or returns undefined. A held lock is an error, unless another broker has ordered this failover. That broker may
+ * fail over a process that still holds its lock, such as a suspended one.
+ */
 async function tryReachDevice(step: PlanStep, place: string): Promise<WalSource | undefined> {
   try {
     return await reachDevice(step, place);
@@ -98,16 +112,19 @@ function mayRun({ world, image, broker }: PlanStep): boolean {
   return isRunning(broker) && (member === undefined || world.neighbours.readCondition(member) !== "gone");
 }
 
-/** An attempt that is under way comes first. */
+/** Waits for as long as another process's attempt at this failover makes progress. */
 async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice: boolean): Promise<void> {
-  // An attempt without a recovering broker was that of an earlier start on this device, and would still have its lock.
+  // An attempt that no other broker ordered came from an earlier start on this device. That process has ended, because the lock was free.
   if (attempt === undefined || isGivenUp(attempt, step.broker) || (hasDevice && attempt.recoveringBroker === undefined)) return;
   const mostMs = hasDevice ? DEVICE_PATIENCE_MS : Number.POSITIVE_INFINITY;
   const getBroker = (nodeId: number) => step.cluster.image.getBroker(nodeId);
   await watchLog(step, () => Math.min(mostMs, getAttemptTimeoutMs(attempt, getBroker)));
 }
 
-/** For a device-only WAL. An older cluster format has no suspicions, so only the broker's listeners can be asked there. */
+/**
+ * Rejects if the broker of a WAL without a remote replica is alive. It tries the broker's listeners. From cluster format 6 on, it also asks
+ * for a sign of life through the metadata log.
+ */
 async function refuseLiving(step: PlanStep): Promise<void> {
   const { world, image, broker } = step;
   const findings = await askListeners({ clusterId: image.clusterId, ...broker }, world, LISTENER_WAIT_MS);
@@ -115,7 +132,10 @@ async function refuseLiving(step: PlanStep): Promise<void> {
   if (allows(image, "sides")) await suspectAndWait(step);
 }
 
-/** Returns the slot of the suspicion that has stayed open. */
+/**
+ * Asks the broker for a sign of life through the metadata log (a suspicion), and waits 10 s. Returns the number of that log entry if the
+ * broker stays silent, and rejects if it responds.
+ */
 async function suspectAndWait(step: PlanStep): Promise<number> {
   const { world, cluster, broker } = step;
   const { nodeId, brokerEpoch } = broker;
@@ -136,7 +156,7 @@ function alive(nodeId: number, proof: string): Trouble {
   );
 }
 
-/** Resolves when the log has shown no request of the broker for `getWaitMs()`. Rejects if its registration has changed or ended. */
+/** Resolves when the broker has written nothing to the metadata log for `getWaitMs()`. Rejects if its registration changes or ends. */
 async function watchLog({ world, cluster, broker }: PlanStep, getWaitMs: () => number): Promise<void> {
   const { clock } = world;
   let [sinceMs, { lastSequence }] = [clock.monotonicMs(), broker];

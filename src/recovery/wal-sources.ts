@@ -1,9 +1,10 @@
 /**
- * The places from which a failover can read a WAL: its device, or a replica in a bucket or on the recovering broker. A source is reached
- * before the broker is fenced, and closed to writes (*sealed*) after the fence is in the metadata log. Every kind then looks like a device.
+ * The places from which a failover can read a WAL: its device, or a replica in a bucket or on the broker that runs the failover.
+ * A source is opened before the broker is fenced. It is closed to writes (*sealed*) after the fence is in the metadata log. Every kind of
+ * source is then read like a device.
  *
- * A place without the WAL's header is unreachable, never empty. A WAL needs no place only if the log never saw it
- * opened, or if no partition depends on it.
+ * A place without the WAL's header counts as unreachable, never as an empty WAL. Otherwise a wrong path would lose acknowledged records.
+ * A failover needs no source only if the WAL was never opened, or if no partition depends on it.
  */
 import { keepTrouble, mistake, nonRetryable, Trouble } from "../base/trouble.ts";
 import type { Undo } from "../broker/undo.ts";
@@ -30,14 +31,23 @@ import type { WalDevice } from "../storage/wal/wal-device.ts";
 import { hasRemoteSide, type WalHeader } from "../storage/wal/wal-format.ts";
 
 export interface WalSource {
-  /** The controller compares it with the log. */
+  /** Names the replica that is read. The controller checks that the metadata log still lists this replica for the WAL. */
   readonly claim: TakeoverSource;
   readonly header: WalHeader;
-  /** Its seal finds where the side ends. Sealing any other source changes nothing, so that one may be read before the fence. */
+  /**
+   * True if sealing this replica establishes where the WAL ends. Sealing any other source changes nothing, so such a source may be read
+   * before the broker is fenced.
+   */
   readonly notesEnd: boolean;
-  /** It was found at another address than the log names, so it may be a copy of the bucket that lacks the last objects. */
+  /**
+   * True if the replica was found at another address than the metadata log names. That may be a copy of the bucket that lacks the last
+   * objects.
+   */
   readonly isMoved?: boolean;
-  /** `from`: the committed position in the image of the fence. Rejects with a Trouble. */
+  /**
+   * Closes the replica to writes, and returns it as a device. `from` is the position up to which the WAL was uploaded when its broker was
+   * fenced. Rejects with a Trouble.
+   */
   seal(from: WalPosition): Promise<WalDevice>;
 }
 
@@ -45,17 +55,23 @@ export interface SourceStep {
   readonly config: Config;
   readonly world: World;
   readonly image: ClusterImage;
-  /** The registration whose WAL is wanted. */
+  /** The failed broker, whose WAL is to be read. */
   readonly broker: BrokerState;
-  /** Closes what was opened. */
+  /** Collects the devices and stores that are opened, and closes them when the attempt ends. */
   readonly undo: Undo;
 }
 
 const EMPTY_SIDE_BYTES = 16 * 1024 ** 2;
-/** A bucket that is lost with its zone is silent. It is asked again, and the device may do without it. */
+/**
+ * A bucket whose zone is down never responds, so the read has a short deadline. The read is retried later, and the WAL's device may be
+ * enough without the bucket.
+ */
 const OTHER_BUCKET_CALL = { deadlineMs: 5_000 };
 
-/** Locks the device, which proves that its broker has ended. Rejects with a Trouble, "wal-device-busy" when the broker is alive. */
+/**
+ * Opens and locks the WAL's device, which proves that its broker has stopped. Rejects with Trouble "wal-device-busy" if the broker is
+ * alive, and with "wal-foreign" if the device holds another WAL.
+ */
 export async function reachDevice({ world, image, broker, undo }: SourceStep, place: string): Promise<WalSource> {
   const { nodeId, walId } = broker;
   const remote = await findRemoteWalTrouble(nodeId, { walPlace: place }, world);
@@ -73,7 +89,10 @@ export async function reachDevice({ world, image, broker, undo }: SourceStep, pl
   );
 }
 
-/** The address in the log comes first, because a broker that still runs writes there. Rejects with a Trouble. */
+/**
+ * Opens the WAL's replica in a bucket. The address in the metadata log is tried before a newer one from the settings, because a broker that
+ * still runs writes to the logged address. Rejects with a Trouble.
+ */
 export async function reachBucket(step: SourceStep, sideNumber: number, storePlace: string): Promise<WalSource> {
   const source = await reachAddress(step, sideNumber, storePlace).catch(keepTrouble);
   if (!(source instanceof Trouble)) return source;
@@ -86,7 +105,7 @@ export async function reachBucket(step: SourceStep, sideNumber: number, storePla
   return { ...moved, isMoved: true };
 }
 
-/** The bucket has answered that the side is not there. */
+/** Whether the error says that the WAL's replica or its bucket does not exist, as opposed to being unavailable. */
 export function isSideGone({ code }: Trouble): boolean {
   return code === "wal-not-reachable" || code === "store-no-bucket";
 }
@@ -100,7 +119,10 @@ async function reachAddress({ world, image, broker, undo }: SourceStep, sideNumb
   return { claim: { kind: "side", number: sideNumber }, header, notesEnd: true, seal: (from) => side.seal(from) };
 }
 
-/** The holder keeps the lock of its device, and writes nothing to this region any more. */
+/**
+ * Opens the WAL's replica on the device of the broker that stores it. The device is opened read-only, because that broker keeps its lock.
+ * That broker no longer writes to the replica.
+ */
 export async function reachReplica({ world, broker, undo }: Omit<SourceStep, "config">, copy: SealedReplica): Promise<WalSource> {
   const { devicePlace, offsetBytes, sideNumber } = copy;
   const device = closeOnce(await world.openWalDevice(parseWal(devicePlace, "the holder"), { isReadOnly: true }), undo);
@@ -118,7 +140,7 @@ export async function reachReplica({ world, broker, undo }: Omit<SourceStep, "co
   return showReplica(new SealedSide(region, header, world.crc32c), sideNumber);
 }
 
-/** `store`: the cluster's folder. */
+/** Opens a WAL replica that another broker has uploaded to the bucket. `store` is scoped to the cluster's prefix. */
 export async function reachUploadedReplica(
   { crc32c }: World,
   store: ObjectStore,
@@ -133,7 +155,7 @@ function showReplica(side: SealedSide, number: number): WalSource {
   return { claim: { kind: "side", number }, header, notesEnd: header.side?.endLsn !== undefined, seal: async () => side };
 }
 
-/** For a WAL without records that anybody needs. An empty side in memory stands for it. */
+/** Returns an empty replica in memory. It stands in for a WAL that was never opened, or on which no partition depends. */
 export async function reachNothing({ world, broker }: Pick<SourceStep, "world" | "broker">): Promise<WalSource> {
   const device = new MemoryWalDevice(EMPTY_SIDE_BYTES);
   const header = await formatWal(device, world.crc32c, world.random, { walId: broker.walId, regionBlocks: 0 });
@@ -141,7 +163,7 @@ export async function reachNothing({ world, broker }: Pick<SourceStep, "world" |
   return { claim: { kind: "none" }, header, notesEnd: true, seal };
 }
 
-/** Whichever comes first closes the device: the WAL that is opened on it, or the end of the attempt. */
+/** Wraps the device so that it is closed only once. Both the WAL that is opened on it and the end of the attempt close it. */
 function closeOnce(device: WalDevice, undo: Undo): WalDevice {
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => {
