@@ -1,7 +1,9 @@
 /**
- * Slows down a chain of broker failovers (takeovers). An overloaded broker stalls, and its partitions then stall the next one. So when a
- * third of the brokers were taken over within a minute and are not replaced yet, a suspect in another zone gets more time. The loss of one
- * zone is no chain.
+ * Slows down a chain of broker failovers (takeovers). An overloaded broker stalls, and its partitions then overload the next one.
+ * So a suspected broker gets more time to respond when a third of the brokers were failed over within a minute and are not replaced yet.
+ * The loss of one zone is no such chain, so the rule applies only to a suspect in another zone.
+ *
+ * For example, two of six brokers fail in zone a. A suspect in zone b then has 10 s to respond, if `takeover.wait.ms` is shorter.
  */
 import type { Clock } from "../../base/clock.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
@@ -10,23 +12,23 @@ import type { ClusterImage } from "../../metadata/image.ts";
 
 interface Loss {
   readonly zone: string;
-  /** A broker that has registered after this slot replaces it. */
+  /** The newest metadata log entry when the lost broker last responded. A broker that registers later counts as its replacement. */
   readonly heardSlot: number;
   readonly atMs: number;
 }
 
 const WINDOW_MS = 60_000;
 
-/** Without `broker.rack`, each machine counts as a zone. */
+/** Returns the broker's zone. Without `broker.rack`, each machine counts as a zone. */
 export function getZone(image: ClusterImage, { nodeId, rack }: BrokerState): string {
   return rack ?? image.getMember(nodeId)?.machineId ?? "";
 }
 
 export class CascadeLimit {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  /** Oldest first. */
+  /** The brokers that were failed over in the last minute and are not replaced yet, oldest first. */
   #losses: Loss[] = [];
-  /** The epoch of the newest broker that has replaced another one. */
+  /** The epoch of the newest broker that was counted as a replacement, so that no broker replaces two lost ones. */
   #usedEpoch = 0;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {
@@ -37,7 +39,7 @@ export class CascadeLimit {
     this.#losses.push({ zone, heardSlot, atMs: this.#clock.monotonicMs() });
   }
 
-  /** Forgets the takeovers that are old, or whose brokers are replaced. */
+  /** Forgets the failovers that are more than a minute old, or whose brokers have been replaced. */
   update(image: ClusterImage): void {
     if (this.#losses.length === 0) return;
     const running = image.brokers().filter(isRunning);

@@ -1,4 +1,6 @@
-/** Reports whether each other broker is connected and responds to pings. It only reports: silence may have any cause, and moves nothing. */
+/**
+ * Reports whether each other broker is connected and responds to pings. Silence may have any cause, so a report alone moves no partition.
+ */
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { hasLeft, isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
@@ -13,41 +15,44 @@ export interface FailureDetectorOptions {
 
 export type Contact =
   | "answering"
-  /** It answers, and says that it cannot reach the bucket or most brokers, or that it alone cannot write to the bucket. */
+  /** The broker responds, but says that it cannot reach the bucket or most brokers, or that it alone cannot write to the bucket. */
   | "cut-off"
-  /** It has owed the answer to a ping for 1 s, or its connection has ended and the next one is not made yet. */
+  /** The broker has not responded to a ping for 1 s, or its connection has closed and is not yet reestablished. */
   | "silent"
-  /** Its connection has ended, and the next attempt has failed. */
+  /** The connection to the broker has closed, and the attempt to reconnect has failed. */
   | "lost"
-  /** This registration has never been connected. It may be starting, or this broker is. */
+  /** There has been no connection to the broker since it registered. Either broker may still be starting. */
   | "unreached"
-  /** It has signed off, or has no peer listener. */
+  /** The broker has recorded its stop in the metadata log, or has no peer listener. */
   | "none";
 
 export interface PeerReport {
   readonly broker: BrokerState;
   readonly contact: Contact;
-  /** For how long it has owed the answer to a ping. It is infinite without a connection. */
+  /** For how long a ping to the broker has been waiting for its response. It is infinite without a connection. */
   readonly silentMs: number;
-  /** The newest slot at the last check that found it answering in time. Undefined: no check has. */
+  /** The newest metadata log entry at the time when the broker last responded promptly. It is undefined if the broker never has. */
   readonly heardSlot: number | undefined;
-  /** As in `PeerState`. */
+  /** True if the broker's network was recently full, so that its responses may be late. */
   readonly isBusy?: boolean;
 }
 
-/** What is remembered of one registration. */
+/** What the detector remembers about another broker, until that broker registers again. */
 interface History {
   readonly brokerEpoch: number;
   isLost: boolean;
   heardSlot: number | undefined;
 }
 
-/** A ping that has no answer for so long is overdue. */
+/** A ping is overdue when it has had no response for this long. */
 export const LATE_MS = 250;
-/** Less than the silence that raises a suspicion, so that brokers that were cut off at almost the same moment are not counted. */
+/**
+ * A broker counts as reachable if it has been silent for less than this. The limit is below the 1 s of silence that raises a suspicion. So
+ * when several brokers are cut off almost at once, none is still counted as reachable when the first one is suspected.
+ */
 const REACHED_MS = 500;
 
-/** The registrations of other brokers that have not ended. */
+/** Lists the other brokers that have not left the cluster. Stopped brokers are included. */
 export function listOthers(image: ClusterImage, nodeId: number): readonly BrokerState[] {
   return image.brokers().filter((broker) => broker.nodeId !== nodeId && !hasLeft(broker));
 }
@@ -56,12 +61,12 @@ export function isHeard({ contact }: PeerReport): boolean {
   return contact === "answering" || contact === "cut-off";
 }
 
-/** How many brokers this one reaches, itself included. */
+/** Counts the brokers that this broker can reach, including itself. */
 export function countReached(reports: readonly PeerReport[]): number {
   return 1 + reports.filter(({ silentMs }) => silentMs < REACHED_MS).length;
 }
 
-/** Whether `count` is more than half of this broker and the running ones of `reports`. */
+/** Whether `count` is more than half of the running brokers, which are this broker and the running ones in `reports`. */
 export function isMajority(count: number, reports: readonly PeerReport[]): boolean {
   return 2 * count > 1 + reports.filter(({ broker }) => isRunning(broker)).length;
 }
@@ -69,7 +74,7 @@ export function isMajority(count: number, reports: readonly PeerReport[]): boole
 export class FailureDetector {
   readonly #options: FailureDetectorOptions;
   readonly #lossListeners: (() => void)[] = [];
-  /** By node id. */
+  /** What is remembered about each other broker, by node id. */
   #histories = new Map<number, History>();
 
   constructor(options: FailureDetectorOptions) {
@@ -81,12 +86,12 @@ export class FailureDetector {
     });
   }
 
-  /** A connection was lost, so a check should not wait for its turn. */
+  /** Calls `listener` when the connection to a broker is lost, so that the next check can run at once. */
   onLoss(listener: () => void): void {
     this.#lossListeners.push(listener);
   }
 
-  /** One report for each other broker. */
+  /** Returns the current state of the connection to each other broker. */
   checkPeers(): readonly PeerReport[] {
     const { metadata, peers, nodeId } = this.#options;
     const histories = new Map<number, History>();

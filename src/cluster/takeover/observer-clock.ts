@@ -1,22 +1,24 @@
 /**
  * A clock for failure detection. It counts only the time in which this broker would have seen another broker's response in the metadata
- * log. It stands still while the event loop or the polls are late, so neither a pause of this process nor an outage of the bucket counts
- * against anybody else.
+ * log. It stands still while this broker's event loop or its polls of the log are late.
+ *
+ * For example, a suspected broker has 2 s left to respond, and the bucket is then unavailable for a minute. The clock stops within 1 s, so
+ * the suspect still has time when the bucket returns. A pause of this process does not count against the suspect either.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 
-/** A longer time between two ticks means that the event loop was late. */
+/** If two ticks of this clock are further apart than this, the event loop was late, and the time between them is not counted. */
 const MAX_STEP_MS = 500;
-/** Among several brokers a poll begins four times a second. */
+/** The clock stops when the last successful poll of the metadata log is older than this. Normally there are four polls a second. */
 const MAX_POLL_AGE_MS = 1_000;
-/** A broker that has not read the log for so long is cut off from the bucket. */
+/** A broker that has not been able to read the metadata log for this long counts as cut off from the bucket. */
 const CUT_OFF_MS = 5_000;
 
 export class ObserverClock {
   readonly #clock: Pick<Clock, "monotonicMs">;
   #tickedAtMs: number;
-  /** When the last successful poll began. */
+  /** When the last successful poll of the metadata log began, by the monotonic clock. */
   #polledAtMs: number;
   #nowMs = 0;
   #isOnTime = false;
@@ -35,7 +37,7 @@ export class ObserverClock {
     return this.#nowMs;
   }
 
-  /** As of the last tick. */
+  /** Whether the event loop and the polls of the metadata log were both on time at the last tick. */
   get isOnTime(): boolean {
     return this.#isOnTime;
   }
@@ -49,13 +51,13 @@ export class ObserverClock {
     return this.#nowMs - this.#outageEndMs;
   }
 
-  /** Called at each check of the other brokers. */
+  /** Advances the clock, unless the event loop or the polls were late. It is called at each check of the other brokers. */
   tick(): void {
     const stepMs = this.#clock.monotonicMs() - this.#tickedAtMs;
     this.#tickedAtMs += stepMs;
     this.#isOnTime = stepMs <= MAX_STEP_MS && this.#pollAgeMs <= MAX_POLL_AGE_MS;
     if (this.#isOnTime) this.#nowMs += stepMs;
-    // After a longer step the poll is old because this broker was alone, or stood still.
+    // After a long gap between ticks, an old poll shows no outage of the bucket. This broker was paused, or was alone and polled rarely.
     if (this.isCutOff && stepMs <= MAX_STEP_MS) this.#outageEndMs = this.#nowMs;
   }
 

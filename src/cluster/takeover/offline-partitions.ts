@@ -1,7 +1,8 @@
 /**
- * Knows which partitions have no leader because their broker is down, and tells the operator why. A broker is down when this one does not
- * reach it and it has left its suspicion unanswered. Clients are then told that its partitions have no leader. A broker that answers
- * through the log is never down.
+ * Knows which partitions have no leader because their broker is down, and tells the operator why.
+ *
+ * A broker is down when this broker cannot reach it, and it has not responded to a request for a sign of life in the metadata log (a
+ * *suspicion*). Clients are then told that its partitions have no leader. A broker that responds through the log is never down.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
@@ -20,15 +21,15 @@ export interface OfflinePartitionsOptions {
   readonly metrics: Metrics;
 }
 
-/** A takeover that goes well has ended by then. */
+/** Offline partitions are first logged after this time. A failover that goes well has finished by then. */
 const FIRST_LOG_MS = 5_000;
 const LOG_EVERY_MS = 300_000;
 
 export class OfflinePartitions {
   readonly #options: OfflinePartitionsOptions;
-  /** Node id of a broker that is down -> the slot of its suspicion. */
+  /** Maps the node id of each broker that is down to the metadata log entry in which it was suspected. */
   #downSlots = new Map<number, number>();
-  /** WAL id -> when its wait is logged next. */
+  /** Maps the id of each WAL with offline partitions to the time at which they are next logged. */
   #nextLogMs = new Map<string, number>();
 
   constructor(options: OfflinePartitionsOptions) {
@@ -45,7 +46,7 @@ export class OfflinePartitions {
     return slot !== undefined && slot === this.#options.metadata.image.getSuspicion(nodeId)?.slot;
   }
 
-  /** Called at each check of the other brokers. */
+  /** Decides which brokers are down, and logs their offline partitions. It is called at each check of the other brokers. */
   update(reports: readonly PeerReport[], suspicions: Pick<Suspicions, "findOpen">): void {
     const { metadata, clock } = this.#options;
     const downSlots = new Map<number, number>();

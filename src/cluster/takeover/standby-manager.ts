@@ -1,7 +1,8 @@
 /**
- * Decides when this broker keeps a standby, a child process that is ready to recover the WAL of a failed broker. The two brokers of a
- * machine that come first for a takeover keep one, so one exists whichever broker ends. The recovering broker of a remote side has the
- * suspect's wait in which to start one.
+ * Decides when this broker keeps a standby, a child process that is ready to recover the WAL of a failed broker.
+ *
+ * Of the brokers on one machine, the two with the lowest node ids each keep a standby. So one is left whichever broker fails.
+ * A failover from a remote WAL replica needs no permanent standby. Its process starts while the suspected broker still has time to respond.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
@@ -16,7 +17,7 @@ export interface StandbyManagerOptions {
   readonly fencer: Pick<Fencer, "canReach">;
   readonly evacuators: Pick<Evacuators, "standBy" | "isStandbyFailing">;
   readonly nodeId: number;
-  /** `takeover.standby.enable` */
+  /** Whether this broker may keep a permanent standby process, from `takeover.standby.enable`. */
   readonly hasStandby: boolean;
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly logger: Logger;
@@ -24,7 +25,7 @@ export interface StandbyManagerOptions {
 }
 
 const STANDBY_BROKERS = 2;
-/** After a start or a takeover, clients need the processor more than the next standby does. */
+/** A new standby process starts this long after the broker's start or a failover, because clients need the CPU more at those times. */
 const STANDBY_AFTER_MS = 2_000;
 const FAILING = "the standby process for takeovers keeps failing, so a takeover by this broker may be slower or fail";
 
@@ -40,7 +41,7 @@ export class StandbyManager {
     options.metrics.observedGauge("weir_takeover_standby_failing", help, () => Number(this.#isFailing));
   }
 
-  /** For /readyz and `weir cluster`. */
+  /** Returns a warning while the standby process keeps failing. /readyz and `weir cluster` show it. */
   getWarnings(): readonly string[] {
     return this.#isFailing ? [FAILING] : [];
   }
@@ -49,7 +50,10 @@ export class StandbyManager {
     this.#notBeforeMs = this.#options.clock.monotonicMs() + STANDBY_AFTER_MS;
   }
 
-  /** Starts the standby, tells it of the newest slot, or dismisses it. `isImminent`: this broker is about to take over a suspect. */
+  /**
+   * Starts the standby process, tells it of the newest metadata log entry, or stops it. `isImminent` says that this broker is about to run
+   * a failover, and so needs the process now.
+   */
   update(isImminent: boolean): void {
     const { metadata, fencer, evacuators, nodeId, hasStandby, clock } = this.#options;
     const { image } = metadata;

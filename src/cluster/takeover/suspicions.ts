@@ -1,9 +1,13 @@
 /**
- * Detects failed brokers through the metadata log, because silence cannot tell a dead broker from a broken network. A suspicion is a log
- * entry that a silent broker must answer. This file opens suspicions against silent brokers, answers those against this broker, and says
- * when one has stayed open for long enough.
+ * Detects failed brokers through the metadata log, because silence cannot tell a dead broker from a broken network.
+ * A *suspicion* is a log entry that asks a silent broker for a sign of life. For example:
+ * 1. Broker 2 does not respond to the pings of broker 1. Broker 1 writes a suspicion as entry 50.
+ * 2. If broker 2 is alive, it reads entry 50 and responds in entry 51. It keeps its partitions.
+ * 3. If the log has no response after `takeover.wait.ms`, broker 2 may be failed over.
  *
- * Nothing is written below cluster format 6, or before this broker serves, because its first change says that its WAL is open.
+ * This file opens suspicions, responds to those against this broker, and says when a suspect's time is up.
+ * It writes nothing below cluster format 6. It also writes nothing before this broker serves, because a broker's first change must be the
+ * one that records its WAL as open.
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -23,10 +27,10 @@ export interface SuspicionsOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch" | "suspect" | "answerSuspicion">;
   readonly fencer: Pick<Fencer, "canReach" | "isGone">;
   readonly observer: ObserverClock;
-  /** This broker alone cannot write, and asks to be taken over. */
+  /** Whether this broker is the only one that cannot write to the bucket, and therefore wants to be failed over. */
   readonly isYielding: () => boolean;
   readonly nodeId: number;
-  /** `takeover.wait.ms` */
+  /** How long a suspected broker normally has to respond, from `takeover.wait.ms`. */
   readonly waitMs: number;
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly logger: Logger;
@@ -36,48 +40,60 @@ export interface SuspicionsOptions {
 
 export interface OpenSuspicion {
   readonly slot: number;
-  /** How much longer the suspect has to answer. Its time is up at 0 and below. */
+  /** How much longer the suspected broker has to respond. Its time is up when this is 0 or less. */
   readonly leftMs: number;
-  /** It was open before this broker registered, and this broker has watched it for the usual wait. */
+  /** True if the suspicion is older than this broker's registration, and this broker has watched it for `takeover.wait.ms`. */
   readonly isInherited: boolean;
 }
 
-/** A suspicion in the log, as this broker has seen it. Times are those of the observer clock. */
+/** An open suspicion in the metadata log, as this broker sees it. Its times are by the observer clock, which stops during outages. */
 interface Watched {
   readonly suspicion: Suspicion;
   readonly walId: string;
   readonly zone: string;
   readonly seenAtMs: number;
-  /** When the suspect last answered pings, and when it last did so without saying that it is cut off. Both begin as `seenAtMs`. */
+  /**
+   * `heardMs` is when the suspected broker last responded to pings. `wellMs` is when it last did so without saying that it is cut off. Both
+   * begin as `seenAtMs`.
+   */
   heardMs: number;
   wellMs: number;
-  /** Decided when it is first seen, so that brokers that are lost together do not delay each other. */
+  /**
+   * True if the suspect gets more time because many brokers have just failed (`cascade-limit.ts`). This is decided when the suspicion is
+   * first seen, so that brokers that fail together do not delay each other's failover.
+   */
   readonly isProtected: boolean;
 }
 
-/** This broker's case against one registration. It ends when that broker answers pings again. */
+/** What this broker remembers about another broker that seems to have failed. It is dropped when that broker's pings are normal again. */
 interface Doubt {
   readonly brokerEpoch: number;
-  /** By the observer clock. */
+  /** When the other broker first seemed to have failed, by the observer clock. */
   readonly sinceMs: number;
   sentCount: number;
-  /** By the monotonic clock. */
+  /** The earliest time for the next suspicion against that broker, by the monotonic clock. */
   nextMs: number;
-  /** It has opened or answered a suspicion meanwhile, so the network is at fault. */
+  /** True if the silent broker has opened or answered a suspicion in the metadata log. It is then alive, and the network is at fault. */
   hasSpoken: boolean;
 }
 
-/** For a suspect that may be unable to answer within `takeover.wait.ms`, although it lives. */
+/** The longer time to respond, for a suspected broker that may be alive and still unable to respond within `takeover.wait.ms`. */
 export const LONG_WAIT_MS = 10_000;
-/** For a suspect whose network was full. It may lose several packets in a row. */
+/** The time to respond for a suspected broker whose network was saturated, because it may lose several packets in a row. */
 const BUSY_WAIT_MS = 5_000;
-/** A broker that was never reached may be starting, or this one is. */
+/** A broker that was never reached is suspected only after this time, because either broker may still be starting. */
 const FIRST_CONTACT_MS = 1_000;
-/** After an outage for all, the other brokers need a moment to read the log again. */
+/**
+ * After its own outage of the bucket, this broker waits this long before it suspects one that is still cut off. The outage may have hit all
+ * brokers, and the others need a moment to recover.
+ */
 const AFTER_OUTAGE_MS = 2_000;
-/** A device-only WAL on this machine is taken over without a suspicion. One is opened only if that has not happened. */
+/** A broker on this machine can often be failed over without a suspicion. It is suspected only if that has not happened in this time. */
 const NEIGHBOUR_MS = 5_000;
-/** If the majority has not taken this broker over so long after the wait, it cannot, or it has failed itself. */
+/**
+ * A broker that is cut off from the majority withholds its response for this long beyond `takeover.wait.ms`. If the majority has not failed
+ * it over by then, the majority is unable to, so the broker responds after all.
+ */
 const WITHHOLD_MS = 15_000;
 const PAUSE = { firstPauseMs: 1_000, maxPauseMs: 60_000 };
 
@@ -86,12 +102,12 @@ export class Suspicions {
   readonly #cascade: CascadeLimit;
   readonly #sent: Counter;
   readonly #answered: Counter;
-  /** Both by node id. */
+  /** `#watched` has the open suspicions, and `#doubts` has the brokers that seem to have failed. Both are keyed by node id. */
   readonly #watched = new Map<number, Watched>();
   #doubts = new Map<number, Doubt>();
-  /** Node ids for which a change is under way. This broker's own stands for its answer. */
+  /** The node ids against which a suspicion is being written. This broker's own id means that its response is being written. */
   readonly #sending = new Set<number>();
-  /** The reports of the last check. */
+  /** The state of the connection to each other broker, as of the last check. */
   #reports: readonly PeerReport[] = [];
   #withheldSlot = 0;
   #isWithholding = false;
@@ -108,12 +124,12 @@ export class Suspicions {
     });
   }
 
-  /** This broker is cut off from most brokers, and lets its suspicion stay open. Its pings must say so. */
+  /** Whether this broker is cut off from most brokers, and so deliberately does not respond to its suspicion. Its pings report that. */
   get isWithholding(): boolean {
     return this.#isWithholding;
   }
 
-  /** Called at each check, after the observer clock's tick. */
+  /** Responds to a suspicion against this broker, and suspects silent brokers. Call it at each check, after the observer clock's tick. */
   update(reports: readonly PeerReport[]): void {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;
@@ -134,7 +150,8 @@ export class Suspicions {
     const { metadata, observer, waitMs } = this.#options;
     const watched = this.#watched.get(report.broker.nodeId);
     if (watched === undefined) return undefined;
-    // A suspect that answers pings lives. Its time runs only while it says that it is cut off, because its answer may wait for a slow bucket.
+    // A suspect that responds to pings is alive, and its response in the log may only be waiting for a slow bucket. So its time runs only
+    // while it says that it is cut off.
     const isLong = report.heardSlot === undefined || isHeard(report) || watched.isProtected || this.#isSplit(watched.suspicion);
     const { slot } = watched.suspicion;
     const openMs = observer.nowMs - watched.seenAtMs;
@@ -146,7 +163,10 @@ export class Suspicions {
     return { slot, leftMs, isInherited: slot < metadata.brokerEpoch && openMs >= waitMs };
   }
 
-  /** Brokers that live but cannot reach each other compete for each slot, so an answer may lose several. */
+  /**
+   * Whether the network seems to be split. Brokers that cannot reach each other compete for each entry of the metadata log, so a suspect
+   * may need several attempts to write its response.
+   */
   #isSplit({ reachedCount }: Suspicion): boolean {
     return !isMajority(reachedCount, this.#reports) && [...this.#doubts.values()].some(({ hasSpoken }) => hasSpoken);
   }
@@ -202,9 +222,9 @@ export class Suspicions {
     const { metadata, observer, logger } = this.#options;
     const watched = this.#watched.get(own.nodeId);
     if (watched === undefined || this.#sending.has(own.nodeId)) return;
-    // Nobody on another machine can take over a device-only WAL, so its broker always answers.
+    // No other machine can recover a WAL that has no remote replica, so the broker of such a WAL always responds.
     const hasRemoteSide = metadata.image.getRemoteWal(own.walId) !== undefined;
-    // The controller would write the answer of a broker that cannot reach the bucket itself.
+    // A broker that cannot reach the bucket stays silent. Otherwise the controller would write its response, and prevent its failover.
     if (hasRemoteSide && observer.isCutOff) return;
     if (this.#options.isYielding()) return;
     const { senderNodeId: peer, slot } = watched.suspicion;
@@ -229,12 +249,14 @@ export class Suspicions {
     return isMajority(suspicion.reachedCount, reports) && !isMajority(countReached(reports), reports);
   }
 
-  /** For how long the reason for a suspicion must have lasted. Undefined: there is none. */
+  /**
+   * Returns how long the broker must stay in its present state before it is suspected, or undefined if there is no reason to suspect it.
+   */
   #findGraceMs({ broker, contact }: PeerReport): number | undefined {
     const { metadata, fencer, observer } = this.#options;
     if (contact === "answering" || contact === "none") return undefined;
     const hasRemoteSide = metadata.image.getRemoteWal(broker.walId) !== undefined;
-    // Without a remote side it serves on until its WAL is full.
+    // A broker that is cut off is suspected only if its WAL has a remote replica. Any other one keeps serving until its WAL is full.
     if (contact === "cut-off") return hasRemoteSide && observer.sinceOutageMs >= AFTER_OUTAGE_MS ? 0 : undefined;
     const member = metadata.image.getMember(broker.nodeId);
     if (member !== undefined && (hasRemoteSide ? fencer.isGone(member) : fencer.canReach(member))) return NEIGHBOUR_MS;
@@ -253,7 +275,7 @@ export class Suspicions {
     const { nodeId, brokerEpoch } = report.broker;
     const doubt = this.#getDoubt(report.broker);
     if (this.#watched.has(nodeId) || this.#sending.has(nodeId)) {
-      // The pause begins when the suspicion is answered.
+      // The pause before the next suspicion is pushed back while one is open, so it begins only when the suspect has responded.
       if (doubt.sentCount > 0) doubt.nextMs = clock.monotonicMs() + longestPauseMs(PAUSE, doubt.sentCount);
       return;
     }
@@ -272,7 +294,10 @@ export class Suspicions {
     });
   }
 
-  /** A change rejects when this broker is fenced or closing, or when too many changes wait. The next check decides again. */
+  /**
+   * Sends a change to the controller, and ignores expected failures, because the next check decides again. A change fails when this broker
+   * is fenced or closing, or when too many changes are queued.
+   */
   #send(nodeId: number, change: () => Promise<void>): void {
     this.#sending.add(nodeId);
     change()

@@ -1,13 +1,13 @@
 /**
- * Decides what this broker must do for the failover of another one, and after how long. Several brokers may have the same task. They wait
- * by rank.
+ * Decides what this broker must do for the failover of another broker, and after how long.
+ * Several brokers may have the same task. Each has a *rank*, and waits longer the higher its rank is, so normally only rank 0 acts.
  *
- * | The other broker's WAL | Reason                                                     | Who acts                                      |
- * |------------------------|------------------------------------------------------------|-----------------------------------------------|
- * | is a device only       | it is silent, or has signed off with partitions            | the brokers of its machine, by node id        |
- * | has a remote side      | an unanswered suspicion, a sign-off, an ended process,     | the holder of a peer side; for a bucket side  |
- * |                        | a free lock, or an attempt that fails or makes no progress | or an uploaded copy all brokers, by a hash    |
- * | is empty or retired    | it has signed off                                          | all brokers, by the same hash                 |
+ * - "device": The WAL has no remote replica, and its broker is silent or has stopped with partitions. The brokers on the same machine act,
+ *   ranked by node id.
+ * - "side": The WAL has a remote replica, and one of the `SideReason`s holds. If a broker stores the replica, that broker acts. If the
+ *   replica is in a bucket, all brokers may act, ranked by a hash.
+ * - "adopt": The broker has stopped with everything uploaded, so its partitions only need new leaders. All brokers may act, ranked by the
+ *   same hash.
  */
 
 import { longestPauseMs } from "../../base/backoff.ts";
@@ -36,10 +36,10 @@ export interface TakeoverTasksOptions {
   readonly nodeId: number;
 }
 
-/** Why a WAL with a remote side is taken over. With "lock" the evacuator goes on only if the device's lock is free. */
+/** Why a broker with a remote WAL replica is failed over. With "lock", the failover proceeds only if its device's lock is free. */
 export type SideReason = "suspicion" | "signed-off" | "process-gone" | "lock" | "stalled-attempt";
 
-/** `waitMs` counts from the first check that finds the task. */
+/** What this broker must do about a failed broker. It begins `waitMs` after the first check that finds the task. */
 export type TakeoverTask =
   | { readonly kind: "device"; readonly waitMs: number; readonly member: MemberInfo }
   | { readonly kind: "side"; readonly waitMs: number; readonly reason: SideReason; readonly verdict: RecoveringBrokerVerdict }
@@ -49,22 +49,25 @@ export const FAILURE_PAUSE = { firstPauseMs: 1_000, maxPauseMs: 30_000 };
 
 const DEVICE_RANK_MS = 1_000;
 const SIDE_RANK_MS = 500;
-/** The recovering broker whose attempt has failed lets two others come first. */
+/** A broker whose attempt at a failover has failed lets two other brokers try first. */
 const FAILED_RANK = 2;
-/** Others leave an uploaded copy to its holder for 10 s, if that answers. */
+/**
+ * The broker that stores a WAL replica gets 10 s (20 ranks) to run the failover, if it responds to pings. Only then do other brokers use
+ * the copy that it has uploaded.
+ */
 const BEHIND_HOLDER_RANK = 20;
-/** Before the process of a device-only WAL is looked at. */
+/** A broker without a remote WAL replica must be silent for this long before the brokers on its machine inspect its process. */
 const DEVICE_SILENCE_MS = 1_500;
-/** A broker that was never reached may be starting, or this one is. */
+/** A broker that was never reached gets this much more time, because either broker may still be starting. */
 const FIRST_CONTACT_MS = 1_500;
-/** A broker that has stopped as the last of the cluster may be starting again now. */
+/** A broker that has stopped with partitions gets this long to return. It may have been the last one to stop, and be restarting now. */
 const COMING_BACK_MS = 3_000;
-/** So long before a suspect's time is up, the evacuator is started. */
+/** The recovery process is started this long before a suspected broker's time to respond is up. */
 const PREPARE_MS = 2_000;
 
 export class TakeoverTasks {
   readonly #options: TakeoverTasksOptions;
-  /** Node id -> when its evacuator last wrote a slot, by the observer clock. */
+  /** Maps a failed broker's node id to the time when its recovery process last wrote to the metadata log, by the observer clock. */
   #progress = new Map<number, { readonly broker: BrokerState; readonly atMs: number }>();
   #reports: readonly PeerReport[] = [];
 
@@ -72,7 +75,7 @@ export class TakeoverTasks {
     this.#options = options;
   }
 
-  /** Called at each check, before the other methods. */
+  /** Notes the progress of running failovers. Call it at each check of the other brokers, before the other methods. */
   update(reports: readonly PeerReport[]): void {
     this.#reports = reports;
     const before = this.#progress;
@@ -91,7 +94,7 @@ export class TakeoverTasks {
     return this.#findDeviceTask(report);
   }
 
-  /** Whether this broker is the first recovering broker of a suspect whose time is nearly up. */
+  /** Whether the suspected broker's time is nearly up, and this broker is first in line to run its failover. */
   isImminent(report: PeerReport): boolean {
     const { metadata, suspicions } = this.#options;
     const remoteWal = metadata.image.getRemoteWal(report.broker.walId);
@@ -105,7 +108,7 @@ export class TakeoverTasks {
     const graceMs = this.#findDeviceGraceMs(report);
     const member = image.getMember(report.broker.nodeId);
     if (graceMs === undefined || member === undefined) return undefined;
-    // After a cloud's notice, the process outlives its broker.
+    // After a cloud's termination notice, a broker stops but its process stays alive and may hold the WAL's lock.
     const isHeld = (): boolean => isEmptyWalNoted(image, report.broker) && fencer.assess(report.broker.nodeId, member) === "alive";
     if (!fencer.canReach(member) || isHeld()) return this.#findAdoption(report.broker, graceMs);
     const before = this.#reports.filter(
@@ -124,7 +127,10 @@ export class TakeoverTasks {
     return contact === "lost" || Number.isFinite(silentMs) ? 0 : FIRST_CONTACT_MS;
   }
 
-  /** The asker may receive the partitions itself, so one that is cut off from most brokers lets the others come first. */
+  /**
+   * Returns the task of reassigning the partitions of a broker that has stopped with an empty WAL. The broker that requests this may
+   * receive the partitions itself. So a broker that is cut off from the majority lets the others go first.
+   */
   #findAdoption(broker: BrokerState, graceMs: number): TakeoverTask | undefined {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;
@@ -137,14 +143,14 @@ export class TakeoverTasks {
 
   #findSideTask(report: PeerReport, remoteWal: RemoteWal): TakeoverTask | undefined {
     const { metadata, observer, nodeId } = this.#options;
-    // A recovering broker that is suspected may be the one that is cut off.
+    // This broker runs no failover while it lags behind or is suspected itself, because it may be the one that is cut off.
     if (!observer.isOnTime || metadata.image.getSuspicion(nodeId) !== undefined) return undefined;
     const cause = this.#findCause(report, remoteWal);
     const rank = cause && this.#findSideRank(report.broker, remoteWal);
     if (cause === undefined || rank === undefined) return undefined;
     const { reason, ...proof } = cause;
     const verdict = { recoveringBroker: { nodeId, brokerEpoch: metadata.brokerEpoch }, brokerEpoch: report.broker.brokerEpoch, ...proof };
-    // Only the brokers of its machine know these reasons, so they do not wait for the others.
+    // Only the brokers on the failed broker's machine can see its process or its lock, so they do not wait for brokers elsewhere.
     const turn = reason === "process-gone" || reason === "lock" ? Math.min(rank, this.#getHashRank(report.broker, true)) : rank;
     return { kind: "side", reason, verdict, waitMs: turn * SIDE_RANK_MS };
   }
@@ -163,11 +169,15 @@ export class TakeoverTasks {
     return mayBeFree ? ({ reason: "lock", needsFreeLock: true } as const) : undefined;
   }
 
-  /** The task is not looked at while this broker's own evacuator runs. So its own attempt has failed, also without a sign-off. */
+  /**
+   * Whether the last attempt at the failover has failed or stopped making progress. This is never called while this broker's own recovery
+   * process runs. So an attempt of this broker has failed, even if the metadata log does not say so.
+   */
   #hasStalled(broker: BrokerState, attempt: TakeoverAttempt): boolean {
     const { metadata, observer } = this.#options;
     const timeoutMs = getAttemptTimeoutMs(attempt, (id) => metadata.image.getBroker(id));
-    // A starting broker pauses by itself between its attempts, and must not keep the turn.
+    // An attempt that no other broker ordered is that of the restarting broker itself. It pauses between its own attempts, so the others
+    // add no pause, or they would never get a turn.
     const pauseMs = attempt.recoveringBroker === undefined ? 0 : Math.min(timeoutMs, longestPauseMs(FAILURE_PAUSE, attempt.count));
     const hasFailed = this.#isOwn(attempt) || isGivenUp(attempt, broker);
     return observer.nowMs - (this.#progress.get(broker.nodeId)?.atMs ?? observer.nowMs) >= (hasFailed ? pauseMs : timeoutMs);
@@ -177,7 +187,10 @@ export class TakeoverTasks {
     return recoveringBroker?.brokerEpoch === this.#options.metadata.brokerEpoch && recoveringBroker.nodeId === this.#options.nodeId;
   }
 
-  /** Undefined: this broker cannot read the WAL, or its holder can. */
+  /**
+   * Returns this broker's place in line for the failover, where 0 is first. Returns undefined if this broker cannot read the WAL, or if it
+   * must leave the failover to the broker that stores the replica.
+   */
   #findSideRank(broker: BrokerState, remoteWal: RemoteWal): number | undefined {
     const { metadata, fencer, uploads, nodeId } = this.#options;
     const { side, attempt } = remoteWal;
@@ -191,12 +204,16 @@ export class TakeoverTasks {
     const member = metadata.image.getMember(broker.nodeId);
     const isHolderHeard = this.#reports.some((report) => report.broker.nodeId === place.nodeId && isHeard(report));
     if (isHolderHeard) return isInBucket() ? BEHIND_HOLDER_RANK + this.#getHashRank(broker) : undefined;
-    // Otherwise it would stay in the image for ever after the loss of its broker and its holder.
+    // Any broker may fail over a WAL without partitions. Otherwise that WAL would stay in the metadata for ever once both its broker and
+    // its replica are lost.
     if (!metadata.image.hasPartitionsOf(broker.walId) || isInBucket()) return this.#getHashRank(broker);
     return member !== undefined && fencer.canReach(member) ? this.#getHashRank(broker, true) : undefined;
   }
 
-  /** After a failed attempt, whose cause may lie in its recovering broker. The order differs from attempt to attempt. */
+  /**
+   * Returns this broker's place in line after a failed attempt. The order changes with each attempt, because the cause of the failure may
+   * lie in the broker that ran it.
+   */
   #getNextRank({ nodeId: failedId }: BrokerState, attempt: TakeoverAttempt): number {
     const others = this.#listCandidates(failedId).filter((id) => id !== attempt.recoveringBroker?.nodeId);
     if (this.#isOwn(attempt)) return Math.min(FAILED_RANK, others.length);
@@ -204,7 +221,10 @@ export class TakeoverTasks {
     return others.filter((id) => hashPair(seed, id) < hashPair(seed, this.#options.nodeId)).length;
   }
 
-  /** How many answering brokers come before this one. The hash spreads the takeovers of a lost zone over the survivors. */
+  /**
+   * Counts the responsive brokers that are ahead of this one for the failover. A hash orders them, so that the failovers of a lost zone are
+   * spread over the survivors.
+   */
   #getHashRank({ nodeId: failedId }: BrokerState, isMachineOnly = false): number {
     const { metadata, nodeId } = this.#options;
     const getMachine = (id: number): string | undefined => metadata.image.getMember(id)?.machineId;
@@ -219,7 +239,7 @@ export class TakeoverTasks {
   }
 }
 
-/** For one `failedId`, different node ids have different hashes, because each step can be reversed. */
+/** Hashes two node ids. Each step is reversible, so two brokers never get the same hash for one `failedId`. */
 function hashPair(failedId: number, nodeId: number): number {
   const mixed = Math.imul(nodeId ^ Math.imul(failedId, 0x9e3779b1), 0x85ebca6b);
   return Math.imul(mixed ^ (mixed >>> 15), 0xc2b2ae35) >>> 0;

@@ -1,11 +1,12 @@
 /**
- * Runs the failover (takeover) of a failed broker, which moves its partitions to the running ones, for every kind of WAL. It checks the
- * other brokers, and runs and retries the tasks that follow. Every decision here may be wrong without harm. The evacuation of a device
- * needs its lock, and that of a remote side needs the controller's consent and the seal.
+ * Runs the failover (takeover) of a failed broker, which moves its partitions to the running ones, for every kind of WAL.
+ * It checks the other brokers, and runs and retries the tasks that follow. No timer runs while no other broker is registered.
  *
- * No timer runs while no other broker is registered.
+ * A wrong decision here loses no data. A recovery from a device first needs the device's lock, which a live broker holds. A recovery from a
+ * remote replica first needs the controller's consent, and then closes the replica to the old leader's writes.
  *
- * Neighbours: `failure-detector.ts`, `suspicions.ts` and `takeover-tasks.ts` judge. `recovery/evacuation.ts` runs in the child process.
+ * Neighbours: `failure-detector.ts`, `suspicions.ts` and `takeover-tasks.ts` decide whether a broker has failed.
+ * `recovery/evacuation.ts` recovers the WAL in a child process, the *evacuator*.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -34,7 +35,7 @@ import { TakeoverMetrics } from "./takeover-metrics.ts";
 import { FAILURE_PAUSE, type SideReason, type TakeoverTask, TakeoverTasks } from "./takeover-tasks.ts";
 import type { UploadWatch } from "./upload-watch.ts";
 
-/** Says that the sender is taking over the broker `nodeId`, whose WAL is a device only. */
+/** Tells other brokers that the sender is running the failover of broker `nodeId`, whose WAL has no remote replica. */
 export const TAKEOVER = peerCall<{ readonly nodeId: number }, void>("takeover");
 
 type MetadataPort =
@@ -54,33 +55,39 @@ export interface TakeoverOptions extends Omit<SuspicionsOptions, "observer"> {
   readonly metadata: Pick<BrokerMetadata, MetadataPort>;
   readonly peers: Pick<PeerNetwork, "tell" | "handle" | "getState" | "onLost" | "reportCutOff">;
   readonly fencer: Fencer;
-  /** As in `../fitness/store-fitness.ts`. */
+  /**
+   * Whether this broker must run no failover, because its writes to a bucket fail and it cannot store records itself
+   * (`../fitness/store-fitness.ts`).
+   */
   readonly cannotEvacuate: () => boolean;
   readonly evacuators: Evacuators;
   readonly offline: Pick<OfflinePartitions, "update">;
-  /** Makes this broker's replica of that WAL refuse its owner. Undefined: it has no such replica. */
+  /** Closes this broker's replica of that WAL, so that it rejects further writes. Returns undefined if there is no such replica here. */
   readonly sealReplica: (walId: string) => Promise<SealedReplica | undefined>;
   readonly uploads: Pick<UploadWatch, "isUploaded">;
   /** When this broker's start began, by the monotonic clock. */
   readonly startedMs: number;
-  /** `takeover.standby.enable` */
+  /** Whether this broker may keep a process ready for failovers, from `takeover.standby.enable`. */
   readonly hasStandby: boolean;
   readonly clock: Clock;
 }
 
-/** What this broker has done about one registration. Times are those of the monotonic clock. */
+/** The state of this broker's attempts to fail over one other broker. Times are those of the monotonic clock. */
 interface Case {
   readonly broker: BrokerState;
-  /** When the broker was last found answering, or first seen. */
+  /** When the other broker last responded to pings, or when this broker first learned of it. */
   readonly openedMs: number;
-  /** The kind or reason of the task at the last check. */
+  /** Why the other broker needed a failover at the last check. It is undefined if none was needed. */
   cause: TakeoverTask["kind"] | SideReason | undefined;
-  /** When that cause was first found. */
+  /** When a check first found the current `cause` for a failover. */
   sinceMs: number;
-  /** It is infinite if the fencer has refused. The partitions then wait for the next start of their broker. */
+  /**
+   * The earliest time for the next attempt. It is infinite if the failed broker's process could not be fenced. Its partitions then wait
+   * until it restarts.
+   */
   nextTryMs: number;
   running: TakeoverTask["kind"] | undefined;
-  /** Ends the evacuator of a remote side if it has reported nothing until then, by the observer clock. */
+  /** Kills the process that recovers a remote WAL replica if it reports no progress until `dueMs`, by the observer clock. */
   watchdog: { dueMs: number; readonly abort: AbortController } | undefined;
   failureCount: number;
   hasTriedLock: boolean;
@@ -88,10 +95,13 @@ interface Case {
 }
 
 const CHECK_EVERY_MS = 250;
-/** While a broker with a remote side is late, because each wait on the way to its takeover ends at a check. */
+/**
+ * Checks run at this shorter interval while a broker with a remote WAL replica is late. Each step towards its failover begins only at a
+ * check, so frequent checks make the failover faster.
+ */
 const ALERT_CHECK_EVERY_MS = 100;
 const MAX_EVACUATORS = 2;
-/** A broker that evacuates a device says so at every check. If it is silent for so long, it has ended too. */
+/** A broker that runs a failover from a device announces that at every check. After this long without an announcement, others may try. */
 const TAKEOVER_NEWS_MS = 2_000;
 const ALIVE_PAUSE = { ...FAILURE_PAUSE, firstPauseMs: 200 };
 
@@ -111,11 +121,11 @@ export class Takeover {
   readonly #takeoverTasks: TakeoverTasks;
   readonly #standby: StandbyManager;
   readonly #metrics: TakeoverMetrics;
-  /** By node id. */
+  /** The state of the failover attempts for each other broker, by node id. */
   #cases = new Map<number, Case>();
   #evacuatorCount = 0;
   #isAlert = false;
-  /** Node id -> until when its takeover is left to another broker. */
+  /** Maps a failed broker's node id to the time until which its failover is left to another broker that has announced it. */
   readonly #leftUntilMs = new Map<number, number>();
 
   constructor(options: TakeoverOptions) {
@@ -169,7 +179,8 @@ export class Takeover {
       const { nodeId, walId } = report.broker;
       const isLate = report.contact === "none" ? image.hasPartitionsOf(walId) : report.silentMs >= LATE_MS;
       if (isLate && image.getRemoteWal(walId) !== undefined) this.#isAlert = true;
-      // From the first late answer on, so that the fencer's wait is not added to that of the task.
+      // The other broker's process is watched from its first late ping on. So the wait before a suspended process is killed overlaps with
+      // the wait before the failover.
       fencer.watch(nodeId, isLate ? image.getMember(nodeId) : undefined);
       this.#pursue(report);
     }
@@ -177,7 +188,10 @@ export class Takeover {
     this.#standby.update(reports.some((report) => this.#needsEvacuator(report)));
   }
 
-  /** A holder seals its replica first. The watchdog is set when the evacuator gets its order. */
+  /**
+   * Whether a recovery process should be started in advance. That is so just before a failover, and while this broker is still closing its
+   * replica of the WAL. The watchdog is set only after that, when the process gets its order.
+   */
   #needsEvacuator(report: PeerReport): boolean {
     const { running, watchdog } = this.#getCase(report);
     return running === undefined ? this.#takeoverTasks.isImminent(report) : running === "side" && watchdog === undefined;
@@ -185,7 +199,7 @@ export class Takeover {
 
   #getCase({ broker, contact }: PeerReport): Case {
     const known = this.#cases.get(broker.nodeId);
-    // An evacuation registers in the failed broker's name, so the epoch changes while it runs.
+    // A running failover keeps its state although the epoch changes, because the recovery process registers under the failed broker's id.
     if (known?.running !== undefined) return known;
     if (known?.broker.brokerEpoch === broker.brokerEpoch && (contact !== "answering" || known.cause !== undefined)) return known;
     const untried = { nextTryMs: 0, running: undefined, watchdog: undefined, failureCount: 0, hasTriedLock: false };
@@ -260,7 +274,8 @@ export class Takeover {
     const remoteWal = metadata.image.getRemoteWal(walId);
     const copy = tryHolderId(remoteWal?.side.place) === ownId ? await sealReplica(walId) : undefined;
     if (this.#tasks.isClosed) return;
-    // An owner that had run since this broker's start would have left the replica. That start may have waited for it already.
+    // The wait for the failed broker's device counts from this broker's start, if the replica is older than that start. Had the failed
+    // broker run since then, it would have switched to a new replica. The start may also have waited for it already.
     const sinceMs = (remoteWal?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;
     const held = copy && { copy, waitedMs: Math.round(clock.monotonicMs() - sinceMs) };
     const outcome = await this.#evacuate(open, { nodeId, verdict: { ...verdict, ...held } });
@@ -295,7 +310,7 @@ export class Takeover {
     return undefined;
   }
 
-  /** An evacuator that has crashed could not sign off. */
+  /** Records in the metadata log that this broker's attempt has failed, because a recovery process that crashed could not do so itself. */
   async #giveUpAttempt({ nodeId, walId }: BrokerState): Promise<void> {
     const { metadata, nodeId: ownId } = this.#options;
     const attempt = metadata.image.getRemoteWal(walId)?.attempt;
@@ -303,7 +318,10 @@ export class Takeover {
     if (signOff !== undefined) await metadata.relay(signOff);
   }
 
-  /** This broker may be the only recovering broker, so it waits no longer for its evacuator than another one would have. */
+  /**
+   * Sets a timeout for the recovery process, and returns a function that restarts the timeout. No other broker may be able to take over a
+   * stalled attempt, so this broker applies the same timeout that another one would.
+   */
   #setWatchdog(open: Case): () => void {
     const attemptCount = this.#options.metadata.image.getRemoteWal(open.broker.walId)?.attempt?.count ?? 0;
     const timeoutMs = getFullAttemptTimeoutMs(attemptCount + open.failureCount + 1);
@@ -335,14 +353,17 @@ export class Takeover {
     open.nextTryMs = clock.monotonicMs() + longestPauseMs(FAILURE_PAUSE, ++open.failureCount);
   }
 
-  /** The evacuating process has no connections. So this broker applies the slots that it writes at once, and tells the others. */
+  /**
+   * Applies a metadata log entry that the recovery process has written, and tells the other brokers. That process has no connections to
+   * them.
+   */
   async #passOn({ slot, bytes }: EvacuationNews): Promise<void> {
     const { metadata } = this.#options;
     await (bytes === undefined ? metadata.reach(slot) : metadata.accept({ slot, bytes }));
     tellNewSlot(this.#options);
   }
 
-  /** Evacuations by other brokers could not get the lock, and would take CPU time when there is least of it. */
+  /** Tells the other brokers that this one runs the failover. Their own attempts could not lock the device, and would only waste CPU. */
   #announce(nodeId: number): void {
     const { metadata, peers, nodeId: ownId } = this.#options;
     for (const place of listPeers(metadata.image, ownId)) if (place.nodeId !== nodeId) peers.tell(place.nodeId, TAKEOVER, { nodeId });

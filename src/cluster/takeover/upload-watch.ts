@@ -7,7 +7,7 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { listUploadedReplicas } from "../../storage/wal/sides/uploaded-replica.ts";
 
 export interface UploadWatchOptions {
-  /** The cluster's folder. */
+  /** The object store, scoped to the cluster's prefix. */
   readonly store: ObjectStore;
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly onBug: (error: unknown) => void;
@@ -19,19 +19,19 @@ interface Search {
   nextMs: number;
 }
 
-/** A holder that runs has taken over before the first look. */
+/** The pauses between searches of the bucket. If the broker that stores the replica runs, it has done the failover before the first one. */
 const PAUSE = { firstPauseMs: 2_000, maxPauseMs: 10_000 };
 
 export class UploadWatch {
   readonly #options: UploadWatchOptions;
-  /** The image keeps one such object for as long as it lists that side. */
+  /** The search for each WAL replica. The metadata keeps the same `side` object while it lists the replica, so that object is the key. */
   readonly #searches = new WeakMap<RemoteWal["side"], Search>();
 
   constructor(options: UploadWatchOptions) {
     this.#options = options;
   }
 
-  /** Returns what the last look has found, and begins the next one when it is due. */
+  /** Whether the last search has found the WAL's replica in the bucket. Starts the next search in the background when it is due. */
   isUploaded({ walId, side }: RemoteWal): boolean {
     const { clock, onBug } = this.#options;
     const search = this.#searches.getOrInsert(side, { isFound: false, count: 0, nextMs: clock.monotonicMs() + PAUSE.firstPauseMs });
