@@ -1,13 +1,16 @@
 /**
- * Finds the brokers that must receive no partitions because they do not respond, although the metadata log lists them as running. The log
- * learns of a death only when the WAL is evacuated, and that never happens for a lost machine. A lost machine also sends no reset, so an
- * open connection proves nothing.
+ * Finds the brokers that must receive no partitions because they do not respond, although the metadata log lists them as running.
+ * The log learns that a broker has died only when its WAL is recovered, and that may never happen for a lost machine. A lost machine also
+ * sends no TCP reset, so an open connection proves nothing.
  *
- * Rule: a broker receives partitions only if it has shown a sign of life after the change was asked for. Unknown counts as absent.
- * A suspect is absent without being asked. A broker that drains is absent too. Otherwise two that stop together would pass their
- * partitions back and forth.
+ * Rule: a broker receives partitions only if it has shown a sign of life after the change was requested. For example, broker 3 loses power
+ * and a client then creates a topic. The controller pings brokers 2 and 3. Only broker 2 responds, so broker 3 gets no partition.
  *
- * Neighbours: `controller.ts` asks before a batch that places partitions; `recovery/outside-presence.ts` checks for processes without peers.
+ * A broker that is suspected of having failed counts as absent without a ping. A broker that is shutting down counts as absent too.
+ * Otherwise two brokers that stop together would pass their partitions back and forth.
+ *
+ * Neighbours: `controller.ts` calls this before it places partitions. `recovery/outside-presence.ts` does the check for processes that have
+ * no connections to the brokers.
  */
 
 import type { Clock } from "../base/clock.ts";
@@ -21,24 +24,28 @@ import { isAnswering, type PeerNetwork, SILENCE_MS } from "../peer/peer-network.
 import type { Change, Request } from "./changes.ts";
 import type { IsAbsent } from "./placement/placement.ts";
 
-/** Whether the process of this registration lives. Resolves within PRESENCE_WITHIN_MS. */
+/** Checks whether the broker's process is alive. Resolves within PRESENCE_WITHIN_MS. */
 export type CheckPresence = (broker: BrokerState, member: MemberInfo | undefined) => Promise<boolean>;
 
-/** Other changes wait meanwhile, once for each broker that falls silent. The time counts from its first unanswered ping. */
+/**
+ * How long the controller waits for a broker to respond before it places partitions, counted from the first unanswered ping. Other metadata
+ * changes wait too, but only once for each broker that falls silent.
+ */
 export const PRESENCE_WITHIN_MS = SILENCE_MS;
-/** A broker that has only just registered refuses a connection or two. */
+/** The pause before a failed ping is retried. A broker that has only just registered may reject a connection or two. */
 const PING_AGAIN_MS = 25;
 
 /**
- * Asks all brokers that `requests` may give partitions to. undefined: there are none. `nodeId`: the controller, which is not asked.
- * The log may advance during the wait. Brokers that begin to serve then are asked too, because they may have been ready before the request.
+ * Checks every broker that `requests` may give partitions to, and resolves with a function that says which ones are absent.
+ * Returns undefined if there is no broker to check. `nodeId` is the controller, which is not checked.
+ * Brokers that begin to serve during the wait are checked too, because they may have been ready before the request.
  */
 export function findPresent(
   requests: readonly Request[],
   log: { readonly image: ClusterImage },
   { nodeId, checkPresence }: { readonly nodeId: number; readonly checkPresence: CheckPresence },
 ): Promise<IsAbsent> | undefined {
-  /** Node id -> epoch of the registration. */
+  /** Both maps go from a node id to the broker epoch, so that a broker that has restarted is checked again. */
   const asked = new Map<number, number>();
   const present = new Map<number, number>();
   const mayReceiveAny = (broker: BrokerState): boolean =>
@@ -70,15 +77,15 @@ function mayReceive({ nodeId }: BrokerState, change: Change): boolean {
 }
 
 /**
- * A broker is present when it answers a ping. One that was lost, or has missed a ping, is not waited for again until its connection shows
- * that it is back. `getEpoch`: of its present registration.
+ * Returns a check that counts a broker as present when it responds to a ping. After a broker has lost its connection or missed a ping, it
+ * is not waited for again until its connection shows that it is back. `getEpoch` returns a broker's current epoch.
  */
 export function checkByPing(
   peers: Pick<PeerNetwork, "onLost" | "getState" | "request">,
   clock: Pick<Clock, "monotonicMs" | "sleep">,
   getEpoch: (nodeId: number) => number | undefined,
 ): CheckPresence {
-  /** Node id -> epoch of the registration. A later one may be starting. */
+  /** Maps the node id of each unresponsive broker to its epoch. With a later epoch the broker has restarted, and is pinged again. */
   const missed = new Map<number, number | undefined>();
   peers.onLost((nodeId) => missed.set(nodeId, getEpoch(nodeId)));
   const isWorthAsking = ({ nodeId, brokerEpoch }: BrokerState): boolean => {

@@ -1,6 +1,6 @@
 /**
- * The controller's rules for cordoned brokers (marks), pinned partitions, and topics that are bound to a zone. A plan of the balancer is
- * some seconds old when its move arrives here, so they are checked again against the draft.
+ * The controller's rules for cordoned brokers (marks), pinned partitions, and topics that are bound to a zone.
+ * The balancer's plan is some seconds old when one of its moves arrives here, so the rules are checked again against the newest metadata.
  */
 
 import { getHomeZone, listHeldZones } from "../metadata/balance/home-zone.ts";
@@ -36,7 +36,10 @@ export function mayBalance(draft: ImageDraft, handed: HandedPartition, toNodeId:
   return !isTopicPinned(draft.getTopic(topicId)!) && !isPinned(draft, topicId, partition, nowMs) && !leavesHome(draft, handed, target);
 }
 
-/** A return to the broker that a client has assigned does not count. */
+/**
+ * Whether the move would take the partition out of the zone that its topic is bound to. A move back to the broker that a client has
+ * explicitly assigned is always allowed.
+ */
 function leavesHome(draft: ImageDraft, { topicId, partition, leaderEpoch }: HandedPartition, target: BrokerState): boolean {
   const topic = draft.getTopic(topicId)!;
   const zone = getHomeZone(topic);
@@ -51,7 +54,7 @@ export function pinOwn(editor: RecordEditor, { partitions, untilMs }: Extract<Ch
   return { kind: "done" };
 }
 
-/** Pins the partition, or removes its pin. */
+/** Pins the partition to its broker until `untilMs`, so that the balancer leaves it there. Undefined removes the pin. */
 export function notePin(editor: RecordEditor, topicId: string, partition: number, untilMs: number | undefined): void {
   const { draft } = editor;
   if (!allows(draft, "balance") || PINS.get(draft, [topicId, partition]) === untilMs) return;

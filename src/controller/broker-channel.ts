@@ -1,11 +1,12 @@
 /**
- * Sends one broker's metadata changes to the controller. It gathers them into numbered requests and keeps one in flight, so that the last
- * outcome for each broker in the log is enough to answer a repeated request. The client is the controller itself while the cluster is one
- * process.
+ * Sends one broker's metadata changes to the controller. It gathers them into numbered requests, and keeps one request in flight.
+ * So the metadata log has to keep only each broker's last response to make retries safe. For example, request 7 is written but its response
+ * is lost. The broker sends request 7 again, and gets the stored response without a second change.
  *
- * A change resolves only when this broker's own image shows it, whoever answered.
+ * A change resolves only when this broker's own copy of the metadata (its image) shows it.
  *
- * A change can be withdrawn. It may still be made if it is in a slot that is being written, or in line at the controller. Both come before whatever is asked later.
+ * A caller can withdraw a change. The change may still be made if it is already being written, or is queued at the controller. In both
+ * cases it comes before any change that is requested later.
  */
 
 import { assert } from "../base/assert.ts";
@@ -15,10 +16,13 @@ import { type Answer, type BrokerRegistration, type Change, type ChangeOutcome, 
 import { takenTrouble } from "./node-id.ts";
 import { changedTrouble, oldReleaseTrouble, unretiredTrouble } from "./registration.ts";
 
-/** Resolves when the answer is certain, whoever is controller meanwhile. It passes over "stale": that is the answer to a copy which nobody waits for. */
+/**
+ * Sends a request to whichever broker is the controller, and resolves when the result is certain. The response "stale" is meant only for a
+ * late duplicate of a request, which nobody waits for.
+ */
 export type ControllerClient = (request: Request) => Promise<Answer>;
 
-/** Names changes that are withdrawn together. */
+/** Identifies a group of metadata changes, so that they can be withdrawn together. */
 export type Ticket = symbol;
 
 interface QueuedChange {
@@ -28,15 +32,18 @@ interface QueuedChange {
   readonly reject: (reason: unknown) => void;
 }
 
-/** A request takes no further change above these. */
+/** A request to the controller takes no more changes once it has reached this size or this number of changes. */
 const TARGET_REQUEST_BYTES = 524_288;
 const MAX_CHANGES_PER_REQUEST = 2_000;
-/** Changes that may wait; beyond, `submit` rejects with a retryable trouble. */
+/** The most changes that may be queued. Beyond that, `submit` rejects with a retryable error. */
 const MAX_QUEUED_CHANGES = 100_000;
-/** Takes the place of a withdrawn change. Every copy of a request has as many outcomes, whichever of them the log answers. */
+/**
+ * A change that does nothing. It replaces a withdrawn change in a request that was already sent. The retry then has as many changes as the
+ * original, so the response to either one fits.
+ */
 const NO_CHANGE: Change = { kind: "remove-objects", objectKeys: [] };
 
-/** Resolves when this broker's image has reached the slot; rejects when `signal` aborts. */
+/** Resolves when this broker has applied the metadata log up to the entry `slot`. Rejects when `signal` aborts. */
 export type ReachSlot = (slot: number, signal: AbortSignal) => Promise<void>;
 
 export class BrokerChannel {
@@ -44,7 +51,7 @@ export class BrokerChannel {
   readonly #reach: ReachSlot;
   readonly #registration: BrokerRegistration;
   #queue: QueuedChange[] = [];
-  /** The request in flight. The client reads `changes` again for each attempt. */
+  /** The request in flight. Each retry reads `changes` again, so it leaves out the changes that were withdrawn meanwhile. */
   #inFlight: { readonly sent: readonly QueuedChange[]; readonly changes: Change[] } | undefined;
   #isSending = false;
   #brokerEpoch: number | undefined;
@@ -64,8 +71,9 @@ export class BrokerChannel {
   }
 
   /**
-   * Once, before the first change. Returns why another broker's use of the cluster forbids it. Rejects with Trouble "broker-fenced",
-   * "node-id-taken", "registration-changed" or "cluster-old-release".
+   * Registers the broker. Call it once, before the first change. If the cluster allows only one broker and another one uses it, that other
+   * broker is returned.
+   * Rejects with Trouble "broker-fenced", "node-id-taken", "registration-changed", "wal-unretired" or "cluster-old-release".
    */
   async register(): Promise<Occupation | undefined> {
     const answer = await this.#client({ kind: "register", registration: this.#registration });
@@ -81,12 +89,15 @@ export class BrokerChannel {
     return undefined;
   }
 
-  /** After the last change: other node ids may use the cluster from then on. */
+  /** Records in the metadata log that this broker has stopped. Call it after the last change. Other node ids may then use the cluster. */
   async signOff(isWalEmpty: boolean): Promise<void> {
     await this.#client({ kind: "sign-off", nodeId: this.#registration.nodeId, brokerEpoch: this.brokerEpoch, isWalEmpty });
   }
 
-  /** Rejects with Trouble "broker-fenced" (fatal), "metadata-busy" (retryable), or the controller's failure. */
+  /**
+   * Queues a change and resolves with its result. Rejects with Trouble "broker-fenced" (fatal), "metadata-busy" (retryable), or the
+   * controller's failure.
+   */
   submit(change: Change, ticket?: Ticket): Promise<ChangeOutcome> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     if (this.#queue.length >= MAX_QUEUED_CHANGES) {
@@ -112,7 +123,7 @@ export class BrokerChannel {
     }
   }
 
-  /** Ends all waiting and future changes with `reason`. */
+  /** Rejects all queued and future changes with `reason`. */
   fail(reason: unknown): void {
     this.#failure ??= reason;
     this.#abort.abort(this.#failure);
@@ -121,7 +132,7 @@ export class BrokerChannel {
 
   async #send(): Promise<void> {
     this.#isSending = true;
-    // So that changes made in one turn travel together.
+    // This short wait lets the changes that are submitted in the same turn of the event loop share one request.
     await Promise.resolve();
     while (this.#queue.length > 0) {
       const sent = this.#takeRequest();
@@ -165,7 +176,7 @@ export function fencedTrouble(message: string): Trouble {
   });
 }
 
-/** Its WAL has a remote side, from which another broker has recovered the records. */
+/** The error for a broker that finds that it was failed over. Another broker has recovered its records from the WAL's remote replica. */
 export function takenOverTrouble(evidence: string): Trouble {
   return new Trouble({
     code: "broker-fenced",

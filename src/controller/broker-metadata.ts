@@ -1,8 +1,9 @@
 /**
- * The cluster's metadata as one registered broker uses it: the current image for the modules above, changes to the metadata log, and the
- * commit port of storage.
+ * The cluster's metadata as one registered broker uses it. Other modules read the current metadata (the *image*) here, and request changes
+ * to it. The storage layer commits its uploaded objects here.
  *
- * It follows the metadata log while the broker is idle, takes snapshots while this broker is the controller, and reports once when the broker has been replaced.
+ * This class also follows the metadata log while the broker is idle, takes snapshots while this broker is the controller, and reports once
+ * when the broker has been fenced.
  */
 import { assert } from "../base/assert.ts";
 import { type Random, randomUuid } from "../base/random.ts";
@@ -57,11 +58,11 @@ import { LogPoller, type LogPollerDependencies } from "./log-poller.ts";
 import type { PageWriter } from "./page-writer.ts";
 import type { Loads } from "./placement/placement.ts";
 
-/** From the settings of a broker. */
+/** The broker's settings for keeping deleted data, so that `weir topic undelete` can bring it back. */
 export interface UndeleteOptions {
-  /** How long hidden forks stay. 0: none is made. */
+  /** How long deleted data is kept for `weir topic undelete`. With 0, none is kept. */
   readonly keptMs: number;
-  /** The retention of a topic with these settings of its own. */
+  /** Returns the effective retention of a topic that has these topic-level settings. */
   getRetention(configs: ReadonlyMap<string, string>): TopicRetention;
 }
 
@@ -80,16 +81,16 @@ export interface BrokerMetadataDependencies
 
 type Registered = Pick<BrokerState, "nodeId" | "brokerEpoch">;
 
-/** Taken from the log at a time; what is left of a block at a restart is never assigned. */
+/** A broker reserves this many producer ids at a time in the metadata log. The ids that are unused at a restart are never assigned. */
 const PRODUCER_IDS_PER_BLOCK = 1_000;
 const SIGN_OFF_WITHIN_MS = 2_000;
 
 export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommitPort, ObjectReplacementPort {
   readonly committedRanges: CommittedRangesPort;
   readonly pages: PageReader;
-  /** Passes a request of this broker's evacuator to the controller. */
+  /** Forwards a request to the controller for the child process that recovers a failed broker's WAL. */
   readonly relay: Relay;
-  /** `close` has recorded the stop. */
+  /** True once `close` has recorded this broker's stop in the metadata log. */
   hasSignedOff = false;
   readonly #deps: BrokerMetadataDependencies;
   readonly #poller: LogPoller;
@@ -121,12 +122,12 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return this.#deps.log.image;
   }
 
-  /** Slot of this broker's registration. */
+  /** This broker's epoch, which is the number of the metadata log entry that registered it. */
   get brokerEpoch(): number {
     return this.#deps.channel.brokerEpoch;
   }
 
-  /** This broker's WAL as the log has it, read after the registration: where recovery begins. */
+  /** This broker's WAL as the metadata log describes it. After the registration, its committed position is where recovery begins. */
   get wal(): WalState {
     const wal = this.image.getWal(this.#deps.walId);
     assert(wal !== undefined, `WAL ${this.#deps.walId} is not in the image`);
@@ -141,22 +142,24 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     this.#deps.log.onImage((_image, changedTopicIds) => listener(changedTopicIds));
   }
 
-  /** Another broker says that `slot` is certain: reads on at once if the image is below it. */
+  /** Reads the metadata log up to the entry `slot` at once. It is called when another broker reports that this entry exists. */
   reach(slot: number): Promise<void> {
     return this.#poller.reach(slot);
   }
 
-  /** The same, with a copy of the slot that saves reading it. */
+  /** Applies a metadata log entry that another broker has sent, which saves reading it from the object store. */
   accept(copy: SlotCopy): Promise<void> {
     return this.#poller.accept(copy);
   }
 
-  /** For the others. Undefined: they read it from the object store. */
+  /** The newest metadata log entry, to be sent to other brokers. If it is undefined, they read the entry from the object store. */
   get newestSlot(): SlotCopy | undefined {
     return this.#deps.log.newestSlot;
   }
 
-  /** Reads what others have written while this process stood still. Resolves soon, also when the object store does not answer. */
+  /**
+   * Reads the metadata log entries that were written while this process was paused. Resolves within 2 s, even if the object store hangs.
+   */
   catchUp(): Promise<void> {
     return this.#poller.catchUp();
   }
@@ -165,17 +168,26 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return this.#poller.readOn();
   }
 
-  /** Called after each poll of the log that has found no takeover of this broker. `beganMs` is by the monotonic clock. */
+  /**
+   * Calls `listener` after each poll of the metadata log that finds this broker still registered. `beganMs` is when the poll began, by the
+   * monotonic clock.
+   */
   onPolled(listener: (beganMs: number) => void): void {
     this.#polledListeners.push(listener);
   }
 
-  /** Called once, when this broker has been replaced or can no longer follow the log: it must stop releasing and exit with the trouble's code. */
+  /**
+   * Calls `listener` once, when this broker has been fenced or can no longer follow the metadata log. The broker must then stop
+   * acknowledging writes, and exit with the error's exit code.
+   */
   onFenced(listener: (reason: Trouble) => void): void {
     this.#fencedListeners.push(listener);
   }
 
-  /** Records that the WAL was scanned to `sealedLsn` and goes on under `walEpoch`; before the first append. Rejects with a Trouble. */
+  /**
+   * Records that the WAL was scanned up to `sealedLsn`, and continues under `walEpoch`. Call it before the first append. Rejects with a
+   * Trouble.
+   */
   async recordWalOpened(walEpoch: number, sealedLsn: number): Promise<void> {
     await this.#change({ kind: "open-wal", walId: this.#deps.walId, walEpoch, sealedLsn });
   }
@@ -215,7 +227,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     await this.#changeWithin({ kind: "note-retentions", notes }, deadlineMs);
   }
 
-  /** Undefined: no hidden forks are made. */
+  /** The settings for `weir topic undelete`. They are undefined if that is turned off, or if the cluster format is too old for it. */
   get #undelete(): UndeleteOptions | undefined {
     const { undelete } = this.#deps;
     return undelete !== undefined && undelete.keptMs > 0 && allows(this.image, "pages") ? undelete : undefined;
@@ -269,7 +281,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return outcome.kind === "refused" ? { code: outcome.code, message: outcome.message } : undefined;
   }
 
-  /** A block from before the cluster's first link is given up, because linked topics refuse its ids. */
+  /**
+   * Returns a new producer id. A block of ids that was reserved before the cluster's first cluster link is discarded, because linked topics
+   * reject those ids.
+   */
   async allocateProducerId(deadlineMs: number): Promise<number> {
     while (this.#producerIdsLeft === 0 || this.#nextProducerId < (PRODUCER_ID_FLOOR.get(this.image, null) ?? 0)) {
       this.#producerIdRefill ??= this.#refillProducerIds();
@@ -280,8 +295,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Gives partitions to other brokers. The caller has frozen them, and everything of them is committed. Per partition: false when it stays here, because that is
-   * not so, or nobody can take it. `toNodeId` undefined: `placement/` chooses for each.
+   * Reassigns partitions to other brokers. The caller must have stopped their writes, and uploaded and committed all their records.
+   * Returns a flag for each partition. False means that it stays here, because records are uncommitted or no broker can take it.
+   * If `toNodeId` is undefined, `placement/` chooses a broker for each partition.
    */
   async handOver(partitions: readonly HandedPartition[], toNodeId?: number, cause?: MoveCause): Promise<readonly boolean[]> {
     const outcome = await this.#change({ kind: "hand-over", partitions, toNodeId, cause });
@@ -290,76 +306,84 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Marks that registration, until the wall time `untilMs` or until the mark is removed. Returns why not. Rejects with a Trouble. The
-   * change may still be written after the deadline.
+   * Sets a mark, such as "leaving" or "slow", on a broker. The mark lasts until the wall time `untilMs`, or until it is removed.
+   * Returns the reason if the controller rejects it. At the deadline the call rejects with a Trouble, but the mark may still be written.
    */
   mark({ nodeId, brokerEpoch }: Registered, mark: Mark, deadlineMs: number, untilMs?: number): Promise<string | undefined> {
     return this.#askToMark({ kind: "mark", nodeId, brokerEpoch, mark, isSet: true, untilMs }, deadlineMs);
   }
 
-  /** As `mark`. */
+  /** Removes a mark, such as "leaving" or "slow", from a broker. Returns the reason if the controller rejects that. */
   unmark({ nodeId, brokerEpoch }: Registered, mark: Mark, deadlineMs: number): Promise<string | undefined> {
     return this.#askToMark({ kind: "mark", nodeId, brokerEpoch, mark, isSet: false }, deadlineMs);
   }
 
-  /** Pins partitions of this broker, if the cluster's format has pins. Rejects with a Trouble. */
+  /** Keeps the balancer from moving these partitions until `untilMs`. It does nothing in an old cluster format. Rejects with a Trouble. */
   async pin(partitions: readonly StreamId[], untilMs: number, deadlineMs: number): Promise<void> {
     if (allows(this.image, "balance")) await this.#changeWithin({ kind: "pin", partitions, untilMs }, deadlineMs);
   }
 
-  /** While this broker is the controller, it places the partitions of drains and takeovers by these loads. */
+  /** Supplies the brokers' loads. As the controller, this broker uses them to place the partitions of brokers that stop or fail. */
   placeBy(getLoads: () => Loads | undefined): void {
     this.#deps.controller.placeBy(getLoads);
   }
 
-  /** Lists the next remote side of this broker's WAL. It is never withdrawn. Returns why the controller has refused it. */
+  /** Records a new remote replica for this broker's WAL. The request has no deadline. Returns the reason if the controller rejects it. */
   setSide(side: SideListing): Promise<string | undefined> {
     return this.#ask({ kind: "set-side", side });
   }
 
-  /** Opens a suspicion against that registration. Returns why not. */
+  /** Writes a metadata log entry that asks that broker for a sign of life. Returns the reason if the controller rejects it. */
   suspect({ nodeId, brokerEpoch, reachedCount }: Omit<Accusation, "senderNodeId">): Promise<string | undefined> {
     return this.#ask({ kind: "suspect", nodeId, brokerEpoch, reachedCount });
   }
 
-  /** Closes the suspicion against this broker. */
+  /** Shows through the metadata log that this broker is alive, which ends the suspicion that it has failed. */
   async answerSuspicion(): Promise<void> {
     await this.#change({ kind: "alive" });
   }
 
-  /** Has the partitions of a broker that has signed off with an empty WAL spread over the living ones. Returns why not. */
+  /** Spreads the partitions of a broker that has stopped with an empty WAL over the running brokers. Returns the reason for a rejection. */
   adopt(nodeId: number): Promise<string | undefined> {
     return this.#ask({ kind: "adopt", nodeId });
   }
 
-  /** Resolves only if this broker's epoch had not ended when the call began. Rejects with a Trouble. */
+  /**
+   * Reads the metadata log to its end, and resolves only if this broker had not been fenced when the call began. Rejects with a Trouble.
+   */
   async confirmEpoch(): Promise<void> {
     await this.#deps.log.readToEnd();
     if (this.image.getBroker(this.#deps.nodeId)?.brokerEpoch !== this.brokerEpoch) throw fencedTrouble("its epoch has ended");
   }
 
-  /** The last request of an evacuator that has uploaded everything and found no broker to take the partitions. */
+  /**
+   * Records that this process has stopped with an empty WAL. It is the last request of a recovery process that has uploaded everything, but
+   * has found no broker to take the partitions.
+   */
   async signOffEmpty(): Promise<void> {
     await this.#poller.close();
     await this.#deps.channel.signOff(true);
   }
 
-  /** The partitions of a lost WAL of this broker depend on its present one from now on. */
+  /** Gives up a lost WAL of this broker. The partitions of that WAL use this broker's current WAL from now on. */
   async abandonWal(walId: string): Promise<void> {
     await this.#change({ kind: "abandon-wal", walId });
   }
 
-  /** The last change of this broker. Returns why it cannot leave, when a partition still depends on its WAL. */
+  /** Unregisters this broker, as its last change. If a partition still depends on its WAL, it stays and the reason is returned. */
   leave(reason: LeaveReason): Promise<string | undefined> {
     return this.#ask({ kind: "leave", reason });
   }
 
-  /** Forgets a broker that has left. Returns why not. */
+  /** Removes a broker that has left the cluster from the metadata. Returns the reason if the controller rejects that. */
   removeBroker(nodeId: number, deadlineMs: number): Promise<string | undefined> {
     return this.#ask({ kind: "remove-broker", nodeId }, deadlineMs);
   }
 
-  /** Until the key is committed or written off, it holds up this broker's settled count. */
+  /**
+   * Returns the key for a new object. The caller must commit the object or mark it for deletion. Until then, the metadata of this broker's
+   * later objects cannot leave memory (`key-ledger.ts`).
+   */
   makeObjectKey(request?: KeyRequest): string {
     return this.#deps.keys.make(request);
   }
@@ -394,12 +418,18 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return outcome.accepted;
   }
 
-  /** Writes a page of consecutive ranges. Returns why it was refused. Rejects with a Trouble, or with the reason of `signal`. */
+  /**
+   * Moves the metadata of consecutive offset ranges from memory to an object in the bucket (a page). Returns the reason if the controller
+   * rejects that. Rejects with a Trouble, or with the reason of `signal`.
+   */
   pageOut(stream: StreamId, members: readonly RangeEntry[], signal: AbortSignal): Promise<string | undefined> {
     return this.#deps.pageWriter.writeRanges(stream, members, signal);
   }
 
-  /** `stream` has a range in the page. Returns why not. */
+  /**
+   * Loads the entries of a metadata page back into memory. `stream` is a partition that has an offset range in the page. Returns the reason
+   * if the controller rejects that.
+   */
   pageIn(objectKey: string, stream: StreamId, members: readonly PageMember[]): Promise<string | undefined> {
     return this.#ask({ kind: "page-in", objectKey, stream, members });
   }
@@ -413,9 +443,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Ends polling and pending changes. With enough new slots a last snapshot is taken, so that the next start reads few. `signOff`: this broker stops for good
-   * as far as it knows, so that another node id may use the cluster (`sole-broker.ts`). `isWalEmpty`: nothing of its partitions lies in its WAL alone, so that they may continue with another one.
-   * `waitsForStore`: the sign-off is the purpose of this process, so it waits out an outage of the object store.
+   * Stops polling, and rejects the pending changes. If the log has grown enough, a last snapshot is taken to speed up the next start.
+   * - `signOff` records the stop in the metadata log, so that another node id may use the cluster (`sole-broker.ts`).
+   * - `isWalEmpty` says that all records are uploaded, so that the partitions may continue with another WAL.
+   * - `waitsForStore` waits out an outage of the object store. It is for processes whose whole purpose is to record the stop.
    */
   async close({ signOff = false, isWalEmpty = false, waitsForStore = false } = {}): Promise<void> {
     const { channel, collector, controller, keys } = this.#deps;
@@ -427,7 +458,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     await controller.close();
   }
 
-  /** A stop does not wait long for a store that is unavailable: without the sign-off, this node id alone can use the cluster next. */
+  /**
+   * Records the stop in the metadata log. A normal stop waits only 2 s for the object store. If the stop is not recorded, the broker must
+   * be restarted with the same node id and WAL.
+   */
   async #signOff(isWalEmpty: boolean, waitsForStore: boolean): Promise<void> {
     try {
       const signing = this.#deps.channel.signOff(isWalEmpty);
@@ -440,13 +474,13 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     }
   }
 
-  /** Returns why the change was refused. */
+  /** Submits a change. Returns the controller's reason if it rejects the change, and undefined if the change was made. */
   async #ask(change: Change, deadlineMs?: number): Promise<string | undefined> {
     const outcome = await (deadlineMs === undefined ? this.#deps.channel.submit(change) : this.#submit(change, deadlineMs));
     return outcome.kind === "refused" ? outcome.message : undefined;
   }
 
-  /** A controller of an older release does not know the change, so it is not sent below the format. */
+  /** Submits the change of a broker's mark, unless the cluster format is too old. A controller of an older release would not know it. */
   async #askToMark(change: Change, deadlineMs: number): Promise<string | undefined> {
     return allows(this.image, "balance") ? this.#ask(change, deadlineMs) : describeFormatNeed("balance", "A mark");
   }
@@ -480,7 +514,11 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     }
   }
 
-  /** At the deadline the changes of `ticket` are withdrawn: made later, they could undo what the caller has done through another broker since. Other work goes on. */
+  /**
+   * Rejects at the deadline, and withdraws the changes of `ticket`. The caller may retry through another broker, and a change that was
+   * written late could undo what the caller has done since. Work without a ticket continues, and so does work with a deadline of 1 s or
+   * less.
+   */
   #withDeadline<T>(work: Promise<T>, deadlineMs: number, ticket?: Ticket): Promise<T> {
     return withDeadline(this.#deps.clock, deadlineMs, work, () => {
       const message = `the change was not written to the metadata log within ${deadlineMs} ms; it may still be written`;
@@ -522,7 +560,7 @@ function toTopicOutcome(outcome: ChangeOutcome, getTopic: () => TopicView): Topi
   }
 }
 
-/** The topic as it was created, when it has been deleted again before the answer was looked at. */
+/** Describes a topic as it was created. This is needed if the topic was deleted again before the response to its creation was read. */
 function viewOf(topicId: string, topic: NewTopic): TopicView {
   return { ...topic, topicId, isInternal: false };
 }

@@ -12,7 +12,7 @@ export interface CatchUpDependencies {
 
 const RETRY_PAUSE_MS = 1_000;
 
-/** Reads to the end of the log, or until its image has reached `slot`. Rejects when the log cannot be followed, or when `signal` aborts. */
+/** Reads the metadata log to its end, or up to the entry `slot`. Rejects if the log is unusable, or when `signal` aborts. */
 export async function catchUp({ log, clock, logger }: CatchUpDependencies, signal: AbortSignal, slot?: number): Promise<void> {
   for (;;) {
     try {
@@ -29,8 +29,8 @@ export async function catchUp({ log, clock, logger }: CatchUpDependencies, signa
 }
 
 /**
- * A running broker waits out whatever the object store says, also what would end a start (refused credentials, a bucket that is gone): somebody else can
- * fix it. What the log itself says is final unless it is marked retryable.
+ * Whether a failed read of the metadata log is worth retrying. A running broker retries after every error of the object store, even
+ * rejected credentials or a missing bucket, because an operator can fix those. Any other error is final unless it is marked retryable.
  */
 export function mayPass(trouble: Trouble): boolean {
   return trouble.retryable || trouble.code.startsWith("store-");

@@ -1,18 +1,18 @@
 /**
- * The metadata changes that brokers request from the controller, and its responses. A request carries its broker's epoch and a sequence
- * number; the log keeps the answer to the last one of each broker (record `change-outcome`), so that a repeated request gets the same
- * answer from whoever is controller then.
+ * The metadata changes that brokers request from the controller, and its responses.
+ * A request carries its broker's epoch and a sequence number. The metadata log keeps the response to each broker's last request (record
+ * `change-outcome`). So a retried request gets the same response, even from a new controller.
  *
- * Outcomes as stored: version u8 = 1, count varint, then per change a kind byte and:
+ * A stored response has a version (u8, always 1) and a count (varint). Each change then has a kind byte and a body:
  *
- * | kind | outcome      | body                                                    |
- * |------|--------------|---------------------------------------------------------|
- * | 1    | done         |                                                         |
- * | 2    | topic        | kind of TopicOutcome u8 (order below), message string   |
- * | 3    | ranges       | count varint, then a flag each: accepted                |
- * | 4    | producer-ids | firstId, count varints                                  |
- * | 5    | refused      | code string, message string                             |
- * | 6    | config       | kind of ConfigOutcome u8 (order below); features too    |
+ * | kind | outcome      | body                                               |
+ * |------|--------------|----------------------------------------------------|
+ * | 1    | done         |                                                    |
+ * | 2    | topic        | index in TOPIC_OUTCOMES (u8), message (string)     |
+ * | 3    | ranges       | count (varint), then an "accepted" flag for each   |
+ * | 4    | producer-ids | firstId (varint), count (varint)                   |
+ * | 5    | refused      | code (string), message (string)                    |
+ * | 6    | config       | index in CONFIG_OUTCOMES (u8), also for features   |
  */
 
 import type { Mark } from "../metadata/balance/marks.ts";
@@ -41,60 +41,63 @@ import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports
 import type { StreamId } from "../storage/types.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
 
-/** Why a node id may not register. */
+/** Describes the other broker that keeps a node id from registering, in a cluster that allows only one broker. */
 export interface Occupation {
   readonly by: BrokerState;
-  /** Topics with partitions of a broker that has signed off; undefined when it has not. */
+  /** If the other broker has stopped, these are the topics in which it still has partitions. This is undefined while it runs. */
   readonly topicNames: readonly string[] | undefined;
 }
 
 export interface BrokerRegistration {
   readonly nodeId: number;
-  /** Not given by an operator (`node-id.ts`): "taken" when a broker with another WAL has it. */
+  /** True if the broker chose its node id itself (`node-id.ts`). The response is then "taken" if a broker with another WAL has that id. */
   readonly isNodeIdChosen?: boolean;
   /**
-   * Set by a process that acts for a broker which it has found dead: the epoch of that registration. "changed" when the broker has
-   * registered again since. It is neither stored nor sent, because each process writes its own registration.
+   * Set by a recovery process to the epoch that the broker had when it was found dead. If the broker has registered again since, the
+   * response is "changed" and nobody is fenced. The value is not stored in the metadata log.
    */
   readonly expectedEpoch?: number | undefined;
-  /** Random per process life: a registration that is repeated after a lost reply is known by it. */
+  /** A random id of this process. The controller recognizes a retried registration by it, after the first response was lost. */
   readonly incarnation: string;
   readonly walId: string;
   readonly rack: string | undefined;
   readonly listeners: readonly Listener[];
-  /** Written from cluster format 2 on. */
+  /** How other brokers reach this process and its WAL. It is written as a record of its own from cluster format 2 on. */
   readonly member: MemberInfo;
-  /** The first remote side of a new WAL. */
+  /** Where a new WAL has its first remote replica. */
   readonly side?: SideListing | undefined;
-  /** Set by an evacuator that registers with the WAL of a failed broker, if that WAL has a remote side. It needs `expectedEpoch`. */
+  /** Set by a process that recovers a failed broker's WAL, if that WAL has a remote replica. `expectedEpoch` must be set too. */
   readonly takeover?: TakeoverClaim | undefined;
-  /** Set by an evacuator, only for events: the broker that has started it, and how long ago that one last heard the failed broker. */
+  /** The broker that started this failover, and how long ago it last heard from the failed broker. Only the cluster's events use this. */
   readonly witness?: { readonly nodeId: number; readonly silentMs: number } | undefined;
 }
 
-/** What an evacuator has reached. "none": the log never saw the WAL opened, or no partition depends on it. */
+/** The replica from which a failover reads the WAL. "none" means that the WAL was never opened, or that no partition depends on it. */
 export type TakeoverSource = { readonly kind: "device" } | { readonly kind: "none" } | { readonly kind: "side"; readonly number: number };
 
-/** The registration is answered "changed" if the log lists another side by then, or if the suspicion is closed. */
+/**
+ * What a failover is based on. The controller rejects it with "changed" if the broker has switched to another WAL replica by then, or has
+ * shown a sign of life in the metadata log.
+ */
 export interface TakeoverClaim {
   readonly source: TakeoverSource;
-  /** Undefined: the broker is known to have ended. */
+  /** The metadata log entry that asked the broker for a sign of life. It is undefined if the broker is known to have stopped. */
   readonly suspicionSlot: number | undefined;
   readonly recoveringBroker: RecoveringBroker | undefined;
 }
 
-/** A partition whose owner gives it away. */
+/** A partition that its leader wants to reassign to another broker. */
 export interface HandedPartition extends StreamId {
   readonly leaderEpoch: number;
-  /** Its last offset + 1, which must be committed: nothing of the partition may lie in a WAL. */
+  /** The partition's last offset + 1. All records below it must be uploaded and committed, so that none is only in a WAL. */
   readonly endOffset: number;
-  /** In bytes a second. Placement weighs the partition by it. */
+  /** The partition's load in bytes a second. The controller uses it to choose the new leader. */
   readonly work?: number | undefined;
 }
 
 /**
- * Who has asked for a move to a named broker. `nowMs` and `pinUntilMs` are wall times of the owner. With "renewal", from cluster format 8
- * on, the owner keeps the partitions under their next leader epoch.
+ * Who has requested the move of a partition. `nowMs` and `pinUntilMs` are wall times of the current leader.
+ * "renewal" is no real move. The leader keeps the partitions under their next leader epoch. It needs cluster format 8.
  */
 export type MoveCause =
   | { readonly kind: "renewal" }
@@ -103,51 +106,57 @@ export type MoveCause =
 
 export type UncleanedRelease = RecordBodies["uncleaned-released"];
 
-/** A page that is in the bucket. `hash` is that of its list. */
+/** A metadata page, which is an object that lists older objects, after its upload. `hash` is the hash of that list. */
 export interface WrittenPage {
   readonly objectKey: string;
   readonly sizeBytes: number;
   readonly hash: string;
 }
 
-/** Consecutive ranges of a partition, or of a hidden fork's. */
+/** Consecutive offset ranges of one partition. The partition may belong to a deleted topic that is kept for `weir topic undelete`. */
 export interface PagedRun {
   readonly stream: StreamId;
   readonly baseOffset: number;
   readonly endOffset: number;
 }
 
-/** `walParts`: its writers that had ended when the sweep began. */
+/**
+ * A past broker epoch whose uncommitted objects were deleted. `walParts` names the writers of that epoch that had already stopped when the
+ * deletion began, by the part of the WAL id that their object keys contain.
+ */
 export interface SweptEpoch {
   readonly epoch: EndedEpoch;
   readonly walParts: readonly string[];
 }
 
-/** `fork`: the hidden fork that is made if the retention is shorter than the noted one. Without it, the note only grows. */
+/**
+ * Reports the retention that a topic now uses. If it is shorter than the recorded one, the controller first makes the hidden clone `fork`,
+ * so that the change can be undone. Without `fork`, the recorded retention can only grow.
+ */
 export interface RetentionNote {
   readonly topicId: string;
   readonly retention: TopicRetention;
   readonly fork: { readonly topicId: string; readonly hiddenAtMs: number } | undefined;
 }
 
-/** What a page that cannot be read is taken to list. */
+/** The reconstructed contents of a metadata page (an object that lists older objects) that is missing or damaged. */
 export interface PageRepair {
   readonly objectKey: string;
-  /** As in "page-in". */
+  /** A partition that has an offset range in the page. It is undefined if nothing refers to the page. */
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
-  /** The pages that lead to it, from the image on. They are paged in first. */
+  /** Pages can list other pages. These are the pages above the damaged one, topmost first. They are loaded before the repair. */
   readonly path: readonly { readonly objectKey: string; readonly members: readonly PageMember[] }[];
   readonly members: readonly PageMember[];
 }
 
 export type Change =
   | { readonly kind: "create-topic"; readonly topicId: string; readonly topic: NewTopic; readonly retention?: TopicRetention | undefined }
-  /** With `hiddenAtMs` it becomes a hidden fork. */
+  /** Deletes a topic. With `hiddenAtMs`, its data is kept as a hidden clone for `weir topic undelete`. */
   | { readonly kind: "delete-topic"; readonly topicId: string; readonly hiddenAtMs?: number | undefined }
-  /** Outcome: done. */
+  /** Finally deletes topics that were kept for `weir topic undelete`. The outcome is "done". */
   | { readonly kind: "remove-hidden"; readonly topicIds: readonly string[] }
-  /** Outcome: done. */
+  /** Records the retention that topics now use, and keeps a hidden clone of a topic whose retention got shorter. The outcome is "done". */
   | { readonly kind: "note-retentions"; readonly notes: readonly RetentionNote[] }
   | { readonly kind: "create-partitions"; readonly growth: TopicGrowth }
   | {
@@ -159,8 +168,8 @@ export type Change =
       readonly ranges: readonly CommitRange[];
     }
   /**
-   * An object that takes the place of others. Outcome: ranges. Accepted are the replacements whose objects are still the ones that were read. An object of which
-   * nothing is accepted is written off.
+   * Commits an object with rewritten data, which replaces offset ranges of other objects. The outcome is "ranges".
+   * A replacement is accepted if its offsets are still in the objects that were read. If none is accepted, the new object becomes garbage.
    */
   | {
       readonly kind: "replace-ranges";
@@ -169,35 +178,42 @@ export type Change =
       readonly walId: string;
       readonly replacedAtMs: number;
       readonly replacements: readonly Replacement[];
-      /** Set by log compaction. The field travels between brokers, so it keeps this name. */
+      /** Set if log compaction has written the object. The field is sent between brokers, so renaming it would break rolling upgrades. */
       readonly cleaning?: RangeCompaction | undefined;
     }
-  /** The page takes the place of these ranges, in all forks that have them. Outcome: done. With "page-refused" the page is written off. */
+  /**
+   * Replaces these offset ranges in the metadata by one page that lists them, in every clone of the topic that shares them.
+   * The outcome is "done". If the change is rejected with "page-refused", the page becomes garbage.
+   */
   | ({ readonly kind: "page-out" } & WrittenPage & PagedRun)
-  /** As "page-out", for objects without references. */
+  /** Replaces the metadata of rewritten objects that wait for their deletion by one page that lists them. */
   | ({ readonly kind: "page-replaced"; readonly memberKeys: readonly string[] } & WrittenPage)
-  /** `stream`: one that has a range in the page, unless the page has no references. Outcome: done. */
+  /**
+   * Loads the entries of a page back into the metadata. `stream` is a partition that has an offset range in the page, or undefined if
+   * nothing refers to the page. The outcome is "done".
+   */
   | { readonly kind: "page-in"; readonly objectKey: string; readonly stream: StreamId | undefined; readonly members: readonly PageMember[] }
-  /** Raises the asker's settled count. Outcome: done. */
+  /** Reports that all of the sender's object keys numbered below `count` are committed or marked for deletion. The outcome is "done". */
   | { readonly kind: "settle"; readonly count: number }
-  /** Removes the notes and settled counts of epochs after their last orphan sweep. Outcome: done. */
+  /** Removes the bookkeeping of past broker epochs, after the last deletion of their uncommitted objects. The outcome is "done". */
   | { readonly kind: "forget-epochs"; readonly swept: readonly SweptEpoch[] }
-  /** Steps that are gone already are passed over. Outcome: done. */
+  /** Lets go of the data that was kept to undo log compaction. Data that is already released is skipped. The outcome is "done". */
   | { readonly kind: "release-uncleaned"; readonly releases: readonly UncleanedRelease[] }
   | { readonly kind: "write-off-object"; readonly objectKey: string; readonly walId: string }
   | { readonly kind: "remove-objects"; readonly objectKeys: readonly string[] }
   | { readonly kind: "advance-log-starts"; readonly starts: readonly LogStart[] }
   | { readonly kind: "alter-configs"; readonly change: ConfigChange }
   | { readonly kind: "update-features"; readonly updates: readonly FeatureUpdate[] }
-  /** Raises the cluster format. Outcome: config; "old-release" when a registered broker does not read it. */
+  /** Raises the cluster format. The outcome is "config", with "old-release" if a running broker cannot read that format. */
   | { readonly kind: "raise-format"; readonly level: number }
   | { readonly kind: "take-producer-ids"; readonly count: number }
-  /** Outcome: done. `retention` is that of a topic that the edit creates. */
+  /** Changes a cluster link. If the edit creates a topic, `retention` is that topic's retention. The outcome is "done". */
   | { readonly kind: "edit-links"; readonly edit: LinkEdit; readonly retention?: TopicRetention | undefined }
   | { readonly kind: "open-wal"; readonly walId: string; readonly walEpoch: number; readonly sealedLsn: number }
   /**
-   * The asker's word, under its present epoch, that it has frozen these partitions and that everything of them is committed. Outcome: ranges. Accepted are those
-   * of its WAL whose leader epoch and committed end are as stated, if there is a living broker to take them: `toNodeId`, or one for each by placement.
+   * Reassigns partitions. The sender states that it has stopped their writes, and has committed all their records.
+   * The outcome is "ranges". A partition is accepted if it uses the sender's WAL, its leader epoch and committed end offset are as stated,
+   * and a running broker can take it. That broker is `toNodeId`, or else the controller chooses one for each partition.
    */
   | {
       readonly kind: "hand-over";
@@ -205,9 +221,12 @@ export type Change =
       readonly toNodeId: number | undefined;
       readonly cause?: MoveCause | undefined;
     }
-  /** Pins those of the partitions that the asker owns, until that wall time. Outcome: done. */
+  /** Keeps the balancer from moving these partitions until the wall time `untilMs`, if the sender leads them. The outcome is "done". */
   | { readonly kind: "pin"; readonly partitions: readonly StreamId[]; readonly untilMs: number }
-  /** Sets or removes a mark of that registration. `untilMs`: as in `metadata/balance/marks.ts`. Outcome: done. */
+  /**
+   * Sets or removes a mark, such as "leaving" or "slow", on a broker. The mark expires at the wall time `untilMs`, if that is given
+   * (`metadata/balance/marks.ts`). The outcome is "done".
+   */
   | {
       readonly kind: "mark";
       readonly nodeId: number;
@@ -217,28 +236,40 @@ export type Change =
       readonly untilMs?: number | undefined;
     }
   /**
-   * Another WAL of the asker is lost for good: its partitions depend on the asker's present one from now on, under the next leader epoch. The asker makes sure that no offset
-   * that was lost is given again. Outcome: done.
+   * Gives up a lost WAL of the sender. Its partitions use the sender's current WAL from now on, under the next leader epoch.
+   * The sender must make sure that no lost offset is assigned again. The outcome is "done".
    */
   | { readonly kind: "abandon-wal"; readonly walId: string }
-  /** The asker has copied every released commit of its WAL to this side. Outcome: done. */
+  /** Switches the sender's WAL to a new remote replica. The sender has copied every acknowledged commit to it. The outcome is "done". */
   | { readonly kind: "set-side"; readonly side: SideListing }
-  /** Opens a suspicion against that registration, unless one is open. `reachedCount`: as in `Accusation`. Outcome: done. */
+  /**
+   * Asks that broker for a sign of life (a suspicion), unless it is already suspected. `reachedCount` is how many brokers the sender can
+   * reach, including itself. The outcome is "done".
+   */
   | { readonly kind: "suspect"; readonly nodeId: number; readonly brokerEpoch: number; readonly reachedCount: number }
-  /** Closes the suspicion against the asker. Outcome: done. */
+  /** Shows that the sender is alive, which ends the suspicion that it has failed. The outcome is "done". */
   | { readonly kind: "alive" }
-  /** Spreads the partitions of a broker that has signed off with an empty WAL over the living ones, and ends it. Outcome: done. */
+  /**
+   * Spreads the partitions of a broker that has stopped with an empty WAL over the running brokers, and unregisters the stopped one.
+   * The outcome is "done".
+   */
   | { readonly kind: "adopt"; readonly nodeId: number }
-  /** The asker has deleted the objects of that WAL's sides. Outcome: done. */
+  /** Records that the sender has deleted the objects of that WAL's obsolete replicas. The outcome is "done". */
   | { readonly kind: "note-sweep"; readonly walId: string; readonly note: SweepNote }
-  /** Forgets a retired WAL that was swept twice, and the registration that ended with it. Outcome: done. */
+  /**
+   * Removes a fully uploaded WAL and its stopped broker from the metadata, after two passes have deleted the WAL's objects.
+   * The outcome is "done".
+   */
   | { readonly kind: "remove-wal"; readonly walId: string }
-  /** The last change of a broker that goes. Refused while a partition depends on its WAL. Outcome: done. */
+  /** Unregisters the sender, as its last change. It is rejected while a partition depends on the sender's WAL. The outcome is "done". */
   | { readonly kind: "leave"; readonly reason: LeaveReason }
-  /** Forgets a broker that has left, and its failure. Refused while it owns partitions. Outcome: done. */
+  /**
+   * Removes a broker that has left from the metadata, with the record of its failure. It is rejected while the broker leads partitions.
+   * The outcome is "done".
+   */
   | { readonly kind: "remove-broker"; readonly nodeId: number };
 
-/** "drained": by itself, at its end. "evacuated": it was dead, and another process recovered its WAL. */
+/** Why a broker has left. With "drained" it shut down by itself. With "evacuated" it was dead, and another process recovered its WAL. */
 export type LeaveReason = "drained" | "evacuated";
 
 export type TopicOutcomeKind = TopicOutcome["kind"];
@@ -248,48 +279,54 @@ export type ChangeOutcome =
   | { readonly kind: "topic"; readonly outcome: TopicOutcomeKind; readonly message: string }
   | { readonly kind: "ranges"; readonly accepted: readonly boolean[] }
   | { readonly kind: "producer-ids"; readonly firstId: number; readonly count: number }
-  /** For configurations and feature levels: both are changed from what was seen. */
+  /** The result of changing settings or feature levels. Both are compare-and-set operations, so both can end in a conflict. */
   | { readonly kind: "config"; readonly outcome: ConfigOutcome }
-  /** The change contradicts the log; nothing was changed. A bug or a stale asker. */
+  /** The change contradicts the metadata log and was not made. The sender's metadata was out of date, or there is a bug. */
   | { readonly kind: "refused"; readonly code: string; readonly message: string };
 
 export type Request =
   | { readonly kind: "register"; readonly registration: BrokerRegistration }
-  /** The last request of a broker that stops. `isWalEmpty`: everything of its partitions is committed, so that it may come back with another WAL. */
+  /**
+   * The last request of a broker that stops. `isWalEmpty` says that all its records are uploaded and committed, so that it may restart with
+   * another WAL.
+   */
   | { readonly kind: "sign-off"; readonly nodeId: number; readonly brokerEpoch: number; readonly isWalEmpty: boolean }
-  /** Sent by a process that has no registration, and writes the slot itself. Its outcome is that of the change "suspect". */
+  /**
+   * Asks a broker for a sign of life, like the change "suspect". This form is for an unregistered process, such as a recovery command,
+   * which writes the metadata log entry itself.
+   */
   | { readonly kind: "suspect"; readonly accusation: Accusation }
-  /** As "suspect", it is written by a process without a registration. Each repair has the outcome done. */
+  /** Replaces lost metadata pages. An unregistered process writes this entry itself. Each repair has its own outcome. */
   | { readonly kind: "repair-pages"; readonly repairs: readonly PageRepair[] }
   | {
       readonly kind: "changes";
       readonly nodeId: number;
       readonly brokerEpoch: number;
-      /** 1, 2, ... within the broker's epoch; one request of a broker at a time. */
+      /** The number of the request, from 1 in each broker epoch. A broker has only one request in flight. */
       readonly sequence: number;
       readonly changes: readonly Change[];
     };
 
 export type Answer = Verdict & {
-  /** The answer is true in the image of this slot, which the asker's own image may not have reached yet. */
+  /** The metadata log entry as of which the response is true. The sender may not have applied that entry yet. */
   readonly slot: number;
 };
 
 export type Verdict =
   | { readonly kind: "registered"; readonly brokerEpoch: number }
-  /** Another broker uses the cluster. */
+  /** The cluster allows only one broker, and another broker uses it. */
   | { readonly kind: "occupied"; readonly occupation: Occupation }
-  /** `broker` may run a release that cannot read what the registration would write. */
+  /** The registration is rejected, because `broker` may run an old release that could not read what it would write. */
   | { readonly kind: "old-release"; readonly broker: BrokerState }
   | { readonly kind: "taken" }
   | { readonly kind: "changed" }
-  /** The node's former WAL has a remote side and is not retired. */
+  /** The node id cannot get a new WAL yet, because its former WAL has a remote replica that must be recovered first. */
   | { readonly kind: "unretired" }
   | { readonly kind: "signed-off" }
-  /** A late copy of a request that was answered before. Nobody waits for it. */
+  /** The request is a late duplicate of an earlier one. Nothing was changed, and nobody waits for this response. */
   | { readonly kind: "stale" }
   | { readonly kind: "outcomes"; readonly outcomes: readonly ChangeOutcome[] }
-  /** The asker's registration has been replaced, or its WAL is another broker's. */
+  /** The sender is fenced, because another process has registered with its node id, or because its WAL belongs to another broker. */
   | { readonly kind: "fenced"; readonly message: string };
 
 export function refused(code: string, message: string): ChangeOutcome {
@@ -298,7 +335,7 @@ export function refused(code: string, message: string): ChangeOutcome {
 
 const OUTCOMES_VERSION = 1;
 const KIND = { done: 1, topic: 2, ranges: 3, producerIds: 4, refused: 5, config: 6 } as const;
-/** Stored as an index: append only. */
+/** The metadata log stores an outcome as its index in this list, so new outcomes must be added at the end. */
 const TOPIC_OUTCOMES: readonly TopicOutcomeKind[] = [
   "done",
   "exists",
@@ -310,10 +347,10 @@ const TOPIC_OUTCOMES: readonly TopicOutcomeKind[] = [
 
 const CONFIG_OUTCOMES: readonly ConfigOutcome[] = ["done", "unknown-topic", "conflict", "old-release"];
 
-/** The size of a partition whose owner differs from that of the one before it. */
+/** The bytes that one partition adds to a metadata record at worst, which is when its leader differs from the previous partition's. */
 const PLACEMENT_BYTES = 48;
 
-/** Upper estimate of the log bytes that a change makes, for bounding batches. */
+/** Returns an upper estimate of the bytes that a change adds to the metadata log. It limits the size of requests and log entries. */
 export function estimateBytes(change: Change): number {
   switch (change.kind) {
     case "create-topic": {
@@ -382,7 +419,7 @@ export function encodeOutcomes(outcomes: readonly ChangeOutcome[]): Uint8Array {
   return writer.finish();
 }
 
-/** Throws DamagedBytes or UnknownRecord. */
+/** Decodes a response that is stored in the metadata log. Throws DamagedBytes, or UnknownRecord for an unknown version. */
 export function decodeOutcomes(bytes: Uint8Array): ChangeOutcome[] {
   const reader = new ByteReader(bytes);
   const version = reader.u8();

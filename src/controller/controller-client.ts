@@ -1,11 +1,13 @@
 /**
- * Routes a broker's requests to the active controller, which writes the changes of all brokers into one metadata log entry (slot). When
- * that one cannot be reached, or does not answer in time, the broker writes the slot itself and is the active controller from then on.
- * Sequence numbers make the repeated request harmless. If that PUT is overdue and another broker writes the slot, the request goes to that
- * broker.
+ * Routes a broker's requests to the active controller, which writes the changes of all brokers into one metadata log entry (slot).
  *
- * A broker writes its own registration, because others do not know its certificate before. An evacuator has no connections, so its
- * recovering broker relays its requests. It would otherwise compete with the controller for every slot.
+ * If the controller cannot be reached or does not respond in time, the broker writes the entry itself, and so becomes the controller.
+ * Sequence numbers keep the request from being applied twice. If that PUT is slow and another broker writes the entry first, the request is
+ * sent to that broker.
+ *
+ * A broker always writes its own registration, because the others do not know its certificate before that.
+ * A process that recovers a failed broker's WAL (an *evacuator*) has no connections, so the broker that started it forwards its requests.
+ * The process would otherwise compete with the controller for every entry.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
@@ -28,22 +30,22 @@ export interface ControllerClientOptions {
 
 export type CopiedAnswer = Answer & { readonly copy?: SlotCopy | undefined };
 
-/** Forwards a broker's changes to the controller. The handler refuses every other kind of request. */
+/** The call that sends a broker's metadata changes to the controller. The handler rejects every other kind of request. */
 export const CONTROLLER = peerCall<Request, CopiedAnswer>("controller");
 
-/** Forwards a request of the sender's evacuator. */
+/** The call that forwards a request to the controller for the sender's child process, which recovers a failed broker's WAL. */
 export const RELAY = peerCall<Request, CopiedAnswer>("relay");
 
-/** Resolves with undefined if the recovering broker has failed. */
+/** Sends a recovery process's request to the controller through its parent broker. Resolves with undefined if that broker fails. */
 export type Relay = (request: Request) => Promise<CopiedAnswer | undefined>;
 
 export interface ControllerClients {
   readonly own: ControllerClient;
-  /** For this broker's evacuators. */
+  /** Forwards the requests of this broker's child processes that recover the WALs of failed brokers. */
   readonly relay: Relay;
 }
 
-/** Longer than any slot takes while the object store is well. */
+/** How long a broker waits for the controller's response. A healthy object store writes any log entry faster than this. */
 const ANSWER_WITHIN_MS = 3_000;
 const WATCH_EVERY_MS = 100;
 
@@ -54,13 +56,15 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
       throw new Trouble({ code: "peer-request-invalid", message: `broker ${from} sent what it may not send`, retryable: true });
     if (controllerNodeId !== nodeId) throw notController(controllerNodeId);
     const answer = await controller.submit(request, { isForwarded: true });
-    // The asker waits for this slot.
+    // The response includes the newest log entry, because the sender must apply it before it goes on. That saves a read of the bucket.
     return { ...answer, copy: log.newestSlot };
   };
   peers.handle(CONTROLLER, (from, request) => serve(from, request, request.kind === "changes" && request.nodeId === from));
   peers.handle(RELAY, (from, request) => serve(from, request, isOfRecoveringBroker(request, from, log.image)));
 
-  /** A lost machine sends no reset, so the request is given up as soon as the controller's pings show its silence. */
+  /**
+   * Sends a request to the controller. A lost machine sends no TCP reset, so the request fails as soon as the controller misses its pings.
+   */
   const ask = (controllerNodeId: number, call: typeof CONTROLLER, request: Request): Promise<CopiedAnswer> => {
     const { promise: silence, reject } = Promise.withResolvers<never>();
     let timer: TimerHandle | undefined;
@@ -72,7 +76,7 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
     return Promise.race([peers.request(controllerNodeId, call, request, ANSWER_WITHIN_MS), silence]).finally(() => timer?.cancel());
   };
 
-  /** undefined: nobody else is active, or it does not answer. */
+  /** Sends the request to the controller on another broker. Returns undefined if there is no such controller, or if it does not respond. */
   const askActiveController = async (call: typeof CONTROLLER, request: Request): Promise<Answer | undefined> => {
     for (;;) {
       const { controllerNodeId, slot } = log.image;
@@ -86,11 +90,12 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
       try {
         await log.reach(slot + 1);
       } catch (error) {
-        // Here it would end the broker's channel for good. The controller of this broker waits for the object store.
+        // Throwing an object store error here would fail all later changes of this broker. The request goes to this broker's own
+        // controller, which waits out the outage.
         if (!(error instanceof Trouble) || !mayPass(error)) throw error;
         return undefined;
       }
-      // The other one is behind us.
+      // The log has no newer entry, so the other broker has not yet seen that it is the controller. This broker writes the entry itself.
       if (log.image.slot === slot) return undefined;
     }
   };
@@ -113,7 +118,7 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
   return { own, relay };
 }
 
-/** The evacuator's end of the relay. Without an answer it writes the slot itself. */
+/** Sends a recovery process's requests through its parent broker. If that fails, the process writes the metadata log entry itself. */
 export function connectThroughRecoveringBroker(relay: Relay, log: MetadataLog, own: ControllerClient): ControllerClient {
   return async (request) => {
     const relayed = await relay(request);
@@ -122,12 +127,12 @@ export function connectThroughRecoveringBroker(relay: Relay, log: MetadataLog, o
 }
 
 function acceptCopy(log: MetadataLog, { copy, ...answer }: CopiedAnswer): Answer {
-  // If it cannot be applied, whoever waits for the slot reads it and finds out why.
+  // An error in applying the copied log entry is ignored. The caller then reads the entry from the bucket, and sees any real error there.
   if (copy !== undefined) log.accept(copy).catch(() => {});
   return answer;
 }
 
-/** Whether the request begins or continues a takeover of which `from` is the recovering broker. */
+/** Whether the request begins or continues a failover that the broker `from` runs. */
 function isOfRecoveringBroker(request: Request, from: number, image: ClusterImage): boolean {
   if (request.kind === "suspect" || request.kind === "repair-pages") return false;
   if (request.kind === "register") return request.registration.takeover?.recoveringBroker?.nodeId === from;

@@ -1,11 +1,15 @@
 /**
- * The controller, which writes the metadata log. It is the broker that last created a log entry (slot) with the record "controller = me,
- * epoch + 1". It gathers the requests that arrive while a PUT is in flight into the next one (group commit), and answers none before its
- * slot is certain.
+ * The controller, which writes the metadata log. Each entry of the log (a *slot*) is an object that a conditional PUT creates.
+ * The controller is the broker that last created an entry with the record "controller = me, epoch + 1".
+ * It gathers the requests that arrive during one PUT into the next entry (group commit), and responds only when that entry is written.
  *
- * Standing for election costs no PUT of its own: the record leads the batch that carries the requests. Whoever loses a slot has been replaced: it steps
- * down, reads to the end, waits a random time, and evaluates its own requests again; those that were applied after all are known by sequence number. Requests that
- * other brokers have forwarded go back to them. If its PUT was overdue, it may be unable to write, so its own changes go to the winner too.
+ * An election costs no PUT of its own, because its record goes into the same entry as the requests. For example:
+ * 1. The log ends at entry 20, and broker 1 is the controller with epoch 4. Broker 2 has a change and cannot reach broker 1.
+ * 2. Broker 2 creates entry 21 with "controller = 2, epoch 5" and its change.
+ * 3. Broker 1's PUT of entry 21 fails, because the object exists. Broker 1 steps down, reads the log to its end, and waits a random time.
+ * 4. Broker 1 returns the requests that others have forwarded, and evaluates its own again. Sequence numbers show which were applied.
+ *
+ * If the failed PUT was also slow, this broker may be unable to write. It then sends its own changes to the new controller too.
  */
 
 import { drawPauseMs } from "../base/backoff.ts";
@@ -36,13 +40,13 @@ export interface ControllerDependencies extends CatchUpDependencies {
   readonly nodeId: number;
   readonly random: Random;
   readonly metrics: Metrics;
-  /** Tests of what several brokers will share; the product has one broker per cluster. */
+  /** Whether more than one node id may use the cluster. The default is false, as with `cluster.brokers=one` (`sole-broker.ts`). */
   readonly allowSeveralBrokers?: boolean;
-  /** The format of a new cluster (`metadata/cluster-format.ts`). */
+  /** The cluster format that is written if this controller creates the cluster (`metadata/cluster-format.ts`). */
   readonly firstFormat: number;
-  /** Asked before another broker is given partitions. Default: no other broker is given any. */
+  /** Checks that another broker is alive before it is given partitions. Without this check, no other broker is given any. */
   readonly checkPresence?: CheckPresence;
-  /** True: this broker is stopping, and takes no partitions from others. */
+  /** Whether this broker is shutting down, and so must not be given the partitions of other brokers. */
   readonly isDraining?: () => boolean;
 }
 
@@ -54,7 +58,7 @@ interface Pending {
   readonly reject: (reason: unknown) => void;
 }
 
-/** A batch takes no further request above this estimate, so slots stay small whatever is asked. */
+/** A log entry takes no more requests above this estimated size, so that entries stay small however much is requested. */
 const TARGET_BATCH_BYTES = 1_048_576;
 const BACKOFF = { firstPauseMs: 40, maxPauseMs: 1_000 };
 const READ_AGAIN_FROM_LOSSES = 2;
@@ -65,7 +69,7 @@ export class Controller {
   readonly #incarnation: string;
   #pending: Pending[] = [];
   #isRunning = false;
-  /** Undefined unless this broker is the active controller. */
+  /** The controller epoch of this broker. It is undefined unless this broker is the active controller. */
   #controllerEpoch: number | undefined;
   #lossesInARow = 0;
   #failure: unknown;
@@ -99,14 +103,14 @@ export class Controller {
     });
   }
 
-  /** True while nobody is known to have replaced us. */
+  /** True from this broker's election as the controller until it learns that another broker has replaced it. */
   get isActiveController(): boolean {
     return this.#controllerEpoch !== undefined;
   }
 
   /**
-   * Resolves when the answer is certain. Rejects when the log cannot be followed any more, or on close. `mayReturn`: the caller can ask
-   * another controller, and takes Trouble NOT_CONTROLLER as the sign for it.
+   * Queues a request, and resolves when its result is in the metadata log. Rejects if the log is unusable, or on close.
+   * With `mayReturn`, it may also reject with Trouble NOT_CONTROLLER, which tells the caller to send the request to the new controller.
    */
   submit(request: Request, { isForwarded = false, mayReturn = false } = {}): Promise<Answer> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
@@ -114,7 +118,7 @@ export class Controller {
       this.#pending.push({ request, isForwarded, mayReturn, resolve, reject });
       if (this.#isRunning) return;
       this.#isRunning = true;
-      // One turn of the event loop to gather in; while a PUT is in flight, its duration.
+      // The write begins one turn of the event loop later, so that requests that arrive together share one log entry.
       this.#deps.clock.defer(() => {
         noteWork("the controller");
         this.#idle = this.#run();
@@ -122,23 +126,23 @@ export class Controller {
     });
   }
 
-  /** Called when the log cannot be followed any more (it is damaged, say): nothing that this broker owns is certain then. */
+  /** Calls `listener` when the metadata log is unusable, for example damaged. This broker then cannot know which partitions it leads. */
   onFailed(listener: (reason: Trouble) => void): void {
     this.#onFailed = listener;
   }
 
-  /** Without loads, partitions are placed by number. */
+  /** Supplies the brokers' loads for the placement of partitions. Without loads, each broker's number of partitions decides. */
   placeBy(getLoads: () => Loads | undefined): void {
     this.#getLoads = getLoads;
   }
 
-  /** Aborts what is in flight; its outcome stays unknown. */
+  /** Rejects all requests, and aborts the write in flight. That write may still succeed. */
   abort(reason: unknown): void {
     this.#onFailed = undefined;
     this.#fail(reason);
   }
 
-  /** As `abort`, and waits for what is in flight. */
+  /** Rejects all requests, aborts the write in flight, and waits until that write has ended. */
   async close(): Promise<void> {
     this.abort(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
     await this.#idle;
@@ -158,9 +162,9 @@ export class Controller {
 
   async #writeBatch(): Promise<void> {
     const { log, nodeId, allowSeveralBrokers = false, checkPresence = async () => false } = this.#deps;
-    // The asker has seen later slots than we have: by our image we would take it for replaced.
+    // A sender may have seen newer log entries than this broker. The log is read first, or that sender would wrongly be told it is fenced.
     if (this.#pending.some(({ request }) => isAhead(request, log.image))) await catchUp(this.#deps, this.#abort.signal);
-    // Requests that come while brokers are asked may need others. They wait for the next batch.
+    // Only the requests that are queued now go into this entry. Later ones may need other brokers to be pinged, so they wait for the next.
     const asked = new Set(this.#pending);
     const requests = this.#pending.map(({ request }) => request);
     const finding = allowSeveralBrokers ? findPresent(requests, log, { nodeId, checkPresence }) : undefined;
@@ -184,14 +188,17 @@ export class Controller {
     for (const [index, { resolve }] of answered.entries()) resolve({ ...verdicts[index]!, slot });
   }
 
-  /** Another controller has made changes since. Only the asker knows whether its own are still wanted. */
+  /**
+   * Rejects queued requests with NOT_CONTROLLER. Another controller has made changes since they were sent, and only each sender knows
+   * whether its request is still wanted.
+   */
   #returnToAskers(isReturned: (pending: Pending) => boolean): void {
     const { controllerNodeId } = this.#deps.log.image;
     for (const { reject } of this.#pending.filter(isReturned)) reject(notController(controllerNodeId));
     this.#pending = this.#pending.filter((pending) => !isReturned(pending));
   }
 
-  /** Answers to the first requests in line, as the next slot would make them true. */
+  /** Decides as many queued requests as fit into the next log entry. Returns the records of that entry and the responses. */
   #evaluate(line: readonly Pending[], isAbsent: IsAbsent): { evaluation: Evaluation; verdicts: Verdict[] } {
     const { log, nodeId, allowSeveralBrokers = false } = this.#deps;
     const evaluation = new Evaluation(new ImageDraft(log.image), allowSeveralBrokers, isAbsent, this.#getLoads());
@@ -212,7 +219,7 @@ export class Controller {
       verdicts.push(watchRequest(events, request, () => this.#answer(evaluation, request)));
     }
     events.trim();
-    // All answers lay in the image already: no slot is needed, and none is taken for an election alone.
+    // If no request adds a record, no log entry is written. An election alone is not worth an entry.
     if (evaluation.records.length === recordsBefore) evaluation.records.length = 0;
     return { evaluation, verdicts };
   }
@@ -256,12 +263,12 @@ export class Controller {
     this.#slotsLost.add(1);
     this.#lossesInARow++;
     await catchUp(this.#deps, this.#abort.signal);
-    // The slot was lost, so the leadership ended, even if the image does not show another controller (our own process before this one,
-    // say).
+    // Losing a log entry always ends the leadership, even if the log names no other broker as the controller. The winner may be an earlier
+    // process with this broker's node id.
     if (this.#controllerEpoch !== undefined) this.#stepDown();
     if (wasOverdue) this.#returnToAskers(({ mayReturn }) => mayReturn);
     await clock.sleep(drawPauseMs(BACKOFF, this.#lossesInARow, random), this.#abort.signal);
-    // On a busy log the next slot is taken during a long pause, and every further proposal would lose too.
+    // The log is read again after a long pause. A busy log grows during the pause, so the next PUT would be certain to fail too.
     if (this.#lossesInARow >= READ_AGAIN_FROM_LOSSES) await catchUp(this.#deps, this.#abort.signal);
   }
 
@@ -291,7 +298,10 @@ function isAhead(request: Request, image: ClusterImage): boolean {
   return request.kind === "changes" && asker?.brokerEpoch === request.brokerEpoch && request.sequence > asker.lastSequence + 1;
 }
 
-/** A second one of the same node id in a slot would get the same epoch, and the first would not notice that it was replaced. */
+/**
+ * Whether the node id has already registered in this log entry. A broker's epoch is the number of its entry. So a second registration would
+ * get the same epoch, and the first process would not notice that it was replaced.
+ */
 function isSecondRegistration(draft: ImageDraft, request: Request): boolean {
   return request.kind === "register" && draft.getBroker(request.registration.nodeId)?.brokerEpoch === draft.slot;
 }

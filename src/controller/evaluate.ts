@@ -1,6 +1,7 @@
 /**
- * Decides one requested metadata change against a draft of the next image, and applies the records that follow from it. Pure: the same
- * draft, change, absent brokers and loads give the same records. Nothing here awaits, so a batch is one consistent decision.
+ * Decides one requested metadata change against a draft of the next state of the metadata, and applies the resulting records to it.
+ * The code is deterministic: the same draft, change, absent brokers and loads give the same records.
+ * Nothing here awaits, so all changes of one log entry are decided against a consistent state.
  */
 
 import { assert } from "../base/assert.ts";
@@ -49,9 +50,9 @@ import { forgetEpochs, raiseCount } from "./settling-rules.ts";
 import { closeSuspicion, findHeldReplica, retireWal, setSide, suspect } from "./takeover-rules.ts";
 import { noteFirstRetention, noteRetention, removeHidden, toDeletionRecord } from "./undelete-rules.ts";
 
-/** Above it a CreateTopics or CreatePartitions is answered "limit-exceeded". */
+/** A CreateTopics or CreatePartitions request for more partitions gets the outcome "limit-exceeded". */
 export const MAX_PARTITIONS_PER_TOPIC = 100_000;
-/** One object's commit is one record (it must be atomic); this bounds it to about 16 MB. */
+/** The commit of an object must be atomic, so it is one metadata record. This limit keeps that record below about 16 MB. */
 export const MAX_RANGES_PER_OBJECT = 200_000;
 
 const INTERNAL_TOPICS: ReadonlySet<string> = new Set(["__consumer_offsets", "__transaction_state", "__share_group_state"]);
@@ -72,8 +73,8 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * The outcomes of one request, in its order. `asker` is a current registration in the draft. A "leave" is decided last, because the
-   * changes behind it would otherwise give partitions to a broker that has left.
+   * Decides the changes of one request from the broker `asker`, and returns their outcomes in the same order.
+   * A "leave" is decided last, because the changes after it would otherwise give partitions to a broker that has left.
    */
   evaluateAll(changes: readonly Change[], asker: BrokerState): readonly ChangeOutcome[] {
     const outcomes = changes.map((change) => (change.kind === "leave" ? undefined : this.#evaluate(change, asker)));
@@ -85,7 +86,7 @@ export class Evaluation implements DraftEditor {
       case "create-topic":
         return this.#createTopic(change, asker);
       case "delete-topic":
-        // An unfinished restore is not kept, so that nobody undeletes half a topic.
+        // A topic whose restore is unfinished is deleted for good, so that nobody can undelete half a topic.
         return this.#deleteTopic(change.topicId, isRestoring(this.draft.getTopic(change.topicId)) ? undefined : change.hiddenAtMs);
       case "remove-hidden":
         return removeHidden(this, change.topicIds);
@@ -160,7 +161,10 @@ export class Evaluation implements DraftEditor {
     }
   }
 
-  /** `isResync`: it replaces a topic, and cannot be refused halfway. */
+  /**
+   * Creates a topic. With `isResync` it replaces a linked topic. The partition quota is then not checked, because a resync must not fail
+   * halfway.
+   */
   #createTopic(
     { topicId, topic, retention }: Extract<Change, { kind: "create-topic" }>,
     asker: BrokerState,
@@ -168,7 +172,7 @@ export class Evaluation implements DraftEditor {
   ): ChangeOutcome {
     const { name, partitionCount, replicationFactor, configs, fork } = topic;
     const source = fork && this.draft.getTopic(fork.sourceTopicId);
-    // A restore ends when a fork takes the place of its topic.
+    // A topic's restore ends with a fork (clone) of the same name, which takes the place of the topic that was being restored.
     const restored = isRestoring(source) ? source : undefined;
     if (restored !== undefined && restored.name !== name) return topicOutcome("invalid-fork", describeRestoring(restored.name));
     if (restored === undefined && this.draft.getTopicByName(name) !== undefined) return topicOutcome("exists");
@@ -221,7 +225,7 @@ export class Evaluation implements DraftEditor {
     const deletion = toDeletionRecord(this, topic, hiddenAtMs);
     for (const record of [deletion, ...(deletion.type === "topic-hidden" ? keepTable(this.draft, topicId) : [])]) this.add(record);
     const pins = PINS.listRemovals(this.draft, (resource) => topicIdOf(resource) === topicId);
-    // A release without replica lists leaves those of the topics that it deletes.
+    // The replica assignments of all deleted topics are removed, because an older release leaves them behind when it deletes a topic.
     const isOrphan = (resource: string): boolean => this.draft.getTopic(topicIdOf(resource)) === undefined;
     const lists = ASSIGNMENTS.listRemovals(this.draft, isOrphan);
     for (const record of [...pins, ...lists, ...TABLE_HOLDS.listRemovals(this.draft, isOrphan)]) this.add(record);
@@ -246,7 +250,7 @@ export class Evaluation implements DraftEditor {
     for (const record of noteGrowth(topic, totalCount)) this.add(record);
     this.add({ type: "partitions-added", topicId, placements: this.#place(added, asker, getHomeZone(topic), owners, topicId) });
     raiseFirstLeaderEpochs(this, topicId, totalCount - added);
-    // The asker may have planned for another number of new partitions.
+    // The topic may have grown since the sender planned the assignments. They are dropped if their number no longer fits.
     const lists = assignments?.length === added ? assignments : [];
     for (const record of assignmentRecords(topicId, totalCount - added, lists)) this.add(record);
     return topicOutcome("done");
@@ -258,14 +262,16 @@ export class Evaluation implements DraftEditor {
     return placements;
   }
 
-  /** Otherwise the partition would be offline from the start. */
+  /** Asserts that a partition's new leader is in the cluster and uses this WAL. Otherwise the partition would be offline from the start. */
   #assertMayOwn(nodeId: number, walId: string): void {
     const owner = this.draft.getBroker(nodeId);
     assert(owner !== undefined && !hasLeft(owner), `broker ${nodeId} is given a partition, but is not in the cluster`);
     assert(owner.walId === walId, `broker ${nodeId} is given a partition for WAL ${walId}, but has WAL ${owner.walId}`);
   }
 
-  /** Every change of owner takes the next leader epoch, which fences the commits of the former owner. */
+  /**
+   * Gives a partition a new leader and the next leader epoch. If the epoch goes from 5 to 6, the old leader's uploads under 5 are ignored.
+   */
   #changeOwner(topicId: string, index: number, nodeId: number, walId: string): void {
     const read = (): PartitionState => this.draft.getTopic(topicId)!.partitions[index]!;
     const before = read();
@@ -282,8 +288,12 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Per range: "accepted" when topic and leader epoch are current, the asker's WAL is the owner's, and the base equals the committed end;
-   * "gone" when the topic is deleted or owned otherwise. A base elsewhere means that a writer lost count: refused, and nothing is changed.
+   * Commits an uploaded object, and decides for each of its offset ranges whether the range becomes part of its partition.
+   * For example, a partition has leader epoch 5, uses the sender's WAL, and is committed up to offset 100:
+   * - A range from offset 100 with epoch 5 is accepted.
+   * - A range with epoch 4 is not accepted, because the partition has moved since. The same holds if the topic is deleted. The object's
+   *   other ranges are not affected.
+   * - A range from offset 90 or 110 with epoch 5 shows that the writer has lost count. The whole commit is rejected.
    */
   #commitObject(change: Extract<Change, { kind: "commit-object" }>, asker: BrokerState): ChangeOutcome {
     const { objectKey, sizeBytes, walId, ranges } = change;
@@ -298,13 +308,13 @@ export class Evaluation implements DraftEditor {
     const used = refuseUsedKey(this, objectKey);
     if (used !== undefined) return used;
     const position = this.draft.getWal(walId)!.committed;
-    // The next attempt of a takeover may read another side, which ends earlier.
+    // During a failover, the WAL's committed position is not advanced. The next attempt may read another replica, which ends earlier.
     const walCommitted = this.draft.takeovers.remoteWals.get(walId)?.attempt === undefined ? change.walCommitted : position;
     if (walCommitted.lsn < position.lsn)
       return refused("commit-below-wal", `LSN ${walCommitted.lsn} of WAL ${walId} after ${position.lsn}`);
     const accepted: boolean[] = [];
     const records: CommittedRangeRecord[] = [];
-    /** Committed ends as this object raises them: an object may hold several ranges of one partition. */
+    /** An object may hold several ranges of one partition, so this map tracks each partition's end offset from range to range. */
     const ends = new Map<PartitionState, number>();
     for (const range of ranges) {
       const { topicId, partition: index } = range.stream;
@@ -328,8 +338,9 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Owner and leader epoch do not matter: what is copied is committed, and the same wherever it lies. Each partition is judged by itself,
-   * so that retention, a deleted topic or another replacement costs only what it concerns.
+   * Commits an object with rewritten data in place of older offset ranges. The leader and its epoch are not checked, because the data was
+   * already committed. Each partition is decided separately. So retention, a deleted topic or a competing rewrite rejects only the ranges
+   * that it affects.
    */
   #replaceRanges(change: Extract<Change, { kind: "replace-ranges" }>, { nodeId, walId }: BrokerState): ChangeOutcome {
     const { objectKey, sizeBytes, replacedAtMs, replacements, cleaning: compaction } = change;
@@ -361,18 +372,21 @@ export class Evaluation implements DraftEditor {
 
   #noteCompacted({ topicId, partition }: ReplacementRecord, { endOffset, forkLimit }: RangeCompaction): void {
     const { compactedEndOffset = 0 } = this.draft.getTopic(topicId)!.partitions[partition]!;
-    // The run of a former owner may have come further meanwhile.
+    // The compacted end offset only grows, because a compaction by the partition's former leader may have got further meanwhile.
     if (endOffset !== undefined && endOffset > compactedEndOffset) this.add({ type: "partition-cleaned", topicId, partition, endOffset });
     const known = findForkLimit(this.draft.getTopic(topicId)!.partitions[partition]!);
     if (forkLimit > known) this.add({ type: "fork-limit", topicId, partition, offset: forkLimit });
   }
 
-  /** Somebody may have found out that the topic must not be compacted. */
+  /** A compaction counts only if `cleanup.policy` is unchanged. An operator may just have found that the topic must not be compacted. */
   #mayCompact({ stream }: Replacement, compaction: RangeCompaction | undefined): boolean {
     return compaction === undefined || this.draft.getTopic(stream.topicId)?.configs.get("cleanup.policy") === compaction.policy;
   }
 
-  /** A checkpoint that has been replaced by a newer one meanwhile is left out. */
+  /**
+   * Returns the record for a rewritten offset range, or undefined if the range has changed since it was read. If only the partition's
+   * checkpoint has been superseded, the range is accepted without its copy of the checkpoint.
+   */
   #judgeReplacement(replacement: Replacement): ReplacementRecord | undefined {
     const { stream, baseOffset, endOffset, maxTimestampMs, sizeBytes, objectKeys, checkpointKey } = replacement;
     const { topicId, partition: index } = stream;
@@ -412,13 +426,13 @@ export class Evaluation implements DraftEditor {
     if (isTopic && topic === undefined) return "unknown-topic";
     const configs = isTopic ? topic?.configs : this.draft.getConfigs(resource.type, resource.name);
     if (sets.some(({ name, expected }) => configs?.get(name) !== expected)) return "conflict";
-    // Partitions may have been added since the asker has checked the adoption.
+    // The schema registry can adopt `_schemas` only with one partition. More may have been added since the sender checked that.
     if (topic?.name === SCHEMAS_TOPIC && topic.partitionCount > 1) {
       if (isRegistryTopic({ name: topic.name, configs: new Map(sets.map(({ name, value }) => [name, value ?? ""])) })) return "conflict";
     }
-    // The asker finds the cause in its own image when it tries again.
+    // A change that conflicts with a tenant gets no detailed error here. The sender finds the cause in its own metadata when it retries.
     if (isTenantObstructed(this.draft, { resource, sets })) return "conflict";
-    // A release that does not know ACLs would serve everybody.
+    // The first ACL raises the cluster format, because an older release would ignore ACLs and serve every client.
     if (!isTopic && resource.type === OwnResourceType.ACL && !tryRaiseFormat(this, FORMAT_LEVELS.acls)) return "old-release";
     for (const { name, expected, value } of sets) {
       if (value === expected) continue;
@@ -441,7 +455,7 @@ export class Evaluation implements DraftEditor {
     return { kind: "done" };
   }
 
-  /** Those that are still garbage. Others are passed over, and so are pages, which must be paged in first. */
+  /** Removes deleted objects from the metadata. Keys that are not garbage are skipped. So are pages, whose lists must be loaded first. */
   #removeObjects(keys: readonly string[]): ChangeOutcome {
     const objectKeys = keys.filter((key) => {
       const state = this.draft.getObject(key);
@@ -463,7 +477,10 @@ export class Evaluation implements DraftEditor {
     return { kind: "done" };
   }
 
-  /** Nothing above the committed end exists then, in no WAL: the next owner begins with an empty log under the next leader epoch. */
+  /**
+   * Reassigns a partition, but only if all its records are committed. For example, a leader whose log ends at offset 120 is rejected while
+   * only 100 is committed. So the new leader needs nothing from the old leader's WAL, and continues at 120 under the next leader epoch.
+   */
   #handOver(handed: HandedPartition, { toNodeId, cause }: Extract<Change, { kind: "hand-over" }>, asker: BrokerState): boolean {
     const { topicId, partition: index, leaderEpoch, endOffset } = handed;
     const partition = this.draft.getTopic(topicId)?.partitions[index];
@@ -501,7 +518,9 @@ export class Evaluation implements DraftEditor {
     return { kind: "done" };
   }
 
-  /** Every partition that depends on `fromWalId`: it begins again at its committed end, under the next leader epoch. */
+  /**
+   * Moves every partition of the WAL `fromWalId` to another WAL. Each continues at its committed end offset, under the next leader epoch.
+   */
   moveToWal(fromWalId: string, nodeId: number, walId: string): void {
     this.#reassign(fromWalId, () => ({ nodeId, walId }));
   }
@@ -530,7 +549,7 @@ export class Evaluation implements DraftEditor {
     if (!allows(this.draft, "members")) return refusedByFormat(this.draft, "members", "A cluster of several brokers");
     const left = this.#findTopic((partition) => partition.ownerWalId === walId);
     if (left !== undefined) return refused("broker-owns-partitions", `partitions of ${left} depend on WAL ${walId} of broker ${nodeId}`);
-    // The holder that is evacuated has failed, so its owners change sides anyway.
+    // A broker that shuts down may not leave while it stores WAL replicas. A failed broker may, because those WALs get new replicas anyway.
     const heldReplica = reason === "drained" ? findHeldReplica(this.draft, nodeId) : undefined;
     if (heldReplica !== undefined) return heldReplica;
     retireWal(this, walId);
@@ -542,13 +561,13 @@ export class Evaluation implements DraftEditor {
   #removeBroker(nodeId: number): ChangeOutcome {
     const broker = this.draft.getBroker(nodeId);
     if (broker === undefined) {
-      // The registration of a broker with a remote side goes by itself, before its failure does.
+      // A broker with a remote WAL replica is removed automatically, so only the record of its failure may be left to remove.
       if (FAILURES.getText(this.draft, nodeId) === undefined) return refused("broker-unknown", `broker ${nodeId} is not registered`);
       FAILURES.remove(this, nodeId);
       return { kind: "done" };
     }
     if (!hasLeft(broker)) return refused("broker-not-ended", `broker ${nodeId} has not left the cluster`);
-    // The message goes to a client, which may have no permission to the topic's name.
+    // The message names no topic, because it goes to a client that may not be authorized to see the name.
     const hasPartitions = this.#findTopic((partition) => partition.ownerNodeId === nodeId) !== undefined;
     if (hasPartitions) return refused("broker-owns-partitions", `broker ${nodeId} owns partitions`);
     forgetBroker(this, nodeId);
@@ -556,7 +575,7 @@ export class Evaluation implements DraftEditor {
     return { kind: "done" };
   }
 
-  /** The name of a topic with such a partition. */
+  /** Returns the name of any topic that has a matching partition. */
   #findTopic(matches: (partition: PartitionState) => boolean): string | undefined {
     for (const { name, partitions } of this.draft.topics()) if (partitions.some(matches)) return name;
     return undefined;
@@ -567,7 +586,10 @@ function topicOutcome(outcome: TopicOutcomeKind, message = ""): ChangeOutcome {
   return { kind: "topic", outcome, message };
 }
 
-/** `api/topics/registry-topic.ts` refuses such changes, unless the adoption comes between its check and this one. */
+/**
+ * Rejects a change of `_schemas` after the schema registry has adopted that topic. `api/topics/registry-topic.ts` normally rejects it
+ * earlier, but the adoption may come between that check and this one.
+ */
 function adoptedMeanwhile(): ChangeOutcome {
   return topicOutcome("limit-exceeded", `Weir's schema registry has just adopted ${SCHEMAS_TOPIC}, which protects it from this change.`);
 }

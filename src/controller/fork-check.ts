@@ -1,4 +1,4 @@
-/** Checks whether a topic can be forked (cloned without copying data) at the requested offsets. Pure. */
+/** Checks whether a topic can be forked (cloned without copying data) at the requested offsets. It has no side effects. */
 
 import { allows, describeFormatNeed, type FormatSource } from "../metadata/cluster-format.ts";
 import type { TopicFork } from "../metadata/cluster-metadata.ts";
@@ -11,7 +11,7 @@ interface ForkSources extends FormatSource {
 export const TABLE_NAME_TAKEN = "Another topic has the name of the deleted topic's table. Set weir.table.name to another name.";
 const NO_WAY_BACK = "Earlier releases cannot open the cluster afterwards.";
 
-/** undefined: it can. */
+/** Returns the reason why the topic cannot be forked, or undefined if it can. */
 export function findForkError(metadata: ForkSources, fork: TopicFork, partitionCount: number): string | undefined {
   const { sourceTopicId, endOffsets, isUncleaned = false } = fork;
   if (isUncleaned && !allows(metadata, "uncleaned"))

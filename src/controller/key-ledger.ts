@@ -1,10 +1,12 @@
 /**
- * Makes the keys of one broker's segment objects, and knows which of them are unsettled: neither committed nor written off for deletion.
- * The lowest of these is the writer's settled count (`metadata/maps/settled-counts.ts`), which travels to the controller with the changes
- * that settle later keys.
+ * Makes the keys of one broker's segment objects, and tracks which are *unsettled*: neither committed nor marked for deletion.
+ * Keys are numbered, and the lowest unsettled number is the broker's *settled count* (`metadata/maps/settled-counts.ts`). For example, if
+ * keys 1, 2 and 4 are committed and key 3 is still being uploaded, the count is 3. The broker reports the count to the controller along
+ * with later changes.
  *
- * A key is *given up* when its job is aborted, or when its change was refused or could not be sent. It is written off some minutes later,
- * unless the job has sent it again. A PUT of unknown outcome may arrive meanwhile, and no sweep would find it below the count.
+ * A key is *given up* when its job is aborted, or when its change was rejected or could not be sent. It is marked for deletion five minutes
+ * later, unless the job has sent it again. The delay lets a PUT that is still in flight arrive first. If that object appeared after its
+ * deletion, it would stay for ever, because no sweep looks below the settled count.
  */
 import type { Clock } from "../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
@@ -29,25 +31,25 @@ export interface KeyLedgerDependencies {
   readonly onBug: (error: unknown) => void;
 }
 
-/** A change that commits an object or writes it off. */
+/** A metadata change that commits an object or marks it for deletion. */
 export type ObjectChange = Extract<Change, { readonly objectKey: string; readonly kind: Exclude<Change["kind"], "page-in"> }>;
 
 interface UnsettledKey {
   readonly key: string;
   readonly madeMs: number;
   readonly signal: AbortSignal | undefined;
-  /** A change with this key waits for its outcome. */
+  /** True while a change with this key has been sent to the controller and has no response yet. */
   isSubmitted: boolean;
   givenUpMs: number | undefined;
 }
 
 const REVIEW_EVERY_MS = 60_000;
-/** Five times the deadline of a PUT. */
+/** A key that was given up is marked for deletion after this time. It is five times the deadline of a PUT, so none is still in flight. */
 const WRITE_OFF_AFTER_MS = 300_000;
 const WARN_AFTER_MS = 900_000;
-/** The count travels with other changes at most so often. */
+/** The broker adds its settled count to another request to the controller at most this often. */
 const REPORT_EVERY_MS = 5_000;
-/** Without other changes it takes a request of its own after this time. */
+/** If there is no other request to add it to, the settled count is sent in a request of its own after this time. */
 const REPORT_ALONE_AFTER_MS = 30_000;
 
 export class KeyLedger {
@@ -56,7 +58,7 @@ export class KeyLedger {
   readonly #tasks: PeriodicTasks;
   readonly #loneReports: PeriodicTask;
   readonly #reviews: PeriodicTask;
-  /** By key, in the order of their counts. */
+  /** The objects that are neither committed nor marked for deletion, by key, oldest first. */
   readonly #unsettled = new Map<string, UnsettledKey>();
   #warnedOf: string | undefined;
   #nextCount = 1;
@@ -67,12 +69,13 @@ export class KeyLedger {
     this.#deps = dependencies;
     this.#makeKey = makeObjectKeys(writer.brokerEpoch, writer.walId, random);
     this.#tasks = new PeriodicTasks(dependencies);
-    // One key waits for the next change. Otherwise each upload of a quiet cluster would cost a second slot.
+    // A count that is only one key behind waits for the next change. Otherwise each upload of a quiet cluster would cost a second log
+    // entry.
     this.#loneReports = this.#tasks.every(
       () => (this.#countUnreported() > 1 ? REPORT_ALONE_AFTER_MS : undefined),
       () => this.#report(),
     );
-    // The format may have been raised.
+    // Any metadata change may have raised the cluster format to one in which settled counts must be reported.
     log.onImage(() => this.#loneReports.wake());
     this.#reviews = this.#tasks.every(
       () => (this.#unsettled.size > 0 ? REVIEW_EVERY_MS : undefined),
@@ -95,13 +98,13 @@ export class KeyLedger {
     return key;
   }
 
-  /** It does nothing to a key that is settled. */
+  /** Schedules an unused key to be marked for deletion. It does nothing if the object is already committed or marked. */
   giveUp(key: string): void {
     const unsettled = this.#unsettled.get(key);
     if (unsettled !== undefined) unsettled.givenUpMs ??= this.#deps.clock.monotonicMs();
   }
 
-  /** Rejects like `BrokerChannel.submit`. */
+  /** Sends a change that commits an object or marks it for deletion, and tracks the result. It rejects like `BrokerChannel.submit`. */
   async submit(change: ObjectChange): Promise<ChangeOutcome> {
     const { channel, clock, log, onBug } = this.#deps;
     const { objectKey } = change;
@@ -134,7 +137,10 @@ export class KeyLedger {
     return this.#oldest === undefined ? this.#nextCount : countOf(this.#oldest.key);
   }
 
-  /** 0 below the format that has counts. The first key has the count 1. */
+  /**
+   * Returns how far the settled count in the metadata log is behind this broker's own. It is 0 in a cluster format without such counts.
+   * The log's count begins at 0, but the first key has the number 1.
+   */
   #countUnreported(): number {
     const stored = getSettledCount(this.#deps.log.image, this.#deps.writer);
     return stored === undefined ? 0 : this.#settledCount - Math.max(1, stored);

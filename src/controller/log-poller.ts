@@ -1,14 +1,16 @@
 /**
- * Polls the metadata log while no other broker announces new entries, takes snapshots, and notices when this broker has been replaced.
+ * Polls the metadata log for new entries (*slots*), takes snapshots, and notices when this broker has been fenced.
  *
- * Whoever wrote a slot takes the snapshot that is due by then, unless another broker has taken one. So somebody does, however often the
- * leadership changes.
+ * The broker that wrote the newest entry takes a snapshot if one is due and no other broker has taken it. So snapshots are taken however
+ * often the controller changes.
  *
- * With other brokers in the cluster, everybody asks for the next slot four times a second. Mostly another broker has sent it before (`accept`), or has said that
- * there is one, and the log is read at once (`reach`).
- *
- * Alone, an active controller asks once a minute (in turn for the next slot and for the floor), so that a replaced one notices; a broker
- * that is not the controller asks every half second. An idle cluster of one therefore sends one small request a minute.
+ * How often a broker polls:
+ * - With other brokers in the cluster, it polls four times a second. Usually the writer has already sent the entry (`accept`) or announced
+ *   it (`reach`).
+ * - Alone and with a remote WAL replica, it polls every 4 s.
+ * - Alone otherwise, the controller polls once a minute, so that it notices if it was replaced. It checks in turn for the next entry and
+ *   for the *floor*, which shows whether unread entries were pruned. An idle cluster of one thus sends one small request a minute.
+ * - Alone and not the controller, it polls twice a second.
  */
 import type { TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -26,27 +28,33 @@ export interface LogPollerDependencies extends CatchUpDependencies {
   readonly nodeId: number;
   readonly brokerEpoch: number;
   readonly walId: string;
-  /** A read that began at `beganMs` has reached the end of the log, and this broker is still registered. */
+  /** Called when a read that began at `beganMs` has reached the end of the metadata log, and this broker is still registered. */
   readonly onPolled: (beganMs: number) => void;
-  /** Once: this broker was replaced, or the log cannot be followed. */
+  /** Called once, when this broker has been fenced or the metadata log is unusable. */
   readonly onFenced: (reason: Trouble) => void;
   readonly snapshotEverySlots: number;
 }
 
 const ACTIVE_POLL_MS = 60_000;
-/** With a remote side. One poll may fail before the lease ends, or before a stranger that has suspected this broker takes it over. */
+/**
+ * The poll interval of a lone broker with a remote WAL replica. Its lease lasts 10 s, and so does its time to respond if it is suspected of
+ * having failed. This interval lets one poll fail without harm.
+ */
 const LEASED_POLL_MS = 4_000;
 const FOLLOWING_POLL_MS = 500;
 const SHARED_POLL_MS = 250;
-/** Among several brokers, one poll of so many asks for the floor too: slots that were pruned before they were seen are rare there. */
+/** With several brokers, only one poll in this many also checks whether unread log entries were pruned, because that is rare there. */
 const SHARED_POLLS_PER_FLOOR = 16;
-/** A poll without an answer for so long does not hold up the next one: its connection may be dead. */
+/** A poll that has had no response for this long no longer holds up the next one, because its connection may be dead. */
 const SLOW_POLL_MS = 1_000;
-/** If a request takes 3 s, a poll that finds a slot takes 6 s. The next ones must begin meanwhile, or the lease of 10 s would end. */
+/**
+ * The most polls in flight. If each request takes 3 s, a poll that finds a new entry takes 6 s. Later polls must begin meanwhile, or the
+ * broker's lease of 10 s would expire.
+ */
 const MAX_OPEN_POLLS = 8;
 const CATCH_UP_LIMIT_MS = 2_000;
 const READ_ON_LIMIT_MS = 1_500;
-/** Fewer slots than this are cheaper to read at the next start than a snapshot is to write at close. */
+/** A stopping broker writes a snapshot only after this many new log entries. Fewer are cheaper to read at the next start. */
 const MIN_SLOTS_FOR_LAST_SNAPSHOT = 100;
 
 export class LogPoller {
@@ -57,13 +65,13 @@ export class LogPoller {
   #isShared = false;
   #hasPollFailed = false;
   #snapshot: Promise<void> | undefined;
-  /** After a failed snapshot, the slot from which the next is tried. */
+  /** After a snapshot has failed, the next one is not tried before the metadata log reaches this entry. */
   #nextTrySlot = 0;
   #isOver = false;
   #isCatchingUp = false;
-  /** Settled by the next poll that begins. */
+  /** The promise that callers of `readOn` wait for. The next poll that begins resolves it. */
   #nextPoll: PromiseWithResolvers<boolean> | undefined;
-  /** For each poll under way, oldest first: who waits for it. A later poll that succeeds answers them too. */
+  /** The polls in flight, oldest first, each with the promise that its callers wait for. A successful poll resolves the older ones too. */
   readonly #openPolls: { readonly waiting: PromiseWithResolvers<boolean> | undefined }[] = [];
 
   constructor(dependencies: LogPollerDependencies) {
@@ -74,19 +82,20 @@ export class LogPoller {
     this.#schedule();
   }
 
-  /** Reads on at once, if the image is below `slot`. A read that fails is left to the next poll. */
+  /** Reads the metadata log up to the entry `slot` at once. If the read fails, the next poll tries again. */
   async reach(slot: number): Promise<void> {
     await this.#follow(() => this.#deps.log.reach(slot));
   }
 
-  /** As `reach`, with a copy of the slot from another broker. */
+  /** Applies a metadata log entry that another broker has sent, which saves reading it from the object store. */
   async accept(copy: SlotCopy): Promise<void> {
     await this.#follow(() => this.#deps.log.accept(copy));
   }
 
   /**
-   * Reads to the end of the log as it is now, for a process that stood still. Clients wait for it, so it takes CATCH_UP_LIMIT_MS at most, and no time at all while an earlier
-   * one still waits for the object store. A read that fails is left to the next poll.
+   * Reads the metadata log to its current end, after this process was paused. Clients wait for this call, so it returns after
+   * CATCH_UP_LIMIT_MS at the latest. It returns at once while an earlier call still waits for the object store. If the read fails, the next
+   * poll tries again.
    */
   async catchUp(): Promise<void> {
     if (this.#isCatchingUp) return;
@@ -97,14 +106,20 @@ export class LogPoller {
     await withDeadline(this.#deps.clock, CATCH_UP_LIMIT_MS, read);
   }
 
-  /** Waits for the next poll, so that requests for what does not exist cost no reads of the bucket. See `ClusterMetadata.readOn`. */
+  /**
+   * Waits for the next regular poll of the metadata log, and starts no read of its own. So client requests for topics that do not exist
+   * cost no reads of the bucket. See `ClusterMetadata.readOn`.
+   */
   readOn(): Promise<boolean> | undefined {
     if (!this.#isShared || this.#isOver) return undefined;
     this.#nextPoll ??= this.#awaitPoll();
     return this.#nextPoll.promise;
   }
 
-  /** A broker that may have been taken over must not keep a client waiting for as long as the bucket is silent. */
+  /**
+   * Returns the promise for the next poll. With a remote WAL replica it gives up after 1.5 s. Such a broker may have been failed over, and
+   * must not keep clients waiting for as long as the bucket is unavailable.
+   */
   #awaitPoll(): PromiseWithResolvers<boolean> {
     const waiting = Promise.withResolvers<boolean>();
     if (!this.#hasRemoteSide) return waiting;
@@ -134,8 +149,8 @@ export class LogPoller {
   }
 
   /**
-   * Under the first format, other node ids are left over from earlier times: only one broker can use the cluster. A WAL in use counts
-   * without its broker, because its takeover is watched in the log.
+   * Whether other brokers share the cluster. In cluster format 1 there is only one broker, and other node ids are leftovers. A stopped
+   * broker counts while its WAL awaits a failover, because this broker follows that failover in the log.
    */
   #hasOthers(): boolean {
     const { log, nodeId } = this.#deps;
@@ -154,7 +169,8 @@ export class LogPoller {
     this.#openPolls.push(poll);
     this.#schedule(SLOW_POLL_MS);
     const pollsPerFloor = this.#isShared || this.#hasRemoteSide ? SHARED_POLLS_PER_FLOOR : 2;
-    // The slot that fences this broker may have been pruned during an outage, and its absence must not renew the lease.
+    // After a failed poll, the broker also checks for pruned entries. The entry that fenced it may have been pruned during the outage.
+    // Finding no next entry would then wrongly renew its lease.
     const isFloorDue = ++this.#pollsSinceFloor >= pollsPerFloor || (this.#hasRemoteSide && this.#hasPollFailed);
     if (isFloorDue) this.#pollsSinceFloor = 0;
     const isRead = await this.#follow(async () => {
@@ -164,7 +180,7 @@ export class LogPoller {
     this.#hasPollFailed = !isRead;
     const index = this.#openPolls.indexOf(poll);
     for (const { waiting } of isRead ? this.#openPolls.slice(0, index + 1) : [poll]) waiting?.resolve(isRead);
-    // An older poll leaves the timer alone, so that slow polls stay evenly spaced.
+    // Normally only the newest poll restarts the timer, so that overlapping slow polls stay evenly spaced.
     const isNextDue = index === this.#openPolls.length - 1 || this.#openPolls.length >= MAX_OPEN_POLLS;
     this.#openPolls.splice(index, 1);
     if (isNextDue) this.#schedule();
@@ -185,7 +201,7 @@ export class LogPoller {
     if (!this.#isOver) this.#deps.onPolled(beganMs);
   }
 
-  /** False: the log could not be read. */
+  /** Runs a read of the metadata log, and returns false if it fails. An error that is not worth retrying fences this broker. */
   async #follow(read: () => Promise<void>): Promise<boolean> {
     const { logger } = this.#deps;
     try {
@@ -236,12 +252,12 @@ export class LogPoller {
     return log.image.slot - log.snapshots.newestSlot;
   }
 
-  /** A failed snapshot costs nothing but a longer log. */
+  /** Writes a snapshot of the metadata. A failure is only logged, because its only effect is a longer log to read at the next start. */
   async #takeSnapshot(isNeeded: () => boolean): Promise<void> {
     const { log, logger, snapshotEverySlots } = this.#deps;
     const { slot } = log.image;
     try {
-      // Another broker's may make ours needless.
+      // Another broker may have written a snapshot recently, which makes this one unnecessary.
       if (this.#isShared) await log.findSnapshot();
       if (!isNeeded()) return;
       await log.takeSnapshot();

@@ -1,10 +1,11 @@
 /**
- * The node id of a broker that is started without one. It belongs to the broker's WAL from then on.
+ * Chooses the node id of a broker that is started without one. The id belongs to the broker's WAL from then on.
  *
- * From cluster format 6 on it is above every id that the log has ever registered, so a removed id never names another broker. In older
- * formats, and when an operator has given an id near the end of Kafka's range, it is the lowest free one.
+ * From cluster format 6 on, the id is above every id that was ever registered, so the id of a removed broker is never reused. The lowest
+ * free id is chosen in older formats, and when an operator has assigned an id near the end of Kafka's range.
  *
- * Brokers that start at the same moment agree by objects `meta/node/<node id>`. Each is created once, with the id of the WAL that claims it.
+ * Brokers that start at the same moment *claim* an id by creating the object `meta/node/<node id>` with their WAL's id in it. For example,
+ * two brokers both try id 4. One conditional PUT succeeds. The other broker finds a foreign WAL id there, and tries id 5.
  */
 import { Trouble } from "../base/trouble.ts";
 import { allows } from "../metadata/cluster-format.ts";
@@ -16,12 +17,15 @@ import { listWholeFolder, type ObjectStore } from "../objectstore/object-store.t
 
 type NodeIdSource = Pick<ClusterImage, "formatLevel" | "wals">;
 
-/** Node ids are int32. The margin leaves room for claims that were never registered. */
+/** Automatic node ids stop rising here. Node ids are int32, and the margin leaves room for ids that were reserved and never registered. */
 const LAST_RISING_ID = 2 ** 31 - 2 ** 20;
-/** Starts that fail before their registration leave claims. After so many, one listing replaces the requests for each. */
+/** A start that fails before it registers leaves its node id reserved. After this many reserved ids, one LIST skips the rest of them. */
 const CLAIMS_BEFORE_LISTING = 16;
 
-/** `clusterStore`: scoped to the cluster's folder. Rejects with a Trouble of the store. */
+/**
+ * Returns the node id for this WAL, and reserves a new one if it has none. `clusterStore` is scoped to the cluster's prefix. Rejects if the
+ * object store fails.
+ */
 export async function claimNodeId(clusterStore: ObjectStore, log: MetadataLog, walId: string): Promise<number> {
   for (const broker of log.image.brokers()) if (broker.walId === walId) return broker.nodeId;
   for (let nodeId = 1, lost = 0; ; nodeId++) {
@@ -30,7 +34,7 @@ export async function claimNodeId(clusterStore: ObjectStore, log: MetadataLog, w
     if (log.image.getBroker(nodeId) !== undefined) continue;
     if (await claim(clusterStore, nodeKey(nodeId), walId)) {
       if (highest === undefined) return nodeId;
-      // The claim of a removed broker is deleted, so it may have been free only because this image is old.
+      // The metadata is checked again. A removed broker's claim is deleted, so this id may have looked unused only in outdated metadata.
       await log.readToEnd();
       if (log.image.getBroker(nodeId) === undefined && !wasNodeIdUsed(log.image, log.image.removedNodeId, nodeId)) return nodeId;
     } else if (highest !== undefined && ++lost % CLAIMS_BEFORE_LISTING === 0) {
@@ -40,12 +44,12 @@ export async function claimNodeId(clusterStore: ObjectStore, log: MetadataLog, w
   }
 }
 
-/** For an id that has no registration: whether a broker that has been removed may have had it. */
+/** Whether a node id that is not registered now may have belonged to a broker that was removed. */
 export function wasNodeIdUsed(image: NodeIdSource, removedNodeId: number, nodeId: number): boolean {
   return nodeId <= removedNodeId && findHighestNodeId(image, removedNodeId) !== undefined;
 }
 
-/** The keys of claims that protect nothing, because no start chooses their ids again. Rejects with a Trouble of the store. */
+/** Yields the keys of the objects that reserve node ids which no broker will choose again. Rejects if the object store fails. */
 export async function* listDeadClaims(clusterStore: ObjectStore, image: ClusterImage): AsyncGenerator<string> {
   for await (const objects of listWholeFolder(clusterStore, NODE_PREFIX)) {
     for (const { key } of objects) {
@@ -55,7 +59,10 @@ export async function* listDeadClaims(clusterStore: ObjectStore, image: ClusterI
   }
 }
 
-/** Every registration has a WAL. Undefined: ids do not rise in this cluster. */
+/**
+ * Returns the highest node id ever registered. It looks at the WALs, because every registration has one. Returns undefined if this cluster
+ * reuses the lowest free id.
+ */
 function findHighestNodeId(image: NodeIdSource, removedNodeId: number): number | undefined {
   if (!allows(image, "sides")) return undefined;
   const highest = [...image.wals()].reduce((most, { nodeId }) => Math.max(most, nodeId), removedNodeId);
@@ -63,11 +70,11 @@ function findHighestNodeId(image: NodeIdSource, removedNodeId: number): number |
 }
 
 async function claim(store: ObjectStore, key: string, walId: string): Promise<boolean> {
-  // An existing object may be our own, of an earlier attempt or start.
+  // An object that already exists counts as success if it names this WAL, because an earlier attempt or start has created it.
   return new TextDecoder().decode(await createOrRead(store, key, new TextEncoder().encode(walId))) === walId;
 }
 
-/** A broker that was given this node id by its operator has registered since. */
+/** The error for a broker whose automatic node id was registered first by another broker, which had that id from its operator. */
 export function takenTrouble(nodeId: number): Trouble {
   return new Trouble({
     code: "node-id-taken",

@@ -1,12 +1,15 @@
 /**
- * Start-up of a broker's metadata, in two steps, because the WAL is opened in between:
+ * Opens the cluster's metadata when a broker starts. There are two steps, because the WAL is opened in between:
  *
- *   1. `openClusterMetadata` reads: the cluster's id (founding the cluster if there is none and the WAL is blank), the newest snapshot, the slots after it.
- *      It changes nothing else. The caller then checks whether a former process with this node id is still alive (`previous`).
- *   2. `OpenedCluster.register` writes one slot: "controller = me" and this broker's registration. Only after it is the WAL position in the image final:
- *      a late PUT of the former process has either lost to this slot or lies before it. The caller scans the WAL from there and calls `recordWalOpened`.
+ * 1. `openClusterMetadata` reads the cluster's id, the newest snapshot, and the log entries after it. It creates the cluster if there is
+ *    none and the WAL is blank. The caller then checks whether a former process with this node id is still alive (`previous`).
+ * 2. `OpenedCluster.register` writes one log entry with "controller = me" and this broker's registration. The caller then scans the WAL
+ *    from its committed position, and calls `recordWalOpened`.
  *
- * Requests on an empty bucket: 10 in all, 6 of them one after another in step 1 and 2 in step 2. README.md has the sequence.
+ * The committed position is final only after step 2. For example, the log ends at entry 20 and the former process still has a commit in
+ * flight as entry 21. If that PUT wins, this broker applies it and registers in entry 22. If the registration wins, that PUT fails.
+ *
+ * README.md lists the requests to the object store.
  */
 import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
@@ -43,7 +46,7 @@ import { DEFAULT_SNAPSHOT_EVERY_SLOTS } from "./snapshot-times.ts";
 import { occupiedTrouble } from "./sole-broker.ts";
 
 export interface OpenClusterOptions {
-  /** With retries and metering below it. */
+  /** The object store. It must already retry and meter its requests. */
   readonly store: ObjectStore;
   readonly clock: Clock;
   readonly random: Random;
@@ -51,55 +54,58 @@ export interface OpenClusterOptions {
   readonly metrics: Metrics;
   readonly onBug: (error: unknown) => void;
   readonly crc32c: Crc32c;
-  /** Or the id of the WAL that gets one, or has one already (`node-id.ts`). */
+  /** The broker's node id. With `ofWal`, the id that this WAL already has is used, or a new one is chosen (`node-id.ts`). */
   readonly nodeId: number | { readonly ofWal: string };
-  /** From `findClusterId`, which saves asking again. */
+  /** The result of an earlier `findClusterId`, which saves reading the cluster's id from the bucket again. */
   readonly found?: FoundClusterId;
-  /** As in `ClusterIdOptions`. */
+  /** The setting `cluster.id`, if the operator has given one. */
   readonly askedId?: string | undefined;
-  /** The cluster that the WAL's header names; absent when the WAL is blank. */
+  /** The cluster id in the WAL's header. It is absent when the WAL is blank. */
   readonly walClusterId?: string;
-  /** How long unreferenced objects stay; default 60 s. */
+  /** How long an unreferenced object stays before it is deleted. The default is 60 s. */
   readonly garbageGraceMs?: number;
-  /** How long objects stay whose data was copied into others; default 24 hours. */
+  /** How long an object stays after its data was rewritten into other objects. The default is 24 hours. */
   readonly replacedRetentionMs?: number;
-  /** Absent: this process makes no hidden forks, and lets none expire. */
+  /** The settings for `weir topic undelete`. Without them, this process keeps no deleted topics, and lets none expire. */
   readonly undelete?: UndeleteOptions;
-  /** `sweep.interval.ms`; default an hour. */
+  /** The time between two sweeps for leftover objects, from `sweep.interval.ms`. The default is an hour. */
   readonly sweepIntervalMs?: number;
-  /** As in `World`. Absent: this process sweeps no WALs. */
+  /** Opens another bucket that holds WAL replicas. Without this function, the process deletes no obsolete WAL objects. */
   readonly openSideStore?: (store: string) => Promise<ObjectStore>;
-  /** As in `OtherBuckets`. */
+  /** The other buckets in this broker's settings, which are always searched for obsolete WAL objects. */
   readonly sideStores?: readonly string[];
-  /** As in `World`. */
+  /** Overrides how many objects a metadata page lists. Tests set it low, so that a few objects make a deep tree of pages. */
   readonly pageWidth?: number | undefined;
-  /** Default 1,000. */
+  /** A snapshot of the metadata is due after this many log entries at the latest. The default is 1,000. */
   readonly snapshotEverySlots?: number;
-  /** Default false, see `sole-broker.ts`. */
+  /** Whether more than one node id may use the cluster. The default is false (`sole-broker.ts`). */
   readonly allowSeveralBrokers?: boolean;
-  /** The format of a new cluster. Tests begin with those of earlier releases; default: the newest. */
+  /** The cluster format if a new cluster is created. The default is the newest. Tests begin with the formats of earlier releases. */
   readonly firstFormat?: number;
-  /** For a process without connections to other brokers. Default: they are pinged over `RegisterOptions.peers`. */
+  /**
+   * Checks that a broker is alive before it gets partitions, in a process without connections to the brokers. By default the broker is
+   * pinged over `RegisterOptions.peers`.
+   */
   readonly checkPresence?: CheckPresence;
 }
 
 export interface RegisterOptions {
   readonly walId: string;
   readonly rack: string | undefined;
-  /** Advertised. */
+  /** The advertised listeners, at which clients reach this broker. */
   readonly listeners: readonly Listener[];
-  /** How other brokers reach this process and its WAL; absent: they do not. */
+  /** How other brokers reach this process and its WAL. If it is absent, they cannot. */
   readonly member?: Omit<MemberInfo, "formatLevel">;
-  /** Default: nobody. */
+  /** The connections to the other brokers. By default there are none. */
   readonly peers?: PeerNetwork;
-  /** As in `BrokerRegistration`. */
+  /** Set by a recovery process to the epoch that the broker had when it was found dead. The registration fails if the epoch has changed. */
   readonly expectedEpoch?: number | undefined;
   readonly side?: BrokerRegistration["side"];
   readonly takeover?: BrokerRegistration["takeover"];
   readonly witness?: BrokerRegistration["witness"];
-  /** Set in an evacuator: its recovering broker passes its requests to the controller. */
+  /** Set in a process that recovers a failed broker's WAL. It sends requests to the controller through the broker that started it. */
   readonly relay?: Relay | undefined;
-  /** Ends the registration, and later all changes, with its reason. What was sent may still be written. */
+  /** Aborting this signal rejects the registration and all later changes. A request that was already sent may still be written. */
   readonly signal?: AbortSignal;
 }
 
@@ -108,7 +114,10 @@ const UNKNOWN_MEMBER = { machineId: "", walPlace: "", processId: 0, processStart
 const DEFAULT_GARBAGE_GRACE_MS = 60_000;
 const DEFAULT_REPLACED_RETENTION_MS = 86_400_000;
 
-/** Rejects with a Trouble: the store's, "cluster-missing", "cluster-object-missing", "wal-foreign-cluster", "metadata-...". */
+/**
+ * Reads the cluster's metadata from the bucket. Rejects with an error of the object store, or with Trouble "cluster-missing",
+ * "cluster-object-missing", "wal-foreign-cluster" or "metadata-...".
+ */
 export async function openClusterMetadata(options: OpenClusterOptions): Promise<OpenedCluster> {
   const { store, random, crc32c, logger, found, askedId, walClusterId } = options;
   const onRestored = (clusterId: string): void =>
@@ -125,7 +134,7 @@ export async function openClusterMetadata(options: OpenClusterOptions): Promise<
 }
 
 export class OpenedCluster {
-  /** Scoped to the cluster's folder: what storage reads and writes segment objects with. */
+  /** The object store, scoped to the cluster's prefix. The storage layer reads and writes segment objects through it. */
   readonly clusterStore: ObjectStore;
   readonly nodeId: number;
   readonly #log: MetadataLog;
@@ -142,48 +151,51 @@ export class OpenedCluster {
     return this.#log.image;
   }
 
-  /** For checks of the bucket. It stays valid after the registration. */
+  /** The metadata log, for checking that the bucket has lost nothing. It stays valid after the registration. */
   get log(): Pick<MetadataLog, "image" | "mark" | "findLoss"> {
     return this.#log;
   }
 
-  /** Before the registration, as in `MetadataLog`. */
+  /** Reads the metadata log up to the entry `slot`. It is meant for the time before the registration. */
   reach(slot: number): Promise<void> {
     return this.#log.reach(slot);
   }
 
-  /** As if it were opened now for another node id, without reading again what is known. This one must not be used any more. */
+  /** Reads the new log entries, and returns the cluster as opened under another node id. This object must not be used afterwards. */
   async reopenAs(nodeId: number): Promise<OpenedCluster> {
     await this.#log.readToEnd();
     return new OpenedCluster(this.#log, this.clusterStore, nodeId, { ...this.#options, nodeId });
   }
 
-  /** The last registration under our node id: its listeners tell where to look for a process that is still alive. */
+  /** The last registration under this node id. Its listeners show where a former process may still be running. */
   get previous(): BrokerState | undefined {
     return this.#log.image.getBroker(this.nodeId);
   }
 
-  /** WALs of our node id that partitions still depend on, other than `walId`: those partitions stay offline. */
+  /** Lists the former WALs of this node id, other than `walId`, on which partitions still depend. Those partitions stay offline. */
   getOrphanedWals(walId: string): readonly WalState[] {
     const { image } = this.#log;
     const isOrphaned = (wal: WalState): boolean => wal.nodeId === this.nodeId && wal.walId !== walId && image.hasPartitionsOf(wal.walId);
     return [...image.wals()].filter(isOrphaned);
   }
 
-  /** Without a registration. Returns the slot of the suspicion that is open against that broker. Undefined: it has another epoch. */
+  /**
+   * Asks a broker for a sign of life through the metadata log (a suspicion), without registering this process.
+   * Returns the number of the log entry with the open suspicion, or undefined if the broker has restarted or stopped.
+   */
   async suspect(accusation: Accusation): Promise<number | undefined> {
     await this.submit({ kind: "suspect", accusation });
     return this.image.getSuspicion(accusation.nodeId)?.slot;
   }
 
-  /** Without a registration. Returns why some were refused. */
+  /** Replaces lost metadata pages, without registering this process. Returns the reason for each repair that was rejected. */
   async repairPages(repairs: readonly PageRepair[]): Promise<readonly string[]> {
     const answer = await this.submit({ kind: "repair-pages", repairs });
     assert(answer.kind === "outcomes", `a repair was answered with ${answer.kind}`);
     return answer.outcomes.flatMap((outcome) => (outcome.kind === "refused" ? outcome.message : []));
   }
 
-  /** Without a registration. This process writes the slot itself. */
+  /** Writes a request to the metadata log directly, without registering this process. */
   async submit(request: Request): Promise<Answer> {
     const controller = new Controller({ ...this.#options, log: this.#log, nodeId: this.nodeId, firstFormat: NEWEST_FORMAT });
     try {
@@ -194,8 +206,10 @@ export class OpenedCluster {
   }
 
   /**
-   * Registers this process, replacing any former one with its node id. Rejects with Trouble "broker-fenced" when the WAL is another broker's, with
-   * "cluster-occupied" when another node id uses the cluster, and with "registration-changed" when `expectedEpoch` is not the current one.
+   * Registers this process, which fences any former process with its node id. Rejects with one of these Troubles:
+   * - "broker-fenced" if the WAL belongs to another broker.
+   * - "cluster-occupied" if the cluster allows only one broker, and another node id uses it.
+   * - "registration-changed" if `expectedEpoch` is not the broker's current epoch.
    */
   async register(options: RegisterOptions): Promise<BrokerMetadata> {
     const { walId, rack, listeners, expectedEpoch, side, takeover, witness, relay, signal, peers = new NoPeers() } = options;
@@ -226,7 +240,7 @@ export class OpenedCluster {
       const occupation = await channel.register();
       if (occupation !== undefined) throw await occupiedTrouble(occupation, nodeId, store);
     } catch (error) {
-      // `close` would wait for a read of the object store that hangs.
+      // After an abort the controller is not closed, because `close` would wait for a read of the object store that hangs.
       if (signal?.aborted !== true) await controller.close();
       throw error;
     }

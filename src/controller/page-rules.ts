@@ -1,4 +1,7 @@
-/** Decides whether a list of old objects may move, as a whole, to a metadata page or back (`metadata/pages/README.md`). Pure. */
+/**
+ * Decides whether the metadata of old objects may move from memory to a *page* in the bucket, or back (`metadata/pages/README.md`).
+ * A page always moves as a whole. The code is deterministic and does no I/O.
+ */
 import { allows } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { isBelowSettled } from "../metadata/maps/settled-counts.ts";
@@ -13,7 +16,11 @@ type PageReplaced = Extract<Change, { kind: "page-replaced" }>;
 
 const CHANGED = "the image no longer has the entries that it lists";
 
-/** Undefined: the key is new to the log. A settled key may be that of a member, which would become garbage if it were written off. */
+/**
+ * Rejects an object key that the metadata log has seen before, and returns undefined for a new key.
+ * A key below its writer's settled count is rejected too. It may belong to a live object that only a page lists, and marking that key for
+ * deletion would destroy the object.
+ */
 export function refuseUsedKey({ draft }: DraftEditor, objectKey: string): ChangeOutcome | undefined {
   if (draft.getObject(objectKey) !== undefined) return refused("object-known", `${objectKey} is in the log`);
   return isBelowSettled(draft, objectKey) ? refused("object-settled", `${objectKey} is below the settled count of its writer`) : undefined;
@@ -36,7 +43,7 @@ export function pageOut(editor: DraftEditor, change: PageOut | PageReplaced, { n
 
 type Written = Pick<Extract<MetadataRecord, { type: "ranges-paged" }>, "objectKey" | "sizeBytes" | "nodeId" | "walId">;
 
-/** Returns the record, or why there is none. */
+/** Returns the record that replaces these offset ranges by a page, or the reason why they cannot be replaced. */
 function judgeRanges({ draft }: DraftEditor, { stream, baseOffset, endOffset, hash }: PageOut, written: Written): MetadataRecord | string {
   const run = draft.getTopicOrHidden(stream.topicId)?.partitions[stream.partition]?.ranges.findExactly(baseOffset, endOffset);
   if (run === undefined) return CHANGED;
@@ -67,7 +74,10 @@ export function pageIn(editor: DraftEditor, { objectKey, stream, members }: Extr
   return { kind: "done" };
 }
 
-/** As `pageIn`, with a list that no hash can prove. An earlier repair of the same request may have paged in a part of the path. */
+/**
+ * Replaces a lost page by a reconstructed list of its objects, which cannot be checked against the page's hash. The pages above it are
+ * loaded first. Failures there are ignored, because an earlier repair in the same request may have loaded them already.
+ */
 export function repairPage(editor: DraftEditor, { objectKey, stream, baseOffset, path, members }: PageRepair): ChangeOutcome {
   const { draft } = editor;
   for (const step of path) pageIn(editor, { kind: "page-in", stream, ...step });

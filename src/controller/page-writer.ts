@@ -12,7 +12,10 @@ import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
 
 const PUT_DEADLINE_MS = 60_000;
 
-/** Its methods answer why the page was refused. They reject with a Trouble, or with the reason of `signal`. */
+/**
+ * Writes metadata pages. Each method returns the reason if the controller rejects the page, and undefined on success.
+ * The methods reject with a Trouble, or with the reason of `signal`.
+ */
 export class PageWriter {
   readonly #store: ObjectStore;
   readonly #keys: KeyLedger;
@@ -29,7 +32,7 @@ export class PageWriter {
     return this.#write(members, signal, (page) => ({ kind: "page-out", ...page, ...run }));
   }
 
-  /** For objects without references. */
+  /** Writes a page that lists rewritten objects, which nothing refers to and which wait for their deletion. */
   writeReplaced(states: readonly ObjectState[], signal: AbortSignal): Promise<string | undefined> {
     const memberKeys = states.map(({ object }) => object.key);
     return this.#write(states.map(toReplacedMember), signal, (page) => ({ kind: "page-replaced", ...page, memberKeys }));
@@ -48,7 +51,10 @@ export class PageWriter {
     }
   }
 
-  /** An attempt whose answer was lost may have created it. */
+  /**
+   * Creates the object. An existing object with the same bytes counts as success, because the response to an earlier PUT may have been
+   * lost.
+   */
   async #create(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<boolean> {
     const options = { signal, deadlineMs: PUT_DEADLINE_MS };
     const { outcome } = await this.#store.createOnce(key, bytes, options);

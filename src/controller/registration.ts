@@ -1,6 +1,6 @@
 /**
- * Decides which brokers may register, and under which cluster format (`metadata/cluster-format.ts`). The registration of a second node id
- * raises the format to the first one that knows several brokers, if the processes of all other registrations can read it.
+ * Decides which brokers may register, and under which cluster format (`metadata/cluster-format.ts`).
+ * Format 1 allows only one broker. When a second node id registers, the format is raised to 2, if all running brokers can read that.
  */
 
 import { assert } from "../base/assert.ts";
@@ -23,7 +23,7 @@ import { forgetBroker, forgetWal, type RecordEditor } from "./removal-rules.ts";
 import { beginCounts } from "./settling-rules.ts";
 import { isClaimCurrent, retireWal } from "./takeover-rules.ts";
 
-/** The part of an `Evaluation` that registrations use. */
+/** The draft of the next metadata log entry, with the operations that a registration needs. */
 export interface DraftEditor extends RecordEditor {
   moveToWal(fromWalId: string, nodeId: number, walId: string): void;
 }
@@ -46,17 +46,19 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   if (draft.formatLevel === FIRST_FORMAT) {
     const others = [...draft.brokers()].filter((broker) => broker.nodeId !== nodeId);
     const old = findOldRelease(draft, others);
-    // Nothing new begins when the newest registration is renewed: node ids of earlier times need not come back for that.
+    // An old release blocks this registration only if another broker has registered more recently. The newest broker may always restart, so
+    // that node ids from earlier times need not be upgraded first.
     if (old !== undefined && others.some((other) => other.brokerEpoch > (current?.brokerEpoch ?? 0)))
       return { kind: "old-release", broker: old };
     if (old === undefined && others.length > 0) raiseFormat(evaluation, FORMAT_LEVELS.members);
   }
   const brokerEpoch = draft.slot;
-  // The higher epoch is what fences the process that is replaced.
+  // The new epoch must be higher, because that is what fences the process that is replaced.
   assert(current === undefined || brokerEpoch > current.brokerEpoch, `broker ${nodeId} registers twice in slot ${brokerEpoch}`);
   const isReplaceable = current !== undefined && current.walId !== walId && isEmptyWalNoted(draft, current);
   assert(!isReplaceable || !isRunning(current), `the WAL of broker ${nodeId} is noted as empty while the broker runs`);
-  // Nobody writes under the epoch of a sign-off.
+  // The replaced epoch is recorded as ended, so that its uncommitted objects get deleted. That is not needed after a clean stop, because
+  // nothing is written under the epoch that records the stop.
   if (current !== undefined && !hasLeft(current) && !isEmptyWalNoted(draft, current)) evaluation.add(endedEpochNote(current.brokerEpoch));
   if (current !== undefined && current.walId !== walId && !isReplaceable) noteFormerWal(evaluation, current);
   const isOverwritten = current !== undefined && side !== undefined && isFormattedOver(draft, current, member.walPlace);
@@ -69,20 +71,22 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   EMPTY_WAL_NOTES.remove(evaluation, nodeId);
   for (const record of markRemovals(draft, nodeId)) evaluation.add(record);
   if (readQuarantine(draft, registration) !== undefined) evaluation.add(markNote({ nodeId, brokerEpoch }, "unwritable", undefined));
-  // Nothing of its partitions lies in the old WAL alone.
+  // If the broker stopped with all records uploaded, its partitions can continue with the new WAL.
   if (isReplaceable) evaluation.moveToWal(current.walId, nodeId, walId);
   if (isOverwritten && !draft.hasPartitionsOf(current.walId)) forgetWal(evaluation, current.walId);
   if (allows(draft, "members")) {
     evaluation.add({ type: "broker-member", nodeId, brokerEpoch, member });
-    // A takeover may fail, and what it had adopted would then wait for a WAL that has none of its records.
+    // A recovery process takes no partitions of other stopped brokers. If its failover failed, they would wait for a WAL that has none of
+    // their records.
     if (takeover === undefined) adoptPartitions(evaluation, nodeId, walId);
   } else evaluation.add(MEMBER_NOTES.record(nodeId, { nodeId, brokerEpoch, member }));
   return { kind: "registered", brokerEpoch };
 }
 
 /**
- * A WAL with a remote side has one writer. Only a takeover registers with it again, and its node id gets another WAL only after it is
- * retired. The exception is a command that gives the WAL up, which names the epoch that it has checked.
+ * Checks a registration against the rules for WALs with a remote replica, and returns the rejection if there is one.
+ * Such a WAL has only one writer in its life, so only a failover may register with it again. Its node id gets another WAL only after the
+ * old one is fully uploaded. The exception is a command that gives the old WAL up, and names the epoch that it has checked.
  */
 function judgeRemoteWal(draft: ImageDraft, { nodeId, walId, expectedEpoch, side, takeover }: BrokerRegistration): Verdict | undefined {
   const current = draft.getBroker(nodeId);
@@ -99,14 +103,16 @@ function judgeRemoteWal(draft: ImageDraft, { nodeId, walId, expectedEpoch, side,
 }
 
 /**
- * Whether a mirror begins in the place of the broker's device-only WAL. A device-only WAL in another place stays known, because a start
- * refuses a written WAL that the log does not know, and the broker may return to that device.
+ * Whether a new WAL with a remote replica overwrites the broker's former unreplicated WAL on the same device. The old WAL can then be
+ * forgotten. One on another device must stay known, because the broker may return to it, and a start rejects a used WAL that is unknown.
  */
 function isFormattedOver(draft: ImageDraft, { nodeId, walId }: BrokerState, place: string): boolean {
   return !draft.takeovers.remoteWals.has(walId) && draft.getMember(nodeId)?.member.walPlace === place;
 }
 
-/** The next registration replaces the only record of where this WAL is. */
+/**
+ * Records where a broker's former WAL is, if partitions still depend on it. The new registration overwrites the only other record of that.
+ */
 function noteFormerWal(evaluation: DraftEditor, { nodeId, walId }: BrokerState): void {
   const { draft } = evaluation;
   const place = (draft.getMember(nodeId) ?? MEMBER_NOTES.get(draft, nodeId))?.member.walPlace;
@@ -114,7 +120,10 @@ function noteFormerWal(evaluation: DraftEditor, { nodeId, walId }: BrokerState):
   if (place && isNeeded) evaluation.add(FORMER_WAL_PLACES.record(walId, place));
 }
 
-/** The broker that stopped last had nobody to give its partitions to. They are in the object store, for whoever starts next. */
+/**
+ * Gives a starting broker the partitions of all brokers that have stopped with everything uploaded. The last broker of a cluster to stop
+ * has nobody to give its partitions to, so they wait for whichever broker starts next.
+ */
 function adoptPartitions(evaluation: DraftEditor, nodeId: number, walId: string): void {
   const { draft } = evaluation;
   const stopped = [...draft.brokers()].filter((other) => other.nodeId !== nodeId && isEmptyWalNoted(draft, other));
@@ -132,13 +141,16 @@ function adoptPartitions(evaluation: DraftEditor, nodeId: number, walId: string)
   }
 }
 
-/** The newest of `others` that may still run a release which does not read the next format. */
+/** Returns the newest of `others` that may still be running a release which reads only cluster format 1. */
 function findOldRelease(draft: ImageDraft, others: readonly BrokerState[]): BrokerState | undefined {
   const old = others.filter((other) => isRunning(other) && MEMBER_NOTES.get(draft, other.nodeId)?.brokerEpoch !== other.brokerEpoch);
   return old.sort((left, right) => right.brokerEpoch - left.brokerEpoch)[0];
 }
 
-/** Returns false, and changes nothing, when a registered broker does not read `level`. The first format has only one broker. */
+/**
+ * Raises the cluster format to `level`. Returns false and changes nothing if a running broker cannot read that format.
+ * Format 1 needs no such check, because it has only one broker.
+ */
 export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean {
   const { draft } = evaluation;
   if (draft.formatLevel >= level) return true;
@@ -151,7 +163,7 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
   return true;
 }
 
-/** What the notes of the first format say becomes records. */
+/** Raises the cluster format. Format 1 keeps the brokers' details in side notes, which are converted to proper records here. */
 function raiseFormat(evaluation: DraftEditor, level: number): void {
   const { draft } = evaluation;
   const hadPages = allows(draft, "pages");
@@ -194,10 +206,10 @@ export function oldReleaseTrouble({ nodeId: oldId, listeners }: BrokerState, nod
   );
 }
 
-/** The last request of a broker that stops and leaves its partitions to its own next start. */
+/** Records a broker's stop, as its last request. The broker is registered once more without listeners, and keeps its partitions. */
 export function signOff(evaluation: DraftEditor, { nodeId, brokerEpoch, isWalEmpty }: Extract<Request, { kind: "sign-off" }>): Verdict {
   const current = evaluation.draft.getBroker(nodeId);
-  // Otherwise the registration of a process that has replaced the asker would go.
+  // The epoch must match. Otherwise a late request could mark a newer process with the same node id as stopped.
   if (current?.brokerEpoch === brokerEpoch && !hasLeft(current)) {
     const { incarnation, walId, rack } = current;
     const state = evaluation.draft.getMember(nodeId);
@@ -205,7 +217,7 @@ export function signOff(evaluation: DraftEditor, { nodeId, brokerEpoch, isWalEmp
     evaluation.add({ type: "broker-registered", nodeId, incarnation, walId, rack, listeners: [] });
     if (isWalEmpty) evaluation.add(EMPTY_WAL_NOTES.record(nodeId, evaluation.draft.slot));
     if (isWalEmpty) retireWal(evaluation, walId);
-    // Others find its WAL by it.
+    // The broker's details are carried over to the new epoch, because other brokers find its WAL by them.
     if (state?.brokerEpoch === brokerEpoch) evaluation.add({ ...state, type: "broker-member", brokerEpoch: evaluation.draft.slot });
   }
   return { kind: "signed-off" };

@@ -1,6 +1,6 @@
 /**
- * Removes fully uploaded (retired) WALs from the metadata after their objects were deleted twice, and with them the broker registrations
- * that have ended. Nothing is removed while a partition or a listed copy depends on it.
+ * Removes fully uploaded (retired) WALs from the metadata, after two sweeps have deleted their objects. Their stopped brokers are removed
+ * with them. Nothing is removed while a partition depends on it, or while the broker still stores another broker's WAL replica.
  */
 import { markRemovals } from "../metadata/balance/marks.ts";
 import { hasLeft, isRunning } from "../metadata/broker-status.ts";
@@ -17,13 +17,13 @@ import { type ChangeOutcome, type LeaveReason, refused } from "./changes.ts";
 
 export interface RecordEditor {
   readonly draft: ImageDraft;
-  /** Applies the record to the draft, and keeps it for the slot. */
+  /** Applies the record to the draft of the metadata, and adds it to the next log entry. */
   add(record: MetadataRecord): void;
 }
 
 type Dependents = Pick<ClusterImage, "getWal" | "getBroker" | "hasPartitionsOf" | "wals">;
 
-/** A report that is behind the log changes nothing. Two brokers may have made the same sweep. */
+/** Records that a WAL's obsolete objects were deleted. An outdated report changes nothing, because two brokers may make the same sweep. */
 export function noteSweep(editor: RecordEditor, walId: string, note: SweepNote): ChangeOutcome {
   const remoteWal = editor.draft.takeovers.remoteWals.get(walId);
   if (remoteWal === undefined || note.belowSide > getDeadSideLimit(remoteWal)) return { kind: "done" };
@@ -33,12 +33,14 @@ export function noteSweep(editor: RecordEditor, walId: string, note: SweepNote):
   return { kind: "done" };
 }
 
-/** Whether both sweeps of the retired WAL are in the log. */
+/** Whether the metadata log has recorded both passes that delete the objects of a fully uploaded WAL. */
 export function isSweptTwice({ belowSide, firstAtMs }: SweepNote): boolean {
   return belowSide === ALL_SIDES && firstAtMs === undefined;
 }
 
-/** Whether something depends on the retired WAL, or on the registration that would leave the image with it. */
+/**
+ * Whether a fully uploaded WAL must stay in the metadata, because something depends on it or on the broker that would be removed with it.
+ */
 export function isStillNeeded(image: Dependents, remoteWals: Iterable<RemoteWal>, walId: string): boolean {
   if (image.hasPartitionsOf(walId)) return true;
   const broker = findRegistration(image, walId);
@@ -64,7 +66,7 @@ export function removeWal(editor: RecordEditor, walId: string): ChangeOutcome {
   return { kind: "done" };
 }
 
-/** The broker has left, and owns no partitions. */
+/** Removes a broker from the metadata. It must have left the cluster, and must lead no partitions. */
 export function forgetBroker(editor: RecordEditor, nodeId: number): void {
   editor.add({ type: "broker-removed", nodeId });
   for (const record of markRemovals(editor.draft, nodeId)) editor.add(record);
@@ -72,7 +74,7 @@ export function forgetBroker(editor: RecordEditor, nodeId: number): void {
   MEMBER_NOTES.remove(editor, nodeId);
 }
 
-/** No partition and no registration refers to the WAL. */
+/** Removes a WAL from the metadata. No partition and no registered broker may refer to it. */
 export function forgetWal(editor: RecordEditor, walId: string): void {
   FORMER_WAL_PLACES.remove(editor, walId);
   editor.add({ type: "wal-removed", walId });

@@ -1,4 +1,7 @@
-/** Rules for the count below which a broker's object keys are all committed or given up (`metadata/maps/settled-counts.ts`). Pure. */
+/**
+ * The controller's rules for *settled counts* (`metadata/maps/settled-counts.ts`). A broker numbers its object keys. A count of 7 means
+ * that its keys below 7 are all committed or marked for deletion.
+ */
 
 import { hasLeft } from "../metadata/broker-status.ts";
 import { isEmptyWalNoted } from "../metadata/maps/broker-notes.ts";
@@ -14,7 +17,10 @@ import {
 import type { ChangeOutcome, SweptEpoch } from "./changes.ts";
 import type { RecordEditor } from "./removal-rules.ts";
 
-/** Once, when the cluster reaches the format that has pages. An evacuator writes too, although it has no listeners. */
+/**
+ * Starts the settled count of every writer, once, when the cluster reaches the format that has metadata pages. A process that recovers a
+ * WAL gets a count too, because it uploads objects although it has no listeners.
+ */
 export function beginCounts(editor: RecordEditor): void {
   const { draft } = editor;
   for (const epoch of readEndedEpochs(draft)) if (epoch !== undefined) editor.add(SETTLED_COUNTS.record(epoch, new Map()));
@@ -29,7 +35,10 @@ export function raiseCount(editor: RecordEditor, writer: Writer, count: number):
   return { kind: "done" };
 }
 
-/** After the last sweep. A writer that has ended since that sweep began keeps its count, and is swept later. */
+/**
+ * Forgets past broker epochs after the last deletion of their uncommitted objects. A writer that stopped only after that sweep began keeps
+ * its settled count, so that it is swept later.
+ */
 export function forgetEpochs(editor: RecordEditor, swept: readonly SweptEpoch[]): ChangeOutcome {
   for (const { epoch, walParts } of swept) {
     ENDED_EPOCHS.remove(editor, epoch);

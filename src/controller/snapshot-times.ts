@@ -1,26 +1,26 @@
-/** Decides when a snapshot of the cluster's metadata is due. Pure. */
+/** Decides when a snapshot of the cluster's metadata is due. */
 
 export const DEFAULT_SNAPSHOT_EVERY_SLOTS = 1_000;
 /**
- * A snapshot is due when the log since the last one has as many bytes as that, between these limits. Whoever starts, or takes over, reads both and applies every record
- * of the log, which takes some hundred milliseconds for 1 MiB.
+ * A snapshot is due when the log since the last snapshot is as large as that snapshot, but the threshold stays between these limits.
+ * A start or a failover must apply every record of that log, which takes a few hundred milliseconds for 1 MiB.
  */
 const MIN_LOG_BYTES = 1_048_576;
 const MAX_LOG_BYTES = 33_554_432;
 /**
- * Among several brokers, processes start beside brokers that serve, and each slot costs them a request. So a snapshot is due after fewer slots, if they have a fair
- * part of its bytes.
+ * In a cluster of several brokers, processes start while others serve, and each log entry costs a starting process one request.
+ * So a snapshot is already due after 48 entries there, if they add up to a sixteenth of the last snapshot's size.
  */
 const SHARED_SNAPSHOT = { slots: 48, share: 1 / 16 };
 
 export interface SnapshotRules {
   readonly isShared: boolean;
   readonly everySlots: number;
-  /** The size of the newest snapshot. */
+  /** The size of the newest metadata snapshot, in bytes. */
   readonly snapshotBytes: number;
 }
 
-/** `since` is the log since the newest snapshot. */
+/** Whether a new snapshot is due. `since` has the number of log entries after the newest snapshot, and their bytes. */
 export function isSnapshotDue(since: { readonly slots: number; readonly bytes: number }, rules: SnapshotRules): boolean {
   const { isShared, everySlots, snapshotBytes } = rules;
   if (isShared && since.slots >= SHARED_SNAPSHOT.slots && since.bytes >= snapshotBytes * SHARED_SNAPSHOT.share) return true;

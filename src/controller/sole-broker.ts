@@ -1,9 +1,12 @@
 /**
- * One broker per cluster, unless the setting `cluster.brokers` says `many`: a second node id would take partitions that its operator did not mean to share.
+ * Allows only one broker in a cluster, unless the setting `cluster.brokers` says `many`. A second node id would otherwise take partitions
+ * that its operator did not mean to share.
  *
- * The broker that registered last holds the cluster. At the end of a clean stop it signs off: it registers once more, without listeners. Another node id may
- * register only after that, and only when no data becomes unreachable by it. The question is decided together with the slot that the registration takes, so of
- * two brokers that start at the same moment one is refused.
+ * The broker that registered last holds the cluster. At the end of a clean stop it *signs off*, by registering once more without listeners.
+ * Another node id may register only after that, and only if no data becomes unreachable. For example, broker 1 stops cleanly and has a
+ * topic. A new broker 2 is still rejected, because it could not serve that topic.
+ *
+ * The check is made for the very log entry that would hold the registration. So of two brokers that start at once, one is rejected.
  */
 
 import { Trouble } from "../base/trouble.ts";
@@ -20,7 +23,7 @@ export function findOccupation(image: ClusterImage, nodeId: number): Occupation 
   const [newest] = brokers;
   if (newest === undefined || newest.nodeId === nodeId) return undefined;
   if (isRunning(newest)) return { by: newest, topicNames: undefined };
-  // Whoever has data here comes back to it.
+  // A node id that has partitions in this cluster may always return to them.
   if (listTopics(image, nodeId).length > 0) return undefined;
   for (const by of brokers) {
     const topicNames = listTopics(image, by.nodeId);
@@ -34,7 +37,9 @@ function listTopics(image: ClusterImage, nodeId: number): readonly string[] {
   return topics.filter(({ partitions }) => partitions.some(({ ownerNodeId }) => ownerNodeId === nodeId)).map(({ name }) => name);
 }
 
-/** `clusterStore`: scoped to the cluster's folder. */
+/**
+ * Builds the error for a broker that is rejected because another one uses the cluster. `clusterStore` is scoped to the cluster's prefix.
+ */
 export async function occupiedTrouble({ by, topicNames }: Occupation, nodeId: number, clusterStore: ObjectStore): Promise<Trouble> {
   const { description } = clusterStore;
   const common = { code: "cluster-occupied", retryable: false, exitCode: 2 } as const;
@@ -55,7 +60,7 @@ export async function occupiedTrouble({ by, topicNames }: Occupation, nodeId: nu
   });
 }
 
-/** When the slot was written: the time of its object, or a time before which it was, when a snapshot has replaced it. */
+/** Says when a metadata log entry was written, by the time of its object. If the entry has been pruned, it gives an upper bound. */
 async function describeTime(clusterStore: ObjectStore, slot: number): Promise<string> {
   const toText = (ms: number): string => new Date(ms).toISOString();
   const written = await clusterStore.head(slotKey(slot));

@@ -1,6 +1,10 @@
 /**
- * The controller's rules for remote WAL replicas (sides), suspected brokers and failovers (takeovers). Timeouts belong to the askers. Here
- * the log alone decides, so of a `set-side` and a takeover that compete, exactly one happens.
+ * The controller's rules for remote WAL replicas (sides), suspected brokers and failovers (takeovers).
+ * The brokers that send the requests apply the timeouts. Here only the order of the metadata log decides.
+ *
+ * For example, a broker switches its WAL from replica 2 to replica 3, while a failover is about to read replica 2:
+ * - If the switch is logged first, the failover is rejected, because replica 2 may lack acknowledged records.
+ * - If the failover is logged first, the broker is fenced, and its switch is rejected.
  */
 
 import { isRunning } from "../metadata/broker-status.ts";
@@ -45,7 +49,10 @@ export function setSide(editor: RecordEditor, side: SideListing, { nodeId, walId
   return { kind: "done" };
 }
 
-/** Whether what the evacuator has reached, and its reason, are still those of the log. `current`: the registration that it would end. */
+/**
+ * Whether a failover may still fence the broker. The replica that it reads must still be the WAL's current one. If it relies on a request
+ * for a sign of life (a suspicion), the broker must not have responded to that request.
+ */
 export function isClaimCurrent(draft: ImageDraft, { nodeId, walId }: BrokerState, { source, suspicionSlot }: TakeoverClaim): boolean {
   const remoteWal = draft.takeovers.remoteWals.get(walId);
   if (!isInUse(remoteWal)) return false;
@@ -54,19 +61,25 @@ export function isClaimCurrent(draft: ImageDraft, { nodeId, walId }: BrokerState
   return source.kind === "device" || source.number === remoteWal.side.number;
 }
 
-/** The request with which a parent gives up the attempt of its evacuator, which has ended. Undefined: that attempt is not open. */
+/**
+ * Builds the request that records a failover attempt as failed, after its recovery process has exited. Returns undefined if that attempt is
+ * no longer the current one.
+ */
 export function findSignOff(image: ClusterImage, nodeId: number, attemptEpoch: number | undefined): Request | undefined {
   const broker = image.getBroker(nodeId);
   if (broker === undefined || broker.brokerEpoch !== attemptEpoch || !isInUse(image.getRemoteWal(broker.walId))) return undefined;
   return { kind: "sign-off", nodeId, brokerEpoch: attemptEpoch, isWalEmpty: false };
 }
 
-/** Called when nothing of a WAL's partitions lies in that WAL alone. A device-only WAL is not retired, because its broker continues it. */
+/**
+ * Takes a WAL with a remote replica out of use for good. Call it only when all its records are uploaded or given up.
+ * A WAL without a remote replica is left as it is, because its broker continues it after a restart.
+ */
 export function retireWal(editor: RecordEditor, walId: string): void {
   if (isInUse(editor.draft.takeovers.remoteWals.get(walId))) editor.add({ type: "wal-retired", walId });
 }
 
-/** A holder that left would leave its owners without a remote side. */
+/** Rejects the departure of a broker that still stores the replica of another broker's WAL. That WAL would be left without its replica. */
 export function findHeldReplica(draft: ImageDraft, nodeId: number): ChangeOutcome | undefined {
   const [held] = listHeldBy(draft.takeovers.remoteWals.values(), nodeId);
   return held && refused("broker-holds-copies", `broker ${nodeId} stores the replica of WAL ${held.walId}`);

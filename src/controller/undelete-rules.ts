@@ -1,4 +1,7 @@
-/** When the controller makes and removes hidden forks, the clones for `weir topic undelete`. Pure. `gc/hidden-expiry.ts` ends them. */
+/**
+ * Decides when the controller makes and removes *hidden forks*, the clones of topics that `weir topic undelete` restores from.
+ * `gc/hidden-expiry.ts` decides when they expire.
+ */
 import { allows } from "../metadata/cluster-format.ts";
 import { HiddenCause, type HiddenState, type TopicRetention } from "../metadata/cluster-metadata.ts";
 import type { TopicState } from "../metadata/entities.ts";
@@ -8,17 +11,23 @@ import { isSameRetention, isShorter, widen } from "../metadata/undelete/topic-re
 import type { ChangeOutcome, RetentionNote } from "./changes.ts";
 import type { DraftEditor } from "./registration.ts";
 
-/** For one topic's shortened retentions. The oldest fork stays, because it has the records that the first mistake has deleted. */
+/**
+ * The most hidden clones that one topic keeps from before its retention was shortened. At the limit the second oldest is dropped.
+ * The oldest stays, because it has the records that the first mistake has deleted.
+ */
 export const MAX_FORKS_PER_TOPIC = 4;
 
-/** `hiddenAtMs` undefined: nothing is kept. */
+/**
+ * Returns the record that deletes a topic. With `hiddenAtMs`, the topic is only hidden, so that it can be undeleted. Internal topics, and
+ * topics in an old cluster format, are always deleted for good.
+ */
 export function toDeletionRecord({ draft }: DraftEditor, topic: TopicState, hiddenAtMs: number | undefined): MetadataRecord {
   const { topicId } = topic;
   if (hiddenAtMs === undefined || topic.isInternal || !allows(draft, "pages")) return { type: "topic-deleted", topicId };
   return { type: "topic-hidden", topicId, hidden: describeHidden(topic, HiddenCause.DELETION, hiddenAtMs, draft.slot) };
 }
 
-/** Those that are gone already are passed over, and so are topics. */
+/** Finally deletes topics that were kept for `weir topic undelete`. Ids that are unknown, or that belong to live topics, are skipped. */
 export function removeHidden(editor: DraftEditor, topicIds: readonly string[]): ChangeOutcome {
   for (const topicId of topicIds) {
     if (editor.draft.getTopicOrHidden(topicId)?.hidden === undefined) continue;
@@ -32,7 +41,10 @@ export function noteFirstRetention(editor: DraftEditor, topicId: string, retenti
   if (retention !== undefined) noteRetention(editor, { topicId, retention, fork: undefined });
 }
 
-/** Several owners may ask for the same fork. The first one gets it. */
+/**
+ * Records a topic's retention, and first makes a hidden clone of the topic if the retention got shorter. The leaders of several partitions
+ * may report the same change, and only the first report makes a clone.
+ */
 export function noteRetention(editor: DraftEditor, { topicId, retention, fork }: RetentionNote): void {
   const { draft } = editor;
   const topic = draft.getTopic(topicId);

@@ -1,4 +1,7 @@
-/** Adds cluster events, such as a broker's failure, to the next metadata log entry, and bounds their maps. No event, no record. */
+/**
+ * Adds cluster events, such as a broker's failure, to the next metadata log entry, and removes old events to limit their number.
+ * An entry without events gets no extra records.
+ */
 import type { Clock } from "../../base/clock.ts";
 import {
   EVENT_AGE_MAX_MS,
@@ -13,9 +16,12 @@ import {
 import type { DraftEditor } from "../registration.ts";
 
 export const SHELF_EVENTS_MAX = 500;
-/** On each shelf. A broker that crashes again and again pushes out only its own events. */
+/**
+ * The most events that are kept for one broker, counted separately for incidents and routine events. So a broker that crashes again and
+ * again pushes out only its own events.
+ */
 export const BROKER_EVENTS_MAX = 30;
-/** Limits the failures of brokers without a registration. The others have at most one each. */
+/** The most failure records that are kept for brokers that are no longer registered. A registered broker has at most one. */
 export const ORPHANED_FAILURES_MAX = 500;
 
 const INCIDENTS: ReadonlySet<EventFacts["kind"]> = new Set([
@@ -47,7 +53,7 @@ export class EventWriter {
     return this.clock.earliestWallMs() - atMs < RECENT_MS;
   }
 
-  /** Called once, after the last event of the slot. */
+  /** Removes the events and failure records that are too old or too many. Call it once, after the last event of a log entry. */
   trim(): void {
     if (this.#count === 0) return;
     const { editor } = this;

@@ -5,15 +5,15 @@ import { checkFailure, FAILURES, type Failure, listFailures } from "../../metada
 import type { BrokerRegistration } from "../changes.ts";
 import type { EventWriter } from "./event-writer.ts";
 
-/** A broker as it was before a request. */
+/** The state of a broker before the controller applied a request. */
 export interface Before {
   readonly broker: BrokerState | undefined;
   readonly partitions: number;
-  /** It had signed off with an empty WAL. */
+  /** True if the broker had stopped cleanly, with all records of its WAL uploaded. */
   readonly isWalEmpty: boolean;
 }
 
-/** A broker has registered. */
+/** Adds the event for a broker that has registered: it has joined, started, restarted after a crash, or returned after a failover. */
 export function noteStart(writer: EventWriter, { nodeId, rack }: BrokerRegistration, { broker }: Before): void {
   const failure = findOpenFailure(writer, nodeId, broker);
   if (broker !== undefined && isRunning(broker)) {
@@ -26,7 +26,7 @@ export function noteStart(writer: EventWriter, { nodeId, rack }: BrokerRegistrat
   else writer.add(nodeId, { kind: "joined", replaces: replaceLost(writer, nodeId, rack) });
 }
 
-/** A process has registered in the name of a broker that does not run. */
+/** Records a broker's failure and the start of its failover, when a recovery process registers under its node id. */
 export function noteTakeoverBegun(writer: EventWriter, { nodeId, rack, witness, takeover }: BrokerRegistration, before: Before): void {
   const { broker, partitions, isWalEmpty } = before;
   const by = witness?.nodeId ?? takeover?.recoveringBroker?.nodeId;
@@ -41,7 +41,7 @@ export function noteTakeoverBegun(writer: EventWriter, { nodeId, rack, witness, 
   }
 }
 
-/** That process has left, or has signed off. `actor` is its registration. */
+/** Records the end of a failover attempt, when the recovery process unregisters or gives up. `actor` is that process's registration. */
 export function noteTakeoverEnd(writer: EventWriter, actor: BrokerState, end: "handed-over" | "unassigned" | "failed"): void {
   const { nodeId } = actor;
   const failure = findOpenFailure(writer, nodeId, actor);
@@ -49,7 +49,7 @@ export function noteTakeoverEnd(writer: EventWriter, actor: BrokerState, end: "h
   if (failure === undefined) return;
   let { takeover } = failure;
   if (end !== "failed" && takeover !== undefined && takeover.tookMs === undefined) {
-    // The two times may come from different machines.
+    // The two times may come from the clocks of different machines, so their difference could be negative.
     const tookMs = Math.max(0, writer.clock.latestWallMs() - failure.atMs);
     const ended = { ...takeover, tookMs, isUnassigned: end === "unassigned" || undefined };
     writer.add(nodeId, { kind: "taken-over", ...ended });
@@ -58,7 +58,7 @@ export function noteTakeoverEnd(writer: EventWriter, actor: BrokerState, end: "h
   store(writer, nodeId, { ...failure, takeover });
 }
 
-/** The failure from which the broker has not returned. */
+/** Returns the record of the broker's last failure, unless the broker has come back since. */
 function findOpenFailure({ editor }: EventWriter, nodeId: number, broker: BrokerState | undefined): Failure | undefined {
   const failure = checkFailure(FAILURES.get(editor.draft, nodeId), broker);
   return failure?.status === "back" ? undefined : failure;
@@ -70,7 +70,7 @@ function countFailure(writer: EventWriter, nodeId: number, atMs: number): Pick<F
   return { atMs, count: isRepeated ? last.count + 1 : 1, firstAtMs: isRepeated ? last.firstAtMs : atMs };
 }
 
-/** A new broker takes the place of one that was lost recently, if possible in its own zone. Answers that one's node id. */
+/** Counts a new broker as the replacement of one that was lost recently, preferably in the same zone. Returns the lost one's node id. */
 function replaceLost(writer: EventWriter, nodeId: number, rack: string | undefined): number | undefined {
   const { editor } = writer;
   const lost = listFailures(editor.draft).filter(
@@ -81,7 +81,7 @@ function replaceLost(writer: EventWriter, nodeId: number, rack: string | undefin
   return chosen?.[0];
 }
 
-/** Under the broker's present registration. */
+/** Writes the record of a broker's failure, together with the broker's current epoch. */
 function store({ editor }: EventWriter, nodeId: number, failure: Omit<Failure, "brokerEpoch">): void {
   editor.add(FAILURES.record(nodeId, { ...failure, brokerEpoch: editor.draft.getBroker(nodeId)!.brokerEpoch }));
 }

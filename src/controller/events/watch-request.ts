@@ -1,6 +1,6 @@
 /**
- * Finds the cluster events that a request to the controller causes, by comparing the metadata before and after it. So the rules that decide
- * requests know nothing of events, and a request that is refused or repeated has none.
+ * Finds the cluster events that a request to the controller causes, by comparing the metadata before and after the request.
+ * So the code that decides requests need not know about events, and a rejected or retried request causes none.
  */
 import { hasMark, MARKS } from "../../metadata/balance/marks.ts";
 import { hasLeft, isRunning } from "../../metadata/broker-status.ts";
@@ -13,13 +13,13 @@ import type { Change, Request } from "../changes.ts";
 import type { EventWriter } from "./event-writer.ts";
 import { type Before, noteStart, noteTakeoverBegun, noteTakeoverEnd } from "./failure-rules.ts";
 
-/** Called after the request has been decided. */
+/** Compares the metadata with its state before the request, and adds events. It is called after the request has been applied. */
 type Check = () => void;
 
-/** Brokers set these in every stop and in many starts. */
+/** These marks on a broker cause no event, because brokers set them in every stop and in many starts. */
 const EVERYDAY_MARKS: readonly string[] = ["leaving", "unproven"];
 
-/** `decide` applies the request to the writer's draft. */
+/** Calls `decide`, which applies the request to the draft of the metadata, and then adds the events that the request has caused. */
 export function watchRequest<Verdict>(writer: EventWriter, request: Request, decide: () => Verdict): Verdict {
   const { draft } = writer.editor;
   const { formatLevel } = draft;
@@ -53,7 +53,7 @@ function listChecks(writer: EventWriter, request: Request): readonly Check[] {
     case "changes": {
       const asker = draft.getBroker(request.nodeId);
       if (asker === undefined) return [];
-      // Two changes about the same thing would report it twice.
+      // Only one check is kept for each subject, because two changes about the same thing would otherwise report it twice.
       const checks = new Map<string, Check>();
       for (const change of request.changes) {
         const check = watchChange(writer, change, asker);
@@ -89,7 +89,8 @@ function watchChange(writer: EventWriter, change: Change, asker: BrokerState): C
       );
     }
     case "hand-over":
-      // A broker that stops names no receiver, and the balancer may empty any broker for a moment.
+      // Only moves by an operator cause the event "drained". A broker that stops names no target for its partitions, and the balancer may
+      // empty any broker for a moment.
       if (change.toNodeId === undefined || (change.cause !== undefined && !hasMark(draft, asker, "operator"))) return undefined;
       return whenChanged(
         () => draft.hasPartitionsOf(asker.walId),
@@ -126,7 +127,7 @@ function readBefore(draft: ImageDraft, nodeId: number): Before {
   return { broker, partitions: draft.countPartitionsOf(nodeId), isWalEmpty: broker !== undefined && isEmptyWalNoted(draft, broker) };
 }
 
-/** A sign-off is a registration too. */
+/** Calls `note` if the request has changed the broker's epoch. Both a registration and a clean stop do that. */
 function whenRegistered(draft: ImageDraft, nodeId: number, note: (before: Before) => void): Check {
   const before = readBefore(draft, nodeId);
   return whenChanged(
@@ -149,7 +150,10 @@ function watchSuspicion(writer: EventWriter, nodeId: number): Check {
   );
 }
 
-/** The cluster's bucket is where a side falls back to. A WAL may also begin there, so leaving it is news only after a fall. */
+/**
+ * Adds an event when a WAL's replica falls back to the cluster's own bucket, and when it leaves that bucket again. A new WAL may also begin
+ * there, so leaving is reported only after a fallback.
+ */
 function watchSide(writer: EventWriter, { nodeId, walId }: BrokerState): Check {
   const { draft } = writer.editor;
   const isInClusterBucket = (): boolean => trySideStore(draft.takeovers.remoteWals.get(walId)?.side.place) === CLUSTER_STORE;

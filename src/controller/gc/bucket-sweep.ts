@@ -1,6 +1,7 @@
 /**
- * The schedule and the deletions that the sweeps of WAL objects and of relay objects share. A chore is one pass over one folder of a bucket.
- * Each image gives the chores. So a chore that is done is replaced by the next one, and a chore that has failed is repeated.
+ * The schedule and the deletions that two cleanups share: that of obsolete WAL objects, and that of objects for relaying between zones.
+ * A *chore* is one pass over one folder of a bucket. The chores are derived from the metadata after each change.
+ * So a finished chore is replaced by the next one, and a failed chore is repeated.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { keepTrouble } from "../../base/trouble.ts";
@@ -12,7 +13,7 @@ import { type BucketChore, type OtherBuckets, tryPassOver } from "./removed-buck
 import { getPauseUntilFirst, type SweepDependencies } from "./sweep-times.ts";
 
 export interface TimedChore extends BucketChore {
-  /** A chore keeps its due time while the images give it the same id. */
+  /** Identifies the chore. When the chores are derived from new metadata, one with the same id keeps its due time. */
   readonly id: string;
   dueMs: number;
 }
@@ -20,7 +21,7 @@ export interface TimedChore extends BucketChore {
 export abstract class BucketSweep<Chore extends TimedChore, Dependencies extends SweepDependencies & OtherBuckets> {
   protected readonly deps: Dependencies;
   protected readonly tasks: PeriodicTasks;
-  /** What is deleted, for the log. */
+  /** Names the objects that this sweep deletes, for log messages. */
   protected abstract readonly what: string;
   #chores = new Map<string, Chore>();
 
@@ -58,7 +59,7 @@ export abstract class BucketSweep<Chore extends TimedChore, Dependencies extends
     for (const chore of chores) chore.dueMs = clock.monotonicMs() + Math.min(graceMs, sweepIntervalMs);
   }
 
-  /** Returns the chores that are done in this bucket. */
+  /** Deletes the chores' objects from one bucket, and returns the chores that are finished there. */
   protected async sweepBucket(place: string, chores: readonly Chore[]): Promise<readonly Chore[]> {
     const passed = await tryPassOver(place, chores, this.deps);
     if (passed !== undefined) return passed;
@@ -71,7 +72,7 @@ export abstract class BucketSweep<Chore extends TimedChore, Dependencies extends
       result = { deletedCount: 0, keptCount: 0, trouble: keepTrouble(error) };
     }
     if (this.tasks.isClosed) return [];
-    // An operator may delete a bucket that no broker uses any more.
+    // A missing bucket counts as cleaned, because an operator may delete a bucket that no broker uses any more.
     if (place !== CLUSTER_STORE && result.trouble?.code === "store-no-bucket") return chores;
     logDeletionTrouble(logger, result, this.what);
     if (result.deletedCount > 0) this.logDeleted(result.deletedCount, chores);

@@ -1,6 +1,7 @@
 /**
- * Loads the object lists of unreferenced metadata pages back into the image, so that those objects can be deleted (rule D1 of
- * `metadata/pages/README.md`). A page that cannot be read stays in the image with all that it lists, and is read again later.
+ * A *page* is an object that lists older objects, so that their metadata need not stay in memory. When nothing refers to a page any more,
+ * this file loads its list back into the metadata, so that those objects can be deleted (rule D1 of `metadata/pages/README.md`).
+ * A page that cannot be read is kept with all that it lists, and is read again later.
  */
 
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -18,9 +19,9 @@ export interface DeadPagesDependencies extends Pick<SweepDependencies, "log" | "
 }
 
 export interface PagedIn {
-  /** Now ordinary objects of the image: the members, and the pages that listed them. */
+  /** The keys of the loaded pages and of the objects that they listed. All are now ordinary objects in the metadata. */
   readonly keys: readonly string[];
-  /** The store's error for a page that is still to be paged in. */
+  /** The first error of the object store, if a page could not be read and must be loaded later. */
   readonly trouble: Trouble | undefined;
 }
 
@@ -28,7 +29,7 @@ const READ_AGAIN_AFTER_MS = 600_000;
 
 export class DeadPages {
   readonly #deps: DeadPagesDependencies;
-  /** Missing or damaged pages, with the time of the last attempt. */
+  /** Maps the key of each missing or damaged page to the time of the last attempt to read it. */
   readonly #unreadable = new Map<string, number>();
 
   constructor(dependencies: DeadPagesDependencies) {
@@ -44,7 +45,7 @@ export class DeadPages {
     return this.#deps.clock.monotonicMs() - (this.#unreadable.get(key) ?? Number.NEGATIVE_INFINITY) < READ_AGAIN_AFTER_MS;
   }
 
-  /** Reads them at once, and pages them in with one request. Rejects with the Trouble of the channel. */
+  /** Reads the pages in parallel, and loads their lists into the metadata with one request. Rejects if that request cannot be sent. */
   async pageIn(pages: readonly SegmentObject[]): Promise<PagedIn> {
     let trouble: Trouble | undefined;
     const tryRead = (page: SegmentObject) =>
@@ -63,7 +64,7 @@ export class DeadPages {
     return outcome.kind === "refused" ? [] : [objectKey, ...members.map(({ object }) => object.key)];
   }
 
-  /** Undefined: it is missing or damaged. Rejects with the store's Trouble. */
+  /** Returns the objects that a page lists, or undefined if the page is missing or damaged. Rejects if the object store fails. */
   async #read({ key, page }: SegmentObject): Promise<readonly PageMember[] | undefined> {
     const { store, crc32c, log, logger, clock } = this.#deps;
     try {
@@ -74,7 +75,7 @@ export class DeadPages {
     } catch (error) {
       const { code, message } = keepTrouble(error);
       if (code !== PAGE_MISSING && code !== PAGE_DAMAGED) throw error;
-      // Another controller may have paged it in and deleted it.
+      // The page may be missing only because another controller has loaded and deleted it, so the newest metadata is checked first.
       await log.readToEnd();
       if (!this.#isPage(key)) return undefined;
       const fields = { objectKey: key, code, count: page!.objectCount };

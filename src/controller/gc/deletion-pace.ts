@@ -1,7 +1,7 @@
 /**
- * How many requests of 1,000 object deletions the garbage collector sends to the bucket in a second. The pace follows the need up to a
- * limit. S3 raises what it takes below a prefix gradually, and uploads share it. So the limit rises slowly while it is reached, and halves
- * when the store throttles.
+ * Chooses how many requests of 1,000 object deletions the garbage collector sends to the bucket in a second.
+ * The rate follows the need up to a limit. S3 raises the request rate of a prefix only gradually, and uploads share that rate.
+ * So the limit rises slowly while it is being reached, and halves when the store throttles.
  */
 import { type DeletionResult, MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
 
@@ -9,13 +9,13 @@ const MIN_PER_SECOND = 1;
 const FIRST_LIMIT = 3;
 const MAX_LIMIT = 5;
 const LIMIT_STEP = 0.5;
-/** Less than the minute in which the garbage of a pass has gathered. */
+/** A pass of deletions aims to finish in this time. That is less than the minute in which its garbage has accumulated. */
 const FINISH_WITHIN_SECONDS = 50;
 
 export class DeletionPace {
   #limit = FIRST_LIMIT;
 
-  /** Requests a second for a pass with so many objects. */
+  /** Returns the number of delete requests a second for a pass that has this many objects to delete. */
   choose(objectCount: number): number {
     return Math.max(MIN_PER_SECOND, Math.min(this.#limit, objectCount / MAX_KEYS_PER_REQUEST / FINISH_WITHIN_SECONDS));
   }

@@ -1,7 +1,8 @@
 /**
- * Lists the objects that one pass of the garbage collector deletes from the bucket. Pages are paged in depth first, and only when their
- * members are needed for the next request. So a deleted topic of any size adds a bounded number of objects to the image, and the image is
- * all that the next controller needs to go on.
+ * Lists the objects that one pass of the garbage collector deletes from the bucket.
+ * Some are listed only in *pages*, which are objects that list other objects. Pages are loaded into the metadata depth first, and only when
+ * the next delete request needs more keys. So deleting a topic of any size adds a bounded number of objects to the metadata in memory. A
+ * new controller can continue from that metadata alone.
  */
 import type { Trouble } from "../../base/trouble.ts";
 import type { ObjectState } from "../../metadata/entities.ts";
@@ -11,37 +12,40 @@ import type { DeadPages } from "./dead-pages.ts";
 import { MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
 import { REPLACED_PER_PAGE } from "./replaced-paging.ts";
 
-/** No page is paged in while so many objects wait for their deletion, which the store may refuse. */
+/** No more pages are loaded while this many objects wait for their deletion. That limits memory use if the store rejects deletions. */
 const MAX_DUE_OBJECTS = 10_000;
 const PAGES_AT_ONCE = 64;
 
 export interface DueObjectsOptions {
   readonly pages: Pick<DeadPages, "pageIn" | "isPassedOver">;
-  /** By the newest image. Undefined: it has references, is kept, or is not there. */
+  /** Looks up an object in the newest metadata. Returns undefined if it is unknown, still referenced, or not yet due for deletion. */
   readonly findDue: (key: string) => ObjectState | undefined;
   readonly mayPageIn: () => boolean;
 }
 
 export class DueObjects {
-  /** With all that the pages list. */
+  /** How many objects the pass has to delete, including all that the pages list. */
   readonly objectCount: number;
-  /** The first one of reading a page. */
+  /** The first error that occurred while a page was read. */
   trouble: Trouble | undefined;
   readonly #options: DueObjectsOptions;
   readonly #keys: string[] = [];
-  /** A stack, with the shallowest on top. */
+  /** The pages that are still to be loaded, as a stack. Those with the fewest levels of pages below them are on top. */
   readonly #pages: SegmentObject[] = [];
-  /** Handed out, and not confirmed as deleted. */
+  /** How many keys were handed out for deletion and are not yet confirmed as deleted. */
   #askedCount = 0;
 
-  /** The grace period of `keys` has passed. That holds for their members too, which no reader can have found since. */
+  /**
+   * `keys` are unreferenced objects whose grace period has passed. The objects that a page lists need no grace period of their own, because
+   * no reader can have found them since the page lost its last reference.
+   */
   constructor(keys: Iterable<string>, options: DueObjectsOptions) {
     this.#options = options;
     this.#add(keys);
     this.objectCount = this.#pages.reduce((sum, { page }) => sum + 1 + page!.objectCount, this.#keys.length);
   }
 
-  /** The pages that are left when the pass has ended. */
+  /** The keys of the pages that this pass has not loaded. The next pass continues with them. */
   get pageKeys(): readonly string[] {
     return this.#pages.map(({ key }) => key);
   }
@@ -50,7 +54,7 @@ export class DueObjects {
     this.#askedCount -= count;
   }
 
-  /** The keys for one request at a time. Rejects with the Trouble of the channel. */
+  /** Yields the keys for one delete request at a time. Rejects if a page's list cannot be sent to the controller. */
   async *requests(): AsyncGenerator<readonly string[]> {
     for (let canPageIn = true; ; ) {
       while (canPageIn && this.#keys.length < MAX_KEYS_PER_REQUEST) canPageIn = await this.#pageIn();
@@ -71,7 +75,7 @@ export class DueObjects {
     this.#pages.sort((left, right) => depthOf(right) - depthOf(left));
   }
 
-  /** False: this pass pages in no more. */
+  /** Loads the next few pages into the metadata. Returns false if this pass should load no more. */
   async #pageIn(): Promise<boolean> {
     const { pages, findDue, mayPageIn } = this.#options;
     if (!mayPageIn()) return false;

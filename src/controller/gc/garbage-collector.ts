@@ -1,12 +1,18 @@
 /**
- * Deletes segment objects that nothing refers to. That an object is garbage is derived from the applied log (references fell to zero, or its writer wrote it
- * off), and such an object can never gain a reference again, so the grace period protects only readers that resolved it a moment ago: no
- * clock is needed for safety. The objects go first, then the log forgets them; a repeated delete is harmless. Objects whose data was copied into others stay longer, by
- * the wall clock: they are a way back from a wrong copy.
+ * Deletes segment objects that nothing refers to.
  *
- * A *pass* takes all garbage that was there a grace period ago, whatever its number, in requests of up to 1,000 objects (`deletion-pace.ts`).
- * The store deletes some objects of a request and refuses others: the log forgets the former at once, the next pass asks for the latter. One log line tells
- * of a pass. A pass also pages in the pages that are due (`due-objects.ts`), and pages out replaced objects (`replaced-paging.ts`).
+ * An object is garbage when the metadata log shows that its last reference is gone, or that its writer has given it up. Garbage can never
+ * gain a reference again, so safety depends on no clock. For example:
+ * 1. Retention releases the last offset range of object A in entry 80 of the log. A is now garbage.
+ * 2. A grace period of 60 s passes, for the readers that looked up A just before entry 80.
+ * 3. The collector deletes A from the bucket, and only then removes A from the metadata. After a crash in between, the next controller
+ *    deletes A again, which is harmless.
+ *
+ * An object whose data was rewritten into other objects stays longer, by the wall clock. That allows recovery from a faulty rewrite.
+ *
+ * A *pass* deletes all objects that were garbage a grace period ago, in requests of up to 1,000 objects (`deletion-pace.ts`). If the store
+ * rejects some objects of a request, the next pass retries them. A pass also loads the metadata pages whose objects are due
+ * (`due-objects.ts`), and moves the metadata of rewritten objects out to pages (`replaced-paging.ts`).
  */
 
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -36,25 +42,25 @@ export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "i
   readonly metrics: Metrics;
   readonly crc32c: Crc32c;
   readonly pageWriter: PageWriter;
-  /** As in `World`. */
+  /** Overrides how many objects a metadata page lists. Tests set it low, so that a few objects make a deep tree of pages. */
   readonly pageWidth: number | undefined;
-  /** Only the controller collects; another broker's run would be harmless but double. */
+  /** Only the controller collects garbage. A second collector would do no harm, but would repeat the work. */
   readonly isActiveController: () => boolean;
-  /** As `standsInForController`. It is true for a serving controller too. */
+  /** Whether this broker does the controller's cleanup. It does if it is the controller, or stands in for one that has stopped. */
   readonly isStandingIn: () => boolean;
   readonly openSideStore: OtherBuckets["openSideStore"] | undefined;
-  /** How long objects stay whose data was copied into others. */
+  /** How long an object is kept after its data was rewritten into other objects. */
   readonly replacedRetentionMs: number;
-  /** How long hidden forks stay. Undefined: this process lets none expire. */
+  /** How long deleted topics are kept for `weir topic undelete`. If it is undefined, this process lets none expire. */
   readonly undeleteMs: number | undefined;
 }
 
-/** Then a pass pages in no more, so that a large deleted topic does not hold up newer garbage. */
+/** After this time a pass loads no more metadata pages, so that a large deleted topic does not hold up newer garbage. */
 const PAGE_IN_FOR_MS = 60_000;
 const PAGE_WRITES_AT_ONCE = 8;
 const MAX_PAGE_WRITES_PER_PASS = 256;
 
-/** The garbage of an image, which is immutable and so is not copied. */
+/** The garbage objects at one moment. The metadata is immutable, so this keeps a reference to its map and needs no copy. */
 interface Seen {
   readonly garbage: CowMap<ObjectState>;
   readonly atMs: number;
@@ -66,9 +72,9 @@ export class GarbageCollector {
   readonly #sweeps: { close(): void }[];
   readonly #pages: DeadPages;
   readonly #pace = new DeletionPace();
-  /** What the next pass takes. Its grace period runs during the pass before it. */
+  /** The garbage that the next pass deletes. It is noted when the previous pass begins, so its grace period runs during that pass. */
   #seen: Seen | undefined;
-  /** Due pages that the last pass has left. */
+  /** The metadata pages that were due for deletion, but that the last pass did not get to. */
   #leftPageKeys: readonly string[] = [];
 
   constructor(dependencies: GarbageCollectorDependencies) {
@@ -109,19 +115,19 @@ export class GarbageCollector {
     return { garbage: this.#deps.log.image.parts.garbage, atMs: this.#deps.clock.monotonicMs() };
   }
 
-  /** Returns the pause before a pass, after which its garbage is old enough. */
+  /** Returns the time until the noted garbage has passed its grace period, or undefined if there is no garbage. */
   #planPass(): number | undefined {
     const { log, clock, graceMs } = this.#deps;
     this.#seen = log.image.garbage.size === 0 ? undefined : (this.#seen ?? this.#see());
     return this.#seen && Math.max(0, this.#seen.atMs + graceMs - clock.monotonicMs());
   }
 
-  /** Objects that were replaced later are kept, as a way back from a wrong copy. */
+  /** Returns the cut-off time for rewritten objects. Those that were rewritten later are kept, to allow recovery from a faulty rewrite. */
   #getKeptAfterMs(): number {
     return this.#deps.clock.earliestWallMs() - this.#deps.replacedRetentionMs;
   }
 
-  /** A page counts as the objects that it lists. */
+  /** Counts the garbage objects that are still retained, or those that are not. A page counts as the number of objects that it lists. */
   #countGarbage(countsKept: boolean): number {
     const keptAfterMs = this.#getKeptAfterMs();
     let count = 0;
@@ -142,7 +148,7 @@ export class GarbageCollector {
     const { signal } = this.#tasks;
     const keptAfterMs = this.#getKeptAfterMs();
     const endMs = clock.monotonicMs() + PAGE_IN_FOR_MS;
-    // Most are kept, and those cost no lookup.
+    // Most garbage is rewritten objects that are still retained. They are filtered out here, which saves a lookup for each.
     const keys = new Set(this.#leftPageKeys);
     for (const state of seen.values()) if (!isKept(state, keptAfterMs)) keys.add(state.object.key);
     const due = new DueObjects(keys, {
@@ -169,7 +175,7 @@ export class GarbageCollector {
     }
   }
 
-  /** A page that is refused or cannot be written leaves its members to the next pass. */
+  /** Moves the metadata of rewritten objects from memory to pages in the bucket. If a page fails, the next pass tries its objects again. */
   async #pageReplaced(): Promise<void> {
     const { log, clock, logger, pageWriter, replacedRetentionMs: retentionMs, isActiveController } = this.#deps;
     const width = this.#deps.pageWidth ?? REPLACED_PER_PAGE;

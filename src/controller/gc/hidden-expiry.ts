@@ -1,7 +1,8 @@
 /**
- * Removes the data that is retained for `weir topic undelete` (hidden forks), when its time has passed or it exceeds the limits. Its
- * objects become garbage then, unless topics share them. The clock decides only how long a deletion can be undone. A broker whose clock is
- * ahead stamps a time in the future, so a fork also ends when this process has known it for the whole time.
+ * Removes the data that is kept for `weir topic undelete` (hidden forks), when its time has passed or it exceeds the limits.
+ * Its objects then become garbage, unless other topics share them. The clock decides only how long a deletion can be undone.
+ * A broker whose clock is ahead records a deletion time in the future. So a fork also expires once this process has known it for the whole
+ * retention time.
  */
 
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -14,20 +15,21 @@ import type { SweepDependencies } from "./sweep-times.ts";
 export interface HiddenExpiryDependencies extends Pick<SweepDependencies, "log" | "channel" | "clock" | "logger" | "onBug"> {
   readonly metrics: Metrics;
   readonly isActiveController: () => boolean;
-  /** Between two passes. */
+  /** The pause between two checks for expired deleted topics. */
   readonly graceMs: number;
-  /** Undefined: this process does not know the cluster's setting, and removes nothing. */
+  /** How long deleted topics are kept. It is undefined if this process does not know the cluster's setting, and nothing is removed then. */
   readonly undeleteMs: number | undefined;
 }
 
-/** Every broker has hidden forks in its memory, and test suites delete thousands of topics. */
+/** The limits on deleted topics that are kept. Every broker has their metadata in memory, and test suites delete thousands of topics. */
 export const MAX_HIDDEN_TOPICS = 10_000;
 export const MAX_HIDDEN_PARTITIONS = 200_000;
 const REMOVALS_PER_CHANGE = 100;
 
 /**
- * The smallest go first, so that many short-lived topics do not displace a large one. Of equal ones the oldest goes. The newest stays.
- * The topics of `withTable` go last, because an empty topic can have a large table.
+ * Chooses the deleted topics to remove early when too many are kept. The smallest go first, so that many short-lived topics do not displace
+ * a large one. Among equal sizes the oldest goes first. The most recently deleted topic always stays.
+ * Topics with an Iceberg table (`withTable`) go last, because an empty topic can have a large table.
  */
 export function listSurplus(topics: readonly HiddenTopic[], withTable: ReadonlySet<string>): readonly HiddenTopic[] {
   let partitionCount = topics.reduce((sum, topic) => sum + topic.partitionCount, 0);
@@ -47,7 +49,7 @@ export function listSurplus(topics: readonly HiddenTopic[], withTable: ReadonlyS
 export class HiddenExpiry {
   readonly #deps: HiddenExpiryDependencies;
   readonly #tasks: PeriodicTasks;
-  /** By topic id: the monotonic time of the first pass that met the fork. */
+  /** Maps the id of each deleted topic that is kept to the monotonic time at which this process first saw it. */
   #firstSeenMs = new Map<string, number>();
 
   constructor(dependencies: HiddenExpiryDependencies) {
@@ -95,7 +97,7 @@ export class HiddenExpiry {
     }
   }
 
-  /** True: there were some, and all are removed. */
+  /** Finally removes these deleted topics. Returns true if the list was not empty and all of them were removed. */
   async #remove(topics: readonly HiddenTopic[]): Promise<boolean> {
     const { channel, isActiveController } = this.#deps;
     const topicIds = topics.map(({ topicId }) => topicId);
@@ -105,7 +107,7 @@ export class HiddenExpiry {
       }
       return topics.length > 0 && topicIds.length === 0;
     } catch (error) {
-      // The channel is full or has ended. The next pass finds the same forks, here or on another broker.
+      // The queue to the controller is full or closed. The next pass finds the same topics again, here or on another broker.
       if (!(error instanceof Trouble)) throw error;
       return false;
     }

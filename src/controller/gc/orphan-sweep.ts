@@ -1,16 +1,20 @@
 /**
- * Deletes segment objects that were uploaded and never committed because their writer ended first. The metadata log notes each broker epoch that ends
- * (`metadata/maps/ended-epochs.ts`). Keys begin with the epoch, so only the objects of such epochs are listed. Their parcels in the
- * cluster's bucket go too.
+ * Deletes *orphans*, which are segment objects that were uploaded and never committed because their broker stopped first.
+ * Keys begin with the writer's broker epoch, and the metadata log records each epoch that ends (`metadata/maps/ended-epochs.ts`). So only
+ * the objects of those epochs are listed. Their objects for relaying between zones (parcels) in the cluster's bucket are deleted too.
  *
- * An unreferenced object of an ended epoch can never be committed: the image shows the end, so it shows every commit made under the epoch. No clock is asked. A process that
- * does not know yet that it was replaced may still upload, so each epoch is swept a second time, an hour later. Then its note is removed.
+ * Safety depends on no clock. For example:
+ * 1. A broker with epoch 40 uploads object A and crashes before it commits A.
+ * 2. It restarts and registers in entry 57 of the log, which ends epoch 40. No later entry can commit an object of epoch 40.
+ * 3. The metadata as of entry 57 does not have A, so the sweep deletes A.
+ * 4. A fenced process that still runs may upload more. So epoch 40 is swept again an hour later, and only then forgotten.
  *
- * A member of a page is not in the image either. So a cluster with pages sweeps only the keys from their writer's settled count on, and no
- * epoch without a count (rules D2 and D3 of `metadata/pages/README.md`).
+ * A committed object is also missing from the metadata in memory if a page lists it. So a cluster with pages sweeps only the keys from the
+ * writer's *settled count* on, below which all keys are committed or given up. It sweeps no epoch without such a count (rules D2 and D3 of
+ * `metadata/pages/README.md`).
  *
- * A controller that ends before that leaves the notes to the next one. With remote sides every broker may be replaced within the hour. The
- * first sweep then comes soon, and the log notes its time.
+ * If the controller stops before the second sweep, the next controller continues. With remote WAL replicas, every broker may be replaced
+ * within the hour. The first sweep then comes soon, and the log records its time.
  */
 
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
@@ -73,7 +77,8 @@ export class OrphanSweep {
       const planned = this.#planned.get(epoch);
       if (planned !== undefined && (planned.isLast || firstAtMs === undefined)) continue;
       const pauseMs = firstAtMs === undefined ? this.#getFirstPauseMs() : getSecondSweepPauseMs(firstAtMs, sweepIntervalMs, clock);
-      // Later ends have notes of their own, so that everything is listed once.
+      // The undefined epoch stands for a listing of all objects. One such sweep is enough, because epochs that end later are recorded
+      // singly.
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + pauseMs, isLast: epoch === undefined || firstAtMs !== undefined });
     }
     this.#sweeps.reschedule();
@@ -97,17 +102,17 @@ export class OrphanSweep {
     const swept = last.map((epoch) => ({ epoch, walParts: epoch === undefined ? [] : listUnsweptWriters(log.image, epoch) }));
     const isDone = (await this.#deleteOrphans(epochs)) && (await this.#note(swept, first));
     for (const [epoch, { isLast }] of due) {
-      // The log may have changed the plan meanwhile.
+      // A change of the metadata may have removed or rescheduled this epoch's sweep while it ran.
       if ((this.#planned.get(epoch)?.dueMs ?? Number.POSITIVE_INFINITY) > clock.monotonicMs()) continue;
       const afterMs = isDone ? sweepIntervalMs : Math.min(graceMs, sweepIntervalMs);
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + afterMs, isLast: isLast || isDone });
     }
-    // A count without a note may have gone.
+    // A new plan is forced. An epoch that was known only by its settled count may be gone, although the list of ended epochs is unchanged.
     this.#token = undefined;
     this.#plan();
   }
 
-  /** False when some may be left. */
+  /** Deletes the uncommitted objects of these broker epochs. Returns false if some may be left. */
   async #deleteOrphans(epochs: readonly EndedEpoch[]): Promise<boolean> {
     const { log, store, clock, logger, isInCharge } = this.#deps;
     const { signal } = this.#tasks;
@@ -124,7 +129,7 @@ export class OrphanSweep {
     return result.trouble === undefined && mayGoOn();
   }
 
-  /** False when the notes may be as before. */
+  /** Records the finished sweeps in the metadata log. Returns false if that may have failed. */
   async #note(last: readonly SweptEpoch[], first: readonly EndedEpoch[]): Promise<boolean> {
     const { log, channel, clock } = this.#deps;
     const hasCounts = allows(log.image, "pages");
@@ -136,7 +141,7 @@ export class OrphanSweep {
   }
 }
 
-/** Keys of orphans, those of one page of a listing at a time. Rejects with the store's Trouble. */
+/** Yields the keys of uncommitted objects, for one LIST response at a time. Rejects if the object store fails. */
 async function* listOrphans(
   store: ObjectStore,
   getImage: () => ClusterImage,
@@ -156,12 +161,18 @@ async function* listOrphans(
   }
 }
 
-/** A cluster that has never had a second broker has never relayed. Settings and zones say nothing, because they may have changed since. */
+/**
+ * Whether objects for relaying between zones may exist. A cluster that has never had a second broker has none. The current settings and
+ * zones prove nothing, because they may have changed.
+ */
 function mayHaveParcels(image: ClusterImage): boolean {
   return allows(image, "zones") && (image.brokers().length > 1 || image.removedNodeId > 0);
 }
 
-/** Where a listing goes on after `key`. It passes over the rest of the writer's settled keys, which may be millions. */
+/**
+ * Returns the key after which a listing continues. It skips the writer's keys that are known to be committed or given up, which may be
+ * millions.
+ */
 function skipSettled(key: string, image: ClusterImage): string {
   const parsed = parseWriterKey(key);
   if (parsed === undefined || !isBelowSettled(image, key)) return key;

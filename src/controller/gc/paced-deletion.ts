@@ -1,6 +1,6 @@
 /**
- * Deletes many objects at a bounded rate of requests. S3 takes some thousand writes a second below one prefix and counts each key of a DeleteObjects
- * request, so the default of one request of 1,000 a second leaves room for uploads.
+ * Deletes many objects at a limited rate. S3 accepts a few thousand writes a second for one prefix, and counts each key of a DeleteObjects
+ * request as one. The default of one request with 1,000 keys a second therefore leaves room for uploads.
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -10,30 +10,33 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 export interface PacedDeletion {
   readonly store: Pick<ObjectStore, "delete">;
   readonly clock: Clock;
-  /** Asked before each request. */
+  /** Is called before each delete request. The deletion stops when it returns false. */
   readonly mayGoOn: () => boolean;
-  /** Ends the waits between requests. */
+  /** Aborting this signal stops the deletion, even during the pause between two requests. */
   readonly signal: AbortSignal;
-  /** Default 1. Above it, requests overlap. */
+  /** How many delete requests are sent in a second. The default is 1. At higher rates, several requests are in flight at once. */
   readonly requestsPerSecond?: number;
-  /** Called with what each request deleted. */
+  /** Called after each request with the keys that it has deleted. */
   readonly onDeleted?: (keys: readonly string[]) => Promise<void>;
 }
 
 export interface DeletionResult {
   readonly deletedCount: number;
-  /** Asked for and not confirmed as deleted. */
+  /** How many objects were in a delete request and are not confirmed as deleted. */
   readonly keptCount: number;
-  /** Why the first of them is still there, or why the rest was not asked for. */
+  /** The first error, which says why an object was not deleted or why the deletion stopped early. */
   readonly trouble: Trouble | undefined;
 }
 
-/** A store that throttles answers slowly, so this lowers the pace too. */
+/** The most delete requests in flight. A store that throttles responds slowly, so this limit also lowers the rate then. */
 const MAX_REQUESTS_AT_ONCE = 8;
-/** The limit of S3's DeleteObjects. */
+/** The most keys that S3 accepts in one DeleteObjects request. */
 export const MAX_KEYS_PER_REQUEST = 1_000;
 
-/** One request for each of `pages`. Objects that the store refuses one by one do not hold up the others; a request that fails as a whole ends the pass. */
+/**
+ * Sends one delete request for each list of keys in `pages`. If the store rejects single objects, the deletion continues. If a whole
+ * request fails, the deletion stops.
+ */
 export async function deletePaced(
   pages: Iterable<readonly string[]> | AsyncIterable<readonly string[]>,
   { store, clock, mayGoOn, signal, requestsPerSecond = 1, onDeleted }: PacedDeletion,

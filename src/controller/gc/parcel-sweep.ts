@@ -1,8 +1,9 @@
 /**
- * Deletes the temporary objects for relaying between zones (parcels) that stopped brokers have left in zone buckets. Each broker epoch is
- * swept twice, because a process that does not know yet that it was replaced may still write. The metadata log records the first sweep
- * (`metadata/maps/parcel-buckets.ts`), so any broker can make the second. That one removes the entry. Parcels in the cluster's bucket
- * belong to `orphan-sweep.ts`. Buckets are swept in parallel, because one that is down fails only at a deadline.
+ * Deletes the temporary objects for relaying between zones (parcels) that stopped brokers have left in zone buckets.
+ * Each broker epoch is swept twice, because a fenced process that still runs may write more. The metadata log records the first sweep
+ * (`metadata/maps/parcel-buckets.ts`), so any broker can make the second. The second sweep removes the epoch's record.
+ * Buckets are swept in parallel, because a bucket that is down fails only after a timeout.
+ * Parcels in the cluster's own bucket are deleted by `orphan-sweep.ts`.
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ConfigChange } from "../../metadata/cluster-metadata.ts";
@@ -15,7 +16,7 @@ import type { DeletionResult } from "./paced-deletion.ts";
 import type { OtherBuckets } from "./removed-buckets.ts";
 import { getFirstSweepPauseMs, getSecondSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
-/** What comes next for one ended epoch. */
+/** The next deletion of the relay objects that one past broker epoch has left in one bucket. */
 interface Chore extends TimedChore {
   readonly epoch: number;
   readonly store: string;
@@ -31,7 +32,7 @@ export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuc
     const { image } = log;
     const buckets = this.#readBuckets(image);
     if (buckets.size === 0) return [];
-    // This runs for each slot, and `hasEnded` looks at all brokers.
+    // This code runs for every metadata log entry, and `hasEnded` looks at all brokers. The set saves that call for the running ones.
     const running = new Set(image.brokers().flatMap(({ brokerEpoch, isFenced }) => (isFenced ? [] : brokerEpoch)));
     return [...buckets].flatMap(([epoch, store]) => {
       if (running.has(epoch) || !hasEnded(epoch, image)) return [];
@@ -60,11 +61,11 @@ export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuc
     this.deps.logger.info("objects.orphans-deleted", "leftover cross-zone relay objects of stopped brokers were deleted", { count });
   }
 
-  /** What the controller refuses or does not receive shows in the image, and is planned again. */
+  /** Records a finished sweep in the metadata log. If that fails, the metadata still shows the sweep as due, so it is repeated. */
   async #note({ epoch, isLast }: Chore): Promise<void> {
     const { log, clock, channel } = this.deps;
     const { image } = log;
-    // Another broker may have swept meanwhile.
+    // Another broker may have finished this epoch's last sweep meanwhile.
     if (PARCEL_BUCKETS.get(image, epoch) === undefined) return;
     const sweptAtMs = isLast ? undefined : Math.round(clock.latestWallMs());
     const bucket = PARCEL_BUCKETS.change(image, String(epoch), [[epoch, isLast ? undefined : PARCEL_BUCKETS.get(image, epoch)]]);

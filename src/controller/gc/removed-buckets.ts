@@ -1,7 +1,10 @@
 /**
- * Decides when the deletion of leftover objects (a sweep) skips a bucket that the metadata log names. An operator takes a dead bucket out
- * of the settings, and the sweeps must end then. Such a bucket may also be that of another broker's `wal`, and only be unavailable. So the
- * first sweep skips it, and the second one waits for it for 24 sweep intervals, unless it denies access. Nothing in it is deleted.
+ * Decides when the deletion of leftover objects (a *sweep*) skips a bucket that is no longer in the settings and cannot be listed.
+ * An operator takes a dead bucket out of the settings, and the sweeps must then stop retrying it. But such a bucket may also belong to
+ * another broker's `wal` setting, and be only temporarily unavailable.
+ *
+ * So the first of the two sweeps skips the bucket. The second one retries it for 24 sweep intervals (a day by default) and then gives up.
+ * It gives up at once if the error is permanent, such as denied access. Nothing is deleted from a skipped bucket.
  */
 import { keepTrouble } from "../../base/trouble.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
@@ -10,22 +13,28 @@ import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 import type { SweepDependencies } from "./sweep-times.ts";
 
 export interface OtherBuckets {
-  /** As in `World`. */
+  /** Opens a bucket other than the cluster's own, by the address that the metadata log or the settings have for it. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
-  /** The buckets that this broker's settings name. A side that was begun in one of them may never have been listed. */
+  /**
+   * The other buckets in this broker's settings. They are always swept, because a broker may have begun a WAL replica in one of them
+   * without recording it in the metadata log.
+   */
   readonly sideStores?: readonly string[] | undefined;
 }
 
 export interface BucketChore {
-  /** What it would delete from. */
+  /** The key prefix below which the sweep deletes objects. */
   readonly folder: string;
-  /** The wall time of the first sweep. Undefined: this is the first one. */
+  /** The wall time of the first of the two sweeps. It is undefined if this is the first sweep. */
   readonly firstAtMs: number | undefined;
 }
 
 const WAITED_INTERVALS = 24;
 
-/** Undefined: the bucket must be swept, because the settings name it or it can be listed. Otherwise the chores that do without it. */
+/**
+ * Returns undefined if the bucket must be swept, because it is in the settings or can be listed. Otherwise it returns the chores that count
+ * as finished without this bucket.
+ */
 export async function tryPassOver<Chore extends BucketChore>(
   place: string,
   chores: readonly Chore[],

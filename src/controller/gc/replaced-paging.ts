@@ -1,7 +1,9 @@
 /**
- * Chooses the replaced segment objects whose metadata moves from memory to pages in the bucket while they wait for deletion. A page is due
- * with its oldest member, so nothing is kept longer for it. The other members then wait in the image. They are at most a quarter of the
- * retention younger, and nothing is paged in its last quarter, so no object is paged twice. Pure.
+ * Chooses the rewritten segment objects whose metadata moves from memory to *pages* in the bucket while they wait for deletion.
+ * A page is loaded again when its oldest object is due, so paging keeps no object for longer. Its other objects then wait in memory.
+ *
+ * No object is paged twice. For example, with a retention of 24 hours, the objects of a page were rewritten within 6 hours of each other.
+ * When the page is loaded, all have at most 6 hours left, and an object with so little time left is never paged.
  */
 import type { ObjectState } from "../../metadata/entities.ts";
 import { depthOf } from "../../metadata/pages/page-members.ts";
@@ -15,7 +17,7 @@ export interface ReplacedPaging {
   readonly nowMs: number;
 }
 
-/** The members of full pages, oldest first. Pages of equal depth are paged in turn. */
+/** Yields groups of `width` objects, oldest first, each of which fills one page. Pages of equal depth are grouped into larger pages too. */
 export function* chooseReplaced(kept: Iterable<ObjectState>, { width, retentionMs, nowMs }: ReplacedPaging): Generator<ObjectState[]> {
   const spanMs = RETENTION_SHARE * retentionMs;
   const lasting = Iterator.from(kept).filter(

@@ -1,9 +1,13 @@
 /**
- * Saves the records of a WAL replica (side) that a failover has missed, because the replica was unavailable then. It runs before a replica
- * of an ended WAL is erased, on a device or in a bucket. Their offsets may have been assigned again, so they cannot return to their
- * partitions. They are saved for the operator (`storage/wal/sides/rescued-keys.ts`).
+ * Saves the records of a WAL replica (side) that a failover has missed, because the replica was unavailable then.
+ * It runs before a replica of a former WAL is erased, on a device or in a bucket. For example:
+ * 1. A failover can read only one replica, which ends at offset 100 of a partition. The new leader assigns offsets from 100 on.
+ * 2. The other replica returns, and has offsets 100 to 105 from the old leader.
+ * 3. Those records cannot return to the partition, because their offsets are taken. They are saved below `rescued/` for the operator
+ *    (`storage/wal/sides/rescued-keys.ts`).
  *
- * After a takeover that knew the end, more commits are usual: they were in flight. They count only if one proves a release.
+ * Even if the failover knew where the WAL ended, a replica often has more commits, which were in flight and never acknowledged. They are
+ * saved only if a later commit shows that one of them was acknowledged.
  */
 import { copyBytes } from "../../base/copy-bytes.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -25,16 +29,16 @@ export type RescueImage = Pick<ClusterImage, "clusterId" | "getRemoteWal" | "get
 
 export interface RescueOptions extends SurveyTools {
   readonly metrics: Metrics;
-  /** The cluster's folder. */
+  /** The object store, scoped to the cluster's prefix. */
   readonly store: ObjectStore;
 }
 
 interface Remains {
   readonly walId: string;
-  /** Describes the side in the log. */
+  /** Names the WAL replica in log messages. */
   readonly description: string;
   readonly wasReleased: boolean;
-  /** In LSN order for each partition. One group is in memory at a time. */
+  /** The batches to save, in WAL order for each partition. Only one group is in memory at a time. */
   readonly groups: AsyncIterable<readonly LeftBatch[]>;
 }
 
@@ -53,7 +57,10 @@ export class Rescue {
     );
   }
 
-  /** `image` shows the side's WAL as retired, or not at all. True: it has saved records. Rejects with a Trouble, and may be repeated. */
+  /**
+   * Saves the records that a replica has beyond the end that its failover used, and returns whether there were any.
+   * The WAL must be out of use, so `image` shows it as retired or not at all. Rejects with a Trouble, and is safe to repeat.
+   */
   async run(side: ReadableSide, image: RescueImage): Promise<boolean> {
     const { walId } = side.header;
     if (!mayHaveMore(side.header, image)) return false;
@@ -67,8 +74,8 @@ export class Rescue {
   }
 
   /**
-   * For all sides and uploaded copies that a retired WAL has in `bucket`, which is the cluster's folder there. A takeover that knew the end
-   * has read them. Rejects with a Trouble, and may be repeated.
+   * Saves the missed records from all replicas that a retired WAL has in `bucket`, which is scoped to the cluster's prefix.
+   * There is nothing to save if the failover knew where the WAL ended. Rejects with a Trouble, and is safe to repeat.
    */
   async runInBucket(bucket: ObjectStore, walId: string, image: RescueImage): Promise<void> {
     const { store, crc32c } = this.#options;
@@ -90,7 +97,7 @@ export class Rescue {
         const device = await openUploadedReplica(replica, { ...this.#options, store });
         await this.run({ device, header: device.header }, image);
       } catch (error) {
-        // An interrupted sweep has rescued from it, and has deleted some of its parts.
+        // An incomplete copy is skipped. An interrupted earlier sweep has already saved its records, and has deleted some of its parts.
         if (!(error instanceof Trouble) || error.code !== "wal-not-reachable") throw error;
       }
     }
@@ -115,11 +122,11 @@ export class Rescue {
     for await (const group of groups) {
       for (const batches of Map.groupBy(group, ({ stream }) => streamKey(stream)).values()) {
         const { stream, baseOffset } = batches[0]!;
-        // The deletion of a hidden topic can still be undone.
+        // Records of a deleted topic are saved too while the topic can still be undeleted.
         const topic = image.getTopicOrHidden(stream.topicId)?.name;
         if (topic === undefined) continue;
         const [key, file] = [rescuedKey(walId, topic, stream.partition, baseOffset), Buffer.concat(batches.map(({ bytes }) => bytes))];
-        // Another side may have returned before, with more records.
+        // An existing file is overwritten only by a longer one, because another replica may have returned earlier with more records.
         if (((await store.head(key))?.sizeBytes ?? 0) < file.length) await store.put(key, file);
         ranges.getOrInsert(`${topic}-${stream.partition}`, { first: baseOffset, last: 0 }).last = batches.at(-1)!.lastOffset;
         count += batches.length;
@@ -136,7 +143,7 @@ export class Rescue {
   }
 }
 
-/** False for a WAL that its owner has ended, after it uploaded everything. */
+/** Whether a replica may have records that were never uploaded. That is not so if its broker closed the WAL after uploading everything. */
 export function mayHaveMore({ walId, walEpoch, claimedBy }: WalHeader, image: RescueImage): boolean {
   if (walEpoch === 0 || claimedBy?.clusterId !== image.clusterId) return false;
   const remoteWal = image.getRemoteWal(walId);

@@ -1,7 +1,8 @@
 /**
- * Deletes the records that were saved after a failover (`rescue.ts`) when their topics are deleted for good. All others stay until an
- * operator deletes them, because they may be the only copy. The keys have only the topic's name, so a topic or a hidden fork of that name
- * keeps them. So does one that has its records from a topic of that name, as after an undeletion under another name.
+ * Deletes the records that were saved after a failover (`rescue.ts`) when their topics are deleted for good.
+ * All other saved records stay until an operator deletes them, because they may be the only copy.
+ * Their keys have only the topic's name. So the records stay while a topic of that name exists or can be undeleted. They also stay while a
+ * topic exists that was made from one of that name, for example by an undeletion under another name.
  */
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { SOURCE_NAMES } from "../../metadata/maps/topic-history.ts";
@@ -13,7 +14,7 @@ import { getFirstSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 export function sweepRescued(dependencies: SweepDependencies): { close(): void } {
   const { log, store, clock, logger, isInCharge, sweepIntervalMs } = dependencies;
   const tasks = new PeriodicTasks(dependencies);
-  // A broker may live for less than an interval. An idle cluster makes no request.
+  // The first sweep comes early, because a broker may live for less than one interval. Later ones are skipped while the cluster is idle.
   let pauseMs = getFirstSweepPauseMs(sweepIntervalMs);
   let sweptSlot: number | undefined;
   tasks.every(
@@ -25,7 +26,7 @@ export function sweepRescued(dependencies: SweepDependencies): { close(): void }
       const result = await deletePaced(listDeadKeys(dependencies), { store, clock, signal, mayGoOn: isInCharge });
       if (signal.aborted) return;
       if (result.trouble === undefined) sweptSlot = slot;
-      // Most clusters have no such file, and a listing that fails is an outage that others report.
+      // Only failed deletions are logged. A failed listing means an outage that other code reports, and most clusters have no such files.
       if (result.keptCount > 0) logDeletionTrouble(logger, result, "rescued records of deleted topics");
       if (result.deletedCount > 0)
         logger.info("wal.swept", "records that were saved below rescued/ after a failover were deleted, because their topics are deleted", {
@@ -38,7 +39,7 @@ export function sweepRescued(dependencies: SweepDependencies): { close(): void }
 
 async function* listDeadKeys({ log, store }: SweepDependencies): AsyncGenerator<readonly string[]> {
   for await (const objects of listWholeFolder(store, RESCUED_PREFIX)) {
-    // An image from before the listing may not have a new topic yet.
+    // The metadata is read after the listing. Older metadata could lack a new topic, whose saved records would then be deleted.
     await log.readToEnd();
     const topics = [...log.image.topics(), ...log.image.hiddenTopics()];
     const names = new Set(topics.flatMap(({ name, topicId }) => [name, ...(SOURCE_NAMES.get(log.image, topicId) ?? [])]));

@@ -1,4 +1,4 @@
-/** When the sweeps that delete leftover objects run, and on which broker. Clocks decide only how long leftovers stay. */
+/** Decides when the sweeps that delete leftover objects run, and on which broker. A wrong clock changes only how long leftovers stay. */
 import type { Clock } from "../../base/clock.ts";
 import { isServing, listServing } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -9,13 +9,13 @@ import type { BrokerChannel } from "../broker-channel.ts";
 
 export interface SweepDependencies {
   readonly log: MetadataLog;
-  /** The cluster's folder. */
+  /** The object store, scoped to the cluster's prefix. */
   readonly store: ObjectStore;
   readonly channel: BrokerChannel;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly isInCharge: () => boolean;
-  /** `sweep.interval.ms`: the time between the two sweeps. */
+  /** The time between the first and the second sweep of the same leftover objects, from `sweep.interval.ms`. */
   readonly sweepIntervalMs: number;
   /** The longest time from a failed sweep to the next attempt. */
   readonly graceMs: number;
@@ -23,26 +23,35 @@ export interface SweepDependencies {
 }
 
 export const DEFAULT_SWEEP_INTERVAL_MS = 3_600_000;
-/** It is short, because a broker may live for only a minute. It lets a takeover end first. */
+/**
+ * The delay before leftover objects are first swept. It is short because a broker may live for only a minute, but it is long enough for a
+ * failover to finish.
+ */
 const FIRST_SWEEP_AFTER_MS = 5_000;
 
-/** From the slot that makes something dead to its first sweep. */
+/** Returns the time from the metadata change that makes objects obsolete to their first sweep. */
 export function getFirstSweepPauseMs(intervalMs: number): number {
   return Math.min(FIRST_SWEEP_AFTER_MS, intervalMs);
 }
 
-/** `firstAtMs` may come from a machine whose clock is ahead, so the pause is never longer than the interval. */
+/**
+ * Returns the time until the second sweep, which is due one interval after the first. `firstAtMs` may come from a machine whose clock is
+ * ahead, so the result is capped at one interval.
+ */
 export function getSecondSweepPauseMs(firstAtMs: number, intervalMs: number, clock: Clock): number {
   return Math.min(intervalMs, Math.max(0, firstAtMs + intervalMs - clock.earliestWallMs()));
 }
 
-/** The pause until the first of these is due. There must be one. */
+/** Returns the time until the earliest of these sweeps is due. The list must not be empty. */
 export function getPauseUntilFirst(sweeps: Iterable<{ readonly dueMs: number }>, clock: Clock): number {
   const dueMs = Iterator.from(sweeps).reduce((first, sweep) => Math.min(first, sweep.dueMs), Number.POSITIVE_INFINITY);
   return Math.max(0, dueMs - clock.monotonicMs());
 }
 
-/** After a drain or a takeover, an idle cluster has no controller. The serving broker with the lowest node id then does its chores. */
+/**
+ * Whether this broker does the controller's cleanup. After the controller stops or fails, an idle cluster elects no new one. The serving
+ * broker with the lowest node id then does the cleanup.
+ */
 export function standsInForController(image: ClusterImage, nodeId: number): boolean {
   const controller = image.getBroker(image.controllerNodeId);
   if (controller !== undefined && isServing(controller)) return controller.nodeId === nodeId;

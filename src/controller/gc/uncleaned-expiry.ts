@@ -1,6 +1,6 @@
 /**
- * Releases the ranges that log compaction has replaced (`metadata/uncleaned.ts`), the oldest first, after `replaced.object.retention.ms`. Their objects become
- * garbage then. The clock decides only how far back a topic can be restored.
+ * Releases the data that log compaction has replaced (`metadata/uncleaned.ts`), oldest first, after `replaced.object.retention.ms`.
+ * Its objects then become garbage. A wrong clock changes only how far back a compacted topic can be restored.
  */
 
 import { PeriodicTasks } from "../../base/periodic.ts";
@@ -14,20 +14,25 @@ import type { SweepDependencies } from "./sweep-times.ts";
 export interface UncleanedExpiryDependencies extends Pick<SweepDependencies, "log" | "channel" | "clock" | "onBug"> {
   readonly metrics: Metrics;
   readonly isActiveController: () => boolean;
-  /** Between two passes. */
+  /** The pause between two checks for expired data from before a compaction. */
   readonly graceMs: number;
   readonly replacedRetentionMs: number;
 }
 
 /**
- * A partition that is compacted before it is merged would keep a range for each upload: 8.6 million a day for 1,000 partitions, in every broker's memory. Ranges with
- * older records do not count. They were in the image before, and the first run over an old topic replaces all of them at once.
+ * The most small offset ranges that a partition keeps to undo log compaction. A partition that is compacted before its small objects are
+ * merged would otherwise keep one range for each upload. For 1,000 partitions that is 8.6 million a day, in every broker's memory.
+ * Ranges whose records are older than the retention do not count. They were in memory before too, and the first compaction of an old topic
+ * replaces all of them at once.
  */
 const MAX_SMALL_RANGES = 1_000;
 const SMALL_RANGE_BYTES = 1024 * 1024;
 const RELEASES_PER_CHANGE = 100;
 
-/** The newest of the steps that are released. What was replaced after `sinceMs` stays, within the limit. */
+/**
+ * Returns the newest compaction step whose replaced data can be released. Steps after `sinceMs` are kept, unless 1,000 small offset ranges
+ * follow them.
+ */
 export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number): UncleanedStep | undefined {
   const countSmall = ({ ranges }: UncleanedStep): number =>
     ranges.filter(({ sizeBytes, maxTimestampMs }) => sizeBytes < SMALL_RANGE_BYTES && maxTimestampMs > sinceMs).length;
@@ -44,7 +49,7 @@ export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number
 export class UncleanedExpiry {
   readonly #deps: UncleanedExpiryDependencies;
   readonly #tasks: PeriodicTasks;
-  /** The image has changed since the last pass began. */
+  /** True if the metadata has changed since the last pass began. */
   #hasChanged = true;
   #keptBytes = 0;
 
@@ -79,7 +84,7 @@ export class UncleanedExpiry {
         await channel.submit({ kind: "release-uncleaned", releases: releases.splice(0, RELEASES_PER_CHANGE) });
       }
     } catch (error) {
-      // The channel is full or has ended. The next pass finds the same steps, here or on another broker.
+      // The queue to the controller is full or closed. The next pass finds the same expired data again, here or on another broker.
       if (!(error instanceof Trouble)) throw error;
     }
   }

@@ -1,10 +1,14 @@
 /**
- * Deletes the bucket objects of fully uploaded (retired) WALs, and of WAL replicas (sides) with a lower number than the listed one. Each is
- * swept twice, because late PUTs create keys again. The metadata log records each sweep, so any broker can make the next one. A retired WAL
- * then leaves the image (`../removal-rules.ts`).
+ * Deletes the bucket objects of fully uploaded (*retired*) WALs, and of WAL replicas (*sides*) that a newer replica has replaced.
+ * For example, once the metadata log lists replica 3 for a WAL, the objects of replicas 1 and 2 are deleted.
+ * Each folder is swept twice, because a late PUT can create a key again. The log records each sweep, so any broker can make the next one. A
+ * retired WAL is then removed from the metadata (`../removal-rules.ts`).
  *
- * Invariants: only the folder of a WAL that the image knows is listed. What an image shows as dead is dead for ever, so a stale image does
- * no harm. A fence object is never deleted. Records that the takeover of a retired WAL lacked are rescued first (`rescue.ts`).
+ * Invariants:
+ * - Only the folders of WALs that the metadata knows are listed.
+ * - A replica that is obsolete stays obsolete, so a sweep with outdated metadata deletes nothing that is needed.
+ * - The object that fences a replica's writer is never deleted. Otherwise a paused old leader could write that key and acknowledge again.
+ * - Records that the failover of a retired WAL has missed are saved first (`rescue.ts`).
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { ALL_SIDES, getDeadSideLimit, readSweepNote } from "../../metadata/takeovers/sweep-notes.ts";
@@ -22,7 +26,7 @@ import type { OtherBuckets } from "./removed-buckets.ts";
 import { Rescue, type RescueOptions } from "./rescue.ts";
 import { getFirstSweepPauseMs, getSecondSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
-/** What comes next for one WAL. */
+/** The next cleanup step for one WAL: the first or second deletion of its obsolete objects, or its removal from the metadata. */
 interface Chore extends TimedChore {
   readonly remoteWal: RemoteWal;
   readonly step: "first" | "second" | "remove";
@@ -50,7 +54,7 @@ export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBucket
     return isSweptTwice(note) && !isStillNeeded(log.image, log.image.remoteWals(), remoteWal.walId) ? after("remove", 0) : undefined;
   }
 
-  /** A pass that has begun is finished also if another broker becomes the controller, because that may happen every second. */
+  /** Runs the due cleanup steps. The pass finishes even if another broker becomes the controller, because that may happen every second. */
   protected async pass(due: readonly Chore[]): Promise<void> {
     const { log, channel, sideStores = [] } = this.deps;
     const sweeps = due.filter(({ step }) => step !== "remove");
@@ -62,7 +66,7 @@ export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBucket
       for (const chore of chores) if (!done.includes(chore)) failed.add(chore);
     }
     const changes = due.filter((chore) => !failed.has(chore)).flatMap((chore) => this.#report(chore));
-    // A change that is rejected or lost is missing in the image, so its chore is repeated.
+    // Errors are ignored. If a report is rejected or lost, the metadata still shows its sweep as due, so the sweep is repeated.
     if (!this.tasks.isClosed) await Promise.all(changes.map((change) => channel.submit(change))).catch(ignoreTrouble);
     this.postpone(due);
     const removed = due.filter(({ remoteWal }) => log.image.getWal(remoteWal.walId) === undefined);
@@ -90,7 +94,7 @@ export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBucket
     return step === "second" && belowSide === ALL_SIDES ? [note, removal] : [note];
   }
 
-  /** A claim that stays is deleted after the next removal. */
+  /** Deletes the objects by which the removed brokers had reserved their node ids. Any that stay are deleted after the next removal. */
   async #finishRemoval(count: number): Promise<void> {
     const { log, store, logger } = this.deps;
     logger.info("wal.removed", "fully uploaded WALs and the registrations of their stopped brokers were removed from the metadata", {

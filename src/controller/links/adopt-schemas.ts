@@ -1,4 +1,7 @@
-/** When a cluster link stops copying `_schemas`, the same metadata log entry gives it to Weir's registry, so no crash comes between. */
+/**
+ * Gives `_schemas` to Weir's schema registry when a cluster link stops copying it. Both happen in the same metadata log entry, so a crash
+ * cannot leave the topic with neither.
+ */
 import type { LinkedState } from "../../metadata/links/link-maps.ts";
 import { IDS_SKIPPED_AT_FAILOVER, REGISTRY_NOTES, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { RecordEditor } from "../removal-rules.ts";

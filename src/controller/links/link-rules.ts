@@ -54,7 +54,7 @@ export function editLinks(editor: DraftEditor, edit: LinkEdit, maker: TopicMaker
   }
 }
 
-/** Gives the partitions of a copy from `first` on, which this slot has created, the copy's first leader epoch. */
+/** Sets the initial leader epoch of a linked topic's new partitions, from index `first` on, to the one that its link has chosen. */
 export function raiseFirstLeaderEpochs(editor: DraftEditor, topicId: string, first: number): void {
   const leaderEpoch = findCopy(editor.draft, topicId)?.firstTerm;
   if (leaderEpoch === undefined) return;
@@ -63,7 +63,7 @@ export function raiseFirstLeaderEpochs(editor: DraftEditor, topicId: string, fir
   }
 }
 
-/** For a WAL that this slot abandons, before its partitions move. */
+/** Notes the loss of a WAL on the linked topics that had partitions in it. Call it before those partitions move to another WAL. */
 export function noteLostWal(editor: RecordEditor, walId: string): void {
   const afterLoss = (entry: LinkedTopic): LinkedTopic => {
     const { followingAtMs: _, resync, ...kept } = entry;
@@ -77,7 +77,10 @@ export function noteLostWal(editor: RecordEditor, walId: string): void {
   }
 }
 
-/** For a restored backup, which must neither copy from the original's sources nor forward to them. */
+/**
+ * Fails over all linked topics and deletes all cluster links. A cluster that is restored from a backup needs this, because it must neither
+ * copy from the original's source clusters nor forward to them.
+ */
 export function failOverAndDeleteLinks(editor: RecordEditor, nowMs: number): void {
   const { draft } = editor;
   for (const topicId of [...LINKED_TOPICS.resources(draft)]) {
@@ -90,7 +93,7 @@ export function failOverAndDeleteLinks(editor: RecordEditor, nowMs: number): voi
   for (const { name } of listLinks(draft)) assert(deleteLink(editor, name).kind === "done", "a link without copies can be deleted", name);
 }
 
-/** For a topic that this slot deletes. */
+/** Removes the link state of a topic that is being deleted. If the topic was promoted or failed over, its link remembers the deletion. */
 export function forgetLinkedTopic(editor: DraftEditor, topicId: string, topic: string): void {
   const entry = LINKED_TOPICS.get(editor.draft, topicId);
   if (entry === undefined) return;
@@ -102,14 +105,15 @@ export function forgetLinkedTopic(editor: DraftEditor, topicId: string, topic: s
   LINKED_TOPICS.remove(editor, topicId);
 }
 
-/** For a fork that this slot creates. If it undeletes a switched topic under its name, the topic is its link's again. */
+/** Restores the link state of a promoted or failed-over topic, if this new fork undeletes the topic under its old name. */
 export function restoreLinkedTopic(editor: DraftEditor, topicId: string, topic: string, fork: TopicFork): void {
   for (const { name: link } of fork.hiddenSource === undefined ? [] : listLinks(editor.draft)) {
     const deleted = DELETED_ENTRIES.get(editor.draft, { link, topic });
     if (deleted?.topicId !== fork.sourceTopicId) continue;
-    // Records that were not uploaded are gone, and their offsets are used again.
+    // The link state is not restored if the undeleted topic ends before the offsets at which it was promoted or failed over. The records
+    // that were not uploaded are gone, and their offsets are used again.
     if (deleted.entry.endOffsets?.some((offset, partition) => offset > (fork.endOffsets[partition] ?? 0))) return;
-    // With the first leader epoch 0, its partitions open as those of any other fork.
+    // With an initial leader epoch of 0, the undeleted topic's partitions are opened like those of any other fork.
     editor.add(LINKED_TOPICS.record(topicId, { ...deleted.entry, firstTerm: 0 }));
     for (const table of [DELETED_AFTER_SWITCH, DELETED_ENTRIES]) table.remove(editor, { link, topic });
   }
@@ -149,7 +153,8 @@ function deleteLink(editor: RecordEditor, name: string): ChangeOutcome {
   for (const [topicId, entry] of topics) {
     const { partitions = [] } = draft.getTopic(topicId) ?? {};
     const isStartDue = partitions.some(({ logStartOffset }, partition) => logStartOffset < (entry.startOffsets?.[partition] ?? 0));
-    // Its partitions complete the switch when they are opened, which may be later. No link has the empty name.
+    // The topic keeps its link state, because its partitions finish the failover or promotion only when they are next opened. The empty
+    // link name marks that the link is gone.
     if (entry.state === "failed-over" || isStartDue) editor.add(LINKED_TOPICS.record(topicId, { ...entry, link: "" }));
     else LINKED_TOPICS.remove(editor, topicId);
   }

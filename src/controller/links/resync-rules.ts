@@ -1,4 +1,7 @@
-/** Decides the metadata changes of a resync (`link/resync/`), which makes a diverged topic a cluster link's copy again. */
+/**
+ * Decides the metadata changes of a resync (`link/resync/`). A resync turns a topic that has diverged from its source cluster back into a
+ * copy that a cluster link keeps up to date.
+ */
 import { assert } from "../../base/assert.ts";
 import { isTableSetting } from "../../config/tables/topic-table.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
@@ -14,7 +17,7 @@ import { findForkError } from "../fork-check.ts";
 import type { DraftEditor } from "../registration.ts";
 import type { RecordEditor } from "../removal-rules.ts";
 
-/** What the controller does for other changes too, in the name of the broker that asks. */
+/** Creates and deletes topics by the controller's usual rules, on behalf of the broker that has sent the request. */
 export interface TopicMaker {
   readonly nodeId: number;
   create(topicId: string, topic: NewTopic): ChangeOutcome;
@@ -22,7 +25,7 @@ export interface TopicMaker {
 }
 
 const MAX_TOPIC_NAME_LENGTH = 249;
-/** Leader epochs have 31 bits, and moves need room above the first leader epoch. */
+/** The highest initial leader epoch of a linked topic. Leader epochs have 31 bits, and later leader changes need room above it. */
 const MAX_FIRST_LEADER_EPOCH = 2 ** 31 - LEADER_EPOCH_DISTANCE;
 const RESYNCING: LinkStop = {
   code: "resync-unfinished",
@@ -53,7 +56,10 @@ export function cancelResync(editor: RecordEditor, { topicId, attemptId }: Extra
   return { kind: "done" };
 }
 
-/** The caller raises the leader epochs of the copy. Everything that can refuse is checked before the first record. */
+/**
+ * Keeps the diverged topic under another name, and creates a new copy of the source under the old name. Every check that can reject the
+ * change comes before the first record is added. The caller then raises the copy's leader epochs.
+ */
 export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: TopicMaker): ChangeOutcome {
   const { draft } = editor;
   const { topicId, keptId, copyId, endOffsets, commonEnds, sourceTopicId } = edit;
@@ -68,7 +74,7 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const whole = { sourceTopicId: topicId, endOffsets };
   const forkError = findForkError(draft, whole, partitionCount);
   if (forkError !== undefined) return refused("link-topic-invalid", forkError);
-  // Each of the two forks raises the leader epochs by one.
+  // The resync forks the topic twice, and each fork raises the leader epochs by one. The copy must begin above that.
   const firstTerm = partitions.reduce(
     (highest, { leaderEpoch }) => Math.max(highest, leaderEpoch + 3),
     edit.sourceEpoch + LEADER_EPOCH_DISTANCE,
@@ -84,7 +90,7 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const configs = new Map([...topic.configs].filter(([key]) => key !== REGISTRY_SETTING));
   const alike = { name, partitionCount, replicationFactor, configs };
   const keptName = findKeptName(name, (each) => draft.getTopicByName(each) !== undefined);
-  // The registry's own topic can be neither forked nor deleted.
+  // The schema registry's topic can be neither forked nor deleted, so it is first made an ordinary topic.
   if (isRegistryTopic(topic)) editor.add({ type: "topic-config", topicId, name: REGISTRY_SETTING, value: "false" });
   const keptConfigs = new Map([...configs].filter(([key]) => !isTableSetting(key)));
   expectDone(topics.create(keptId, { ...alike, name: keptName, configs: keptConfigs, fork: whole }));
@@ -92,7 +98,8 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const start = canFork ? { fork: { sourceTopicId: keptId, endOffsets: commonEnds } } : { partitionCount: edit.sourcePartitionCount };
   expectDone(topics.create(copyId, { ...alike, ...start }));
   if (edit.tableEnds !== undefined) giveTableToCopy(editor, topicId, copyId, edit.tableEnds);
-  // A copy that begins empty inherits no growth and notes none, but the table still has the rows from before it.
+  // The Iceberg table still has rows from before the topic gained partitions. A copy that begins empty would not know of that growth, so it
+  // is recorded here.
   if (edit.tableEnds !== undefined && growth !== undefined && growth.partitionCount <= edit.sourcePartitionCount)
     editor.add(GROWTHS.record(copyId, growth));
   const { link } = entry;
@@ -106,20 +113,27 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   return { kind: "done" };
 }
 
-/** Its committer then writes the copy's id into the table (`table/commit/find-table.ts`). */
+/**
+ * Moves the topic's Iceberg table to the new copy. The table's committer later writes the copy's topic id into the table itself
+ * (`table/commit/find-table.ts`).
+ */
 function giveTableToCopy(editor: DraftEditor, topicId: string, copyId: string, endOffsets: readonly number[]): void {
   const { draft } = editor;
   const binding = TABLE_BINDINGS.getUncached(draft, topicId);
   if (binding === undefined) return;
   TABLE_BINDINGS.remove(editor, topicId);
-  // `weir table resume` has accepted losses among the former records. From `endOffsets` on, the copy has other ones.
+  // `weir table resume` may have accepted a loss of records up to some offset. That must not extend beyond `endOffsets`, because from there
+  // on the copy has different records.
   const acceptedEnds = binding.acceptedEnds?.map((end, partition) => Math.min(end, endOffsets[partition] ?? 0));
   editor.add(TABLE_BINDINGS.record(copyId, { ...binding, acceptedEnds, resynced: { topicId, endOffsets } }));
   const pointer = TABLE_POINTERS.getUncached(draft, binding.name);
   if (pointer?.topicId === topicId) editor.add(TABLE_POINTERS.record(binding.name, { ...pointer, topicId: copyId }));
 }
 
-/** The prefix keeps it from consumers that subscribe to a pattern such as `orders.*`. `protocol/links/` keeps links away from it. */
+/**
+ * Returns a free name for the diverged topic, such as `__orders.before-resync`. The prefix hides it from consumers that subscribe to a
+ * pattern such as `orders.*`. `protocol/links/` keeps cluster links from copying it.
+ */
 function findKeptName(name: string, isTaken: (name: string) => boolean): string {
   for (let count = 1; ; count++) {
     const suffix = count === 1 ? ".before-resync" : `.before-resync-${count}`;

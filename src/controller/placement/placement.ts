@@ -1,15 +1,18 @@
 /**
- * Chooses the broker that leads a new or moved partition. The partitions of a new topic go round all running brokers, so that each shares
- * its load. Those of a drain or a takeover fill the brokers to an equal use, or go by number if loads are unknown or small. A broker that
- * is leaving receives nothing, an avoided one only what nobody else can take, and a faulty one comes last (`metadata/balance/marks.ts`). A
- * topic with a home zone gets the brokers of that zone, if it has any (`metadata/balance/home-zone.ts`). A broker that a client has named
- * comes before the zone.
+ * Chooses the broker that leads a new or moved partition.
  *
- * Other topics are spread over the zones, so that clients find partitions in their own. New partitions go round the zones (`zone-turns.ts`).
- * Those of a drain or a takeover stay in their zone until its brokers are full.
+ * The partitions of a new topic go round-robin to all running brokers, so that each shares its load. The partitions of a broker that stops
+ * or fails fill the others to an equal utilization. If loads are unknown or small, the number of partitions decides.
  *
- * A living broker has the status "serving" (`metadata/broker-status.ts`). The log learns of a death only when the WAL of that broker is
- * evacuated. So the process that writes the slot also leaves out every broker that has not just answered it (`../absence.ts`).
+ * Marks on brokers come first (`metadata/balance/marks.ts`). A broker that is leaving receives nothing. One that is to be avoided receives
+ * only what nobody else can take, and a faulty one comes last.
+ *
+ * A topic with a home zone gets the brokers of that zone, if there are any (`metadata/balance/home-zone.ts`). A broker that a client has
+ * explicitly assigned overrides the zone. Other topics are spread over the zones, so that clients find partitions in their own zone. New
+ * partitions go round-robin to the zones (`zone-turns.ts`). Moved partitions stay in their zone until its brokers are full.
+ *
+ * Only brokers with the status "serving" receive partitions (`metadata/broker-status.ts`). The metadata log learns late that a broker has
+ * died, so the controller also leaves out every broker that has not just responded to it (`../absence.ts`).
  */
 
 import { getHomeZone, holdsZone } from "../../metadata/balance/home-zone.ts";
@@ -23,34 +26,40 @@ import { findRoom, findRoomInZone, type Load, sumHeadroom } from "./room.ts";
 import { hasSeveralZones, takeZoneTurns } from "./zone-turns.ts";
 
 export type IsAbsent = (broker: BrokerState) => boolean;
-/** By node id, as last reported. It may have brokers that have failed since. */
+/** The last reported load of each broker, by node id. It may include brokers that have failed since. */
 export type Loads = ReadonlyMap<number, Load>;
 
-/** By node id: the work that each broker should receive. Undefined: loads do not matter. */
+/** The load that each broker should receive, by node id. It is undefined if the loads are too small or unknown. */
 type Room = ReadonlyMap<number, number> | undefined;
 
-/** A topic with more partitions is placed in longer runs, which bounds its record. */
+/**
+ * A new topic's partitions are dealt to each broker in at most about this many turns. A larger topic gets several consecutive partitions in
+ * each turn, which limits the size of its metadata record.
+ */
 const RUNS_PER_BROKER = 64;
-/** Without loads, a broker with this multiple of the mean number of partitions is full. It takes the use that autoscalers aim at to FULL_USE. */
+/**
+ * If loads are unknown, a broker counts as full at this multiple of the mean number of partitions. A broker at the utilization that
+ * autoscalers aim for reaches FULL_USE when its load grows by this factor.
+ */
 const FULL_COUNT = 4 / 3;
 
-/** For one batch: the partitions are counted once. */
+/** Places the partitions of one metadata log entry. It counts each broker's partitions once, and updates the counts as it places more. */
 export class PartitionPlacer {
   readonly #draft: ImageDraft;
   readonly #allowSeveralBrokers: boolean;
   readonly #absent: ReadonlySet<number>;
-  /** By topic id, then by node id. */
+  /** How many partitions of each topic each broker leads, by topic id and then by node id. */
   readonly #topicCounts = new Map<string, Map<number, number>>();
   readonly #loads: Loads | undefined;
-  /** By node id: the work that this batch has placed there. */
+  /** The load that this log entry has placed on each broker so far, by node id. */
   readonly #placedWork = new Map<number, number>();
-  /** By the node id of the giver and the topic's home zone. */
+  /** Caches how a leaving broker's load is split among the others. The key is that broker's node id and the topic's home zone. */
   readonly #rooms = new Map<string, Room>();
-  /** By the node id of the giver, for the topics that stay in its zone. */
+  /** Caches how a leaving broker's load is split for the topics that should stay in its zone. The key is that broker's node id. */
   readonly #zoneRooms = new Map<number, { readonly room: Room; readonly isFull: boolean }>();
   #counts: Map<number, number> | undefined;
 
-  /** `allowSeveralBrokers` false: the asker gets everything. The log may still name a broker that is long gone. */
+  /** If `allowSeveralBrokers` is false, the requesting broker gets every partition. Other brokers in the metadata may then be long gone. */
   constructor(draft: ImageDraft, allowSeveralBrokers: boolean, isAbsent: IsAbsent, loads?: Loads) {
     this.#draft = draft;
     this.#loads = loads;
@@ -59,7 +68,10 @@ export class PartitionPlacer {
     this.#absent = new Set(brokers.filter(isAbsent).map(({ nodeId }) => nodeId));
   }
 
-  /** `asker` is living: it asks. `owners`: the broker of each partition, where a client has chosen them. `topicId`: of a topic that grows. */
+  /**
+   * Chooses the leaders of `count` new partitions. The requesting broker `asker` always counts as alive. `owners` has the broker of each
+   * partition, if a client has chosen them. `topicId` is set if the partitions are added to an existing topic.
+   */
   place(count: number, asker: BrokerState, zone: string | undefined, owners?: readonly number[], topicId?: string): Placement[] {
     const living = this.#living(asker);
     if (living.length === 1) return [{ nodeId: asker.nodeId, walId: asker.walId, count }];
@@ -85,7 +97,9 @@ export class PartitionPlacer {
     return takeZoneTurns(brokers, (zone) => byZone.get(zone)?.length ?? 0, isFull);
   }
 
-  /** The partitions of a broker that has left, is leaving or is faulty go to `fallback`. */
+  /**
+   * Places partitions on the brokers that a client has chosen. If such a broker is gone, leaving or faulty, `fallback` gets the partition.
+   */
   #placeOn(owners: readonly number[], brokers: readonly BrokerState[], fallback: BrokerState): Placement[] {
     const mayOwn = (broker: BrokerState): boolean => !isLeaving(this.#draft, broker) && !isFaulty(this.#draft, broker);
     const living = new Map(brokers.filter(mayOwn).map((broker) => [broker.nodeId, broker]));
@@ -100,7 +114,7 @@ export class PartitionPlacer {
     return placements;
   }
 
-  /** A new owner for one partition of `asker`: `toNodeId`, or a living broker. Undefined: there is none. */
+  /** Chooses a new leader for a partition of `asker`, which is `toNodeId` if that is given. Returns undefined if no broker can take it. */
   pickOther({ topicId, work }: HandedPartition, asker: BrokerState, toNodeId: number | undefined): BrokerState | undefined {
     const wanted = this.#living(asker).filter(({ nodeId }) => nodeId !== asker.nodeId && (toNodeId ?? nodeId) === nodeId);
     const others = this.#prefer(wanted, this.#getZone(topicId));
@@ -110,7 +124,7 @@ export class PartitionPlacer {
     return this.#pick(topicId, this.#narrowToZone(others, asker, topicId, work) ?? this.#narrowByUse(others, asker, topicId, work));
   }
 
-  /** The owner for one partition of a broker that has stopped. It may be `asker`. */
+  /** Chooses a new leader for a partition of a broker that has stopped. The requesting broker `asker` may be chosen. */
   pickAny(topicId: string, stopped: BrokerState, asker: BrokerState): BrokerState {
     const brokers = this.#preferAny(this.#living(asker), this.#getZone(topicId));
     this.#add(stopped.nodeId, -1);
@@ -122,7 +136,9 @@ export class PartitionPlacer {
     return topic && getHomeZone(topic);
   }
 
-  /** Empty if all are leaving. */
+  /**
+   * Narrows the brokers to the best candidates, by the topic's home zone and the brokers' marks. The result is empty if all are leaving.
+   */
   #prefer(brokers: readonly BrokerState[], zone: string | undefined): readonly BrokerState[] {
     const home = zone === undefined ? [] : brokers.filter((broker) => broker.rack === zone && holdsZone(this.#draft, broker));
     const staying = home.length > 0 ? home : brokers.filter((broker) => !isLeaving(this.#draft, broker));
@@ -130,20 +146,22 @@ export class PartitionPlacer {
     if (unmarked.length > 0) return unmarked;
     const fit = staying.filter((broker) => !isFaulty(this.#draft, broker));
     if (fit.length > 0) return fit;
-    // The address of the broker that has waited longest is the most likely to work.
+    // All candidates are marked as faulty here. Among those whose advertised address merely does not work yet, the oldest is chosen,
+    // because its address is the most likely to work by now.
     const unproven = staying.filter((broker) => !isProvenFaulty(this.#draft, broker));
     return unproven.length > 0 ? unproven.sort((left, right) => left.brokerEpoch - right.brokerEpoch).slice(0, 1) : staying;
   }
 
-  /** For partitions that must get an owner. */
+  /** Narrows the brokers to the best candidates, but returns all if none qualifies. It is for partitions that must get a leader. */
   #preferAny(brokers: readonly BrokerState[], zone: string | undefined): readonly BrokerState[] {
     const preferred = this.#prefer(brokers, zone);
     return preferred.length > 0 ? preferred : brokers;
   }
 
   /**
-   * The brokers of the giver's zone, and others for what would overload those. A topic's last partition in the zone stays unless the zone is
-   * full already. Undefined: zones do not matter, or the zone has no other broker.
+   * Narrows the candidates to the zone of the broker that gives the partition away. Other zones get only what would overload that zone.
+   * A topic's last partition in the zone stays there, unless the zone is already full.
+   * Returns undefined if zones do not matter for the topic, or if the zone has no other broker.
    */
   #narrowToZone(
     brokers: readonly BrokerState[],
@@ -171,7 +189,7 @@ export class PartitionPlacer {
     return [this.#fill(isLast && !isFull ? near : brokers, room, work)];
   }
 
-  /** Those of `near` that are not full by their number of partitions, or else all `brokers`. */
+  /** Returns the brokers of the same zone (`near`) that do not have too many partitions yet. If all have, it returns all `brokers`. */
   #narrowByNumber(near: readonly BrokerState[], brokers: readonly BrokerState[]): readonly BrokerState[] {
     const counts = this.#count();
     const mean = [...counts.values()].reduce((sum, count) => sum + count, 1) / (brokers.length + 1);
@@ -179,7 +197,10 @@ export class PartitionPlacer {
     return open.length > 0 ? open : brokers;
   }
 
-  /** One broker by its room, or all if loads do not matter. The partitions of coordinators go by number. */
+  /**
+   * Returns the one broker that should take the partition by load, or all brokers if loads are unknown or small. Partitions of internal
+   * topics, such as `__consumer_offsets`, are always placed by number.
+   */
   #narrowByUse(brokers: readonly BrokerState[], giver: BrokerState, topicId: string, work: number | undefined): readonly BrokerState[] {
     if (this.#loads === undefined || this.#draft.getTopic(topicId)?.isInternal === true) return brokers;
     const key = `${giver.nodeId} ${this.#getZone(topicId) ?? ""}`;
@@ -193,8 +214,8 @@ export class PartitionPlacer {
   }
 
   /**
-   * The broker that is furthest behind its part of the giver's work. Every batch is split in the same proportions, so batches need not know
-   * of each other, and each topic is spread.
+   * Chooses the broker that is furthest behind its share of the leaving broker's load. Every log entry splits its partitions in the same
+   * proportions. So no state is needed between entries, and each topic is spread over the brokers.
    */
   #fill(brokers: readonly BrokerState[], room: NonNullable<Room>, work: number | undefined): BrokerState {
     const weight = work ?? 1;
@@ -205,8 +226,8 @@ export class PartitionPlacer {
   }
 
   /**
-   * The first of `brokers` with the fewest partitions of the topic. By the totals alone, a broker that has just joined would be filled with
-   * whichever topic comes first, and that may be an idle one.
+   * Chooses the first of `brokers` with the fewest partitions of this topic. If only the totals counted, a broker that has just joined
+   * would be filled with whichever topic comes first, and that may be an idle one.
    */
   #pick(topicId: string, brokers: readonly BrokerState[]): BrokerState {
     const counts = this.#getTopicCounts(topicId);
@@ -228,7 +249,7 @@ export class PartitionPlacer {
     return counts;
   }
 
-  /** Fewest partitions first, then by node id. */
+  /** Lists the brokers that are alive and may take partitions, sorted by their number of partitions and then by node id. */
   #living(asker: BrokerState): readonly BrokerState[] {
     if (!this.#allowSeveralBrokers) return [asker];
     const living = [...this.#draft.brokers()].filter(

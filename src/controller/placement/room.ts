@@ -1,22 +1,22 @@
 /** Splits the load of leaving brokers among those that stay, so that these end with an equal utilization as far as possible. */
 
-/** Both in bytes a second. */
+/** A broker's current load (`work`) and the load that it can carry (`capacity`), both in bytes a second. */
 export interface Load {
   readonly work: number;
   readonly capacity: number;
 }
 
-/** Up to this use, a broker takes and keeps partitions so that they stay in its zone. */
+/** A broker counts as full at this utilization. Below it, the broker takes and keeps partitions so that they stay in its zone. */
 export const FULL_USE = 0.8;
 
-/** Less work than this is not worth placing or balancing by use. */
+/** Returns the load, in bytes a second, below which placing or balancing partitions by load is not worthwhile. */
 export function getLittleWork(capacity: number): number {
   return Math.min(1_000_000, capacity / 10);
 }
 
 /**
- * By node id, the work that each taker should receive. A taker without a load has just started, and counts as empty. Undefined: the
- * givers have little work, or nothing is known of them.
+ * Returns the load that each remaining broker (taker) should receive from the leaving brokers (givers), by node id. A taker without a
+ * reported load has just started, and counts as empty. Returns undefined if the givers' load is small or unknown.
  */
 export function findRoom(
   loads: ReadonlyMap<number, Load>,
@@ -27,14 +27,14 @@ export function findRoom(
   return given === 0 || given < getLittleWork(getUsualCapacity(loads)) ? undefined : fillEvenly(listTakers(loads, takerIds), given);
 }
 
-/** The work that these brokers can take before they are full. */
+/** Returns the load that these brokers can take together before they reach FULL_USE of their capacity. */
 export function sumHeadroom(loads: ReadonlyMap<number, Load>, nodeIds: readonly number[]): number {
   return listTakers(loads, nodeIds).reduce((sum, { work, capacity }) => sum + Math.max(0, FULL_USE * capacity - work), 0);
 }
 
 /**
- * As `findRoom`, but the takers of the givers' zone are filled first, until they are full. Those of other zones get the rest. If that
- * would fill them too, all end with an equal use.
+ * Splits the load of the leaving brokers, and prefers the brokers of their own zone (`nearIds`) until those are full. The brokers of other
+ * zones (`farIds`) get the rest. If that would fill them too, all end with an equal utilization.
  */
 export function findRoomInZone(
   loads: ReadonlyMap<number, Load>,

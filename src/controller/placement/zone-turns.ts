@@ -1,10 +1,10 @@
-/** The order in which brokers of several zones receive new partitions of one topic. Pure. */
+/** Decides the order in which brokers of several zones receive the new partitions of one topic. */
 import type { BrokerState } from "../../metadata/entities.ts";
 
 interface Zone {
-  /** Indexes of `brokers`. */
+  /** The brokers of this zone, as indexes into `brokers`. */
   readonly members: readonly number[];
-  /** It gets its first partition before any other zone gets a second one. */
+  /** True if this zone gets its first partition before any other zone gets a second one. */
   readonly isOwedOne: boolean;
   partitionCount: number;
   turns: number;
@@ -16,8 +16,9 @@ export function hasSeveralZones(brokers: readonly BrokerState[]): boolean {
 }
 
 /**
- * Returns a function that names the broker for the next `count` partitions. Every zone gets one partition first, unless it is full. Then
- * the zones get them in proportion to their brokers. Ties and the turns within a zone follow the order of `brokers`.
+ * Returns a function that chooses the broker for the next `count` partitions. Every zone gets one partition first, unless it is full.
+ * After that, the zones get partitions in proportion to their number of brokers. The order of `brokers` breaks ties, and is the order
+ * within a zone.
  */
 export function takeZoneTurns(
   brokers: readonly BrokerState[],
