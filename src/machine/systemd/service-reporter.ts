@@ -17,8 +17,11 @@ export interface ServiceState {
 export type SendState = (state: ServiceState) => boolean;
 
 export const CHECK_EVERY_MS = 1_000;
-/** An unchanged state is repeated after so many checks. */
-const REPEAT_AFTER_CHECKS = 5;
+/**
+ * An unchanged state is repeated after this time. Counting checks would not do. A busy loop whose turns take 15 s makes only four checks
+ * in the watchdog's minute, and must report at each of them.
+ */
+const REPEAT_AFTER_MS = 5_000;
 /** systemd drops a message of more than 4096 bytes, and an escaped character takes up to four. */
 const STATUS_CHARACTERS = 500;
 const START_EXTENSION_MS = 90_000;
@@ -33,20 +36,20 @@ export function readWatchdogMs(environment: Environment): number | undefined {
 }
 
 export class ServiceReporter {
-  readonly #clock: Pick<Clock, "schedule">;
+  readonly #clock: Pick<Clock, "schedule" | "monotonicMs">;
   readonly #send: SendState;
   readonly #checkEveryMs: number;
-  readonly #repeatAfterChecks: number;
+  readonly #repeatAfterMs: number;
   #getState = (): ServiceState => ({ phase: "starting", status: "starting" });
   #sent: ServiceState | undefined;
-  #checks = 0;
+  #sentAtMs = 0;
   #timer: TimerHandle | undefined;
 
-  constructor(clock: Pick<Clock, "schedule">, send: SendState, watchdogMs = Number.POSITIVE_INFINITY) {
+  constructor(clock: Pick<Clock, "schedule" | "monotonicMs">, send: SendState, watchdogMs = Number.POSITIVE_INFINITY) {
     this.#clock = clock;
     this.#send = send;
     this.#checkEveryMs = Math.min(CHECK_EVERY_MS, watchdogMs / 4);
-    this.#repeatAfterChecks = Math.min(REPEAT_AFTER_CHECKS, Math.floor(watchdogMs / 4 / this.#checkEveryMs));
+    this.#repeatAfterMs = Math.min(REPEAT_AFTER_MS, watchdogMs / 8);
     this.#check();
   }
 
@@ -59,9 +62,10 @@ export class ServiceReporter {
   #check(): void {
     const state = this.#getState();
     const isNew = state.phase !== this.#sent?.phase || state.status !== this.#sent.status;
-    if ((isNew || ++this.#checks >= this.#repeatAfterChecks) && this.#send(state)) {
+    const nowMs = this.#clock.monotonicMs();
+    if ((isNew || nowMs - this.#sentAtMs >= this.#repeatAfterMs) && this.#send(state)) {
       this.#sent = state;
-      this.#checks = 0;
+      this.#sentAtMs = nowMs;
     }
     this.#timer?.cancel();
     this.#timer = this.#clock.schedule(this.#checkEveryMs, () => this.#check());

@@ -421,7 +421,7 @@ export class GroupCommitWal implements Wal {
     this.#appendedBytes += usedBytes - commit.usedBytes;
     commit.usedBytes = usedBytes;
     this.#headLsn = (this.#headLsn + blocks) as Lsn;
-    assert(commit.blockCount <= commit.maxBlocks, "a commit grew beyond its module");
+    assert(commit.blockCount <= commit.maxBlocks, "a commit grew beyond the space that was reserved for it");
     assert(this.usedBlocks + this.#longestBlocks <= this.capacityBlocks, "the WAL's head ran into its tail");
   }
 

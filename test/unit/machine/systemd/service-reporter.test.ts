@@ -44,6 +44,16 @@ test.each([400, 6_000, 60_000])("a watchdog of %d ms is answered at least four t
   expect(count("WATCHDOG=1")).toBeGreaterThan(4);
 });
 
+test("a busy event loop whose turns take 15 s answers the watchdog in each turn", async () => {
+  const clock = new ManualClock();
+  const busyClock = { monotonicMs: () => clock.monotonicMs(), schedule: (_: number, run: () => void) => clock.schedule(15_000, run) };
+  const reportedAtMs: number[] = [];
+  const startMs = clock.monotonicMs();
+  new ServiceReporter(busyClock, () => reportedAtMs.push(clock.monotonicMs() - startMs) > 0, 60_000);
+  await clock.advance(60_000);
+  expect(reportedAtMs).toEqual([0, 15_000, 30_000, 45_000, 60_000]);
+});
+
 test("a status can neither add a field nor exceed the size of a message", () => {
   const { systemd, count, reporter } = report();
   reporter.follow(() => ({ phase: "starting", status: `a\nREADY=1\n${"\u0001".repeat(5_000)}` }));
