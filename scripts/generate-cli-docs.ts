@@ -50,6 +50,16 @@ If the registry has the subject \`TOPIC-value\` or \`TOPIC-key\`, \`weir produce
 \`weir consume\` prints keys and values byte for byte. On a terminal, it shows control characters and bytes that are not UTF-8 as \`\\xNN\`. Its JSON is [the format of exports](export-import.md).
 \`--last\` merges the partitions by time, up to 10,000 records or 128 MiB, and counts only the records that it would print. Filters see the JSON of records with a schema.
 With \`--share-group\`, a record is acknowledged when stdout has taken it. A pipe takes records that its reader may never read, so use \`--max-messages\` instead of \`head\`.
+
+## Format strings
+
+\`weir consume orders --format '%k %s\\n'\` prints each record as \`kcat -f\` does. [The command's help](#weir-consume) lists the tokens.
+
+- **Weir adds no line feed** in a pipe or a file, so \`%s\` and \`%R%s\` give exact bytes. End the format with \`\\n\` for lines. A warning says if nothing separates the records. On a terminal, a format without a line feed gets one.
+- A null key or value prints nothing, and a header's null value prints \`NULL\`. \`--null-marker\` replaces both. Unlike \`kcat -Z\`, it does not replace an empty key or value.
+- \`%k\`, \`%s\` and \`%h\` print what \`--decode\`, a schema or a decoder makes of the bytes. \`%K\` and \`%S\` stay the stored lengths. \`%R\` is the length of the decoded value, so that a program can split the output of \`%R%s\`.
+- An unknown token or escape is an error. So is an option that would have no effect, such as \`--key-separator\`, or \`--key-decoder\` without \`%k\`.
+- \`\\xNN\` gives any byte, also \`\\x00\` and \`\\xff\`. A header is printed whole, while kcat cuts it at a zero byte.
 `;
 
 const COMMON_OPTIONS = withBrokerOptions(new Command()).options;

@@ -170,7 +170,10 @@ const formatterProperty = withValue((text) => {
   if (name === "null.literal") return [option("--null-marker", value)];
   if (name === "print.key") return isTrue(name, value) ? [option("--format", "key-value")] : [];
   if (name.startsWith("print.") && isTrue(name, value) === (name === "print.value")) return [];
-  throw usage(`Weir does not support the property ${text}`, "use --format json, which has every field of a record");
+  throw usage(
+    `Weir does not support the property ${text}`,
+    "use --format json, which has every field of a record, or a format string such as '%T %s\\n'",
+  );
 });
 const DECODERS = new Map(Object.entries({ Short: "int16", Integer: "int32", Long: "int64", Double: "double" }));
 const deserializer = (decoderOption: string): Flag =>

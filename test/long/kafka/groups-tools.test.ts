@@ -4,7 +4,7 @@ import { hasKafkaTools, noKafkaTools, runKafkaTool } from "../../conformance/sup
 import { createTopicRaw, produceValues } from "../../support/raw-client.ts";
 import { ServerUnderTest, serverMissing } from "../../support/server-under-test.ts";
 import { hasTool, mustRunTool, testIf } from "../../support/tools.ts";
-import { hasWeir } from "../../support/weir-process.ts";
+import { hasWeir, weirExecutable } from "../../support/weir-process.ts";
 
 const server = ServerUnderTest.forThisFile({ settings: { "group.initial.rebalance.delay.ms": "0" } });
 const RECORDS = 300;
@@ -61,6 +61,33 @@ run(
 
     expect(await tool("consumer-groups", "--delete", "--group", "tg")).toContain("was successful");
     expect(await tool("consumer-groups", "--list")).not.toMatch(/^tg$/m);
+  },
+  300_000,
+);
+
+run(
+  "weir group reset --from-file sets the offsets that kafka-consumer-groups has exported, for one group and for several",
+  async () => {
+    await fillTopic("007");
+    const quoted = 'a,b "c"';
+    const weir = (args: string[], stdin = "") =>
+      mustRunTool([weirExecutable, "group", ...args, "--bootstrap-server", server.bootstrap, "--output", "json"], { stdin });
+    const exportOffsets = async (...groups: string[]) => {
+      const options = ["--reset-offsets", "--all-topics", "--shift-by", "5", "--dry-run", "--export"];
+      const named = groups.flatMap((group) => ["--group", group]);
+      return (await runKafkaTool("consumer-groups", ["--bootstrap-server", server.bootstrap, ...options, ...named])).stdout;
+    };
+    const readOffsets = async (group: string) =>
+      JSON.parse(await weir(["describe", group])).partitions.map(({ committed }: { committed: number }) => committed);
+    await weir(["create", "1e3", "--topic", "007", "--to", "10"]);
+    await weir(["create", quoted, "--topic", "007", "--to", "20"]);
+
+    await weir(["reset", "--from-file", "-"], await exportOffsets("1e3", quoted));
+    expect(await readOffsets("1e3")).toEqual([15, 15, 15]);
+    expect(await readOffsets(quoted)).toEqual([25, 25, 25]);
+
+    await weir(["reset", "imported", "--from-file", "-"], await exportOffsets(quoted));
+    expect(await readOffsets("imported")).toEqual([30, 30, 30]);
   },
   300_000,
 );

@@ -122,6 +122,22 @@ check("a shift stays within the log, and a running group loses the offsets of a 
   await fail("weir group delete-offsets moved --topic orders", 1, "has no offsets in orders:0-1");
 });
 
+check("a file of offsets changes no group unless every line and every group can be applied", async () => {
+  const reset = (lines: string, args = "") => `printf '${lines}' | weir group reset --from-file - ${args}`;
+  await succeed(reset("first,orders,0,1\\nbusy,clicks,0,2\\n"));
+  await fail(reset("first,orders,0,4\\nbusy,missing,0,2\\n"), 1, "line 2 of stdin: topic missing");
+  await fail(reset("first,orders,0,4\\nbusy,clicks,0,99\\n"), 2, "line 2 of stdin: offset 99 is beyond the end");
+  await using _member = await joinAndRead("busy");
+  const both = "first,orders,0,4\\nbusy,clicks,0,3\\n";
+  await fail(reset(both), 1, "line 2 of stdin: group busy was not reset, because it has a member");
+  expect(JSON.parse(await succeed(reset(both, "first --dry-run --output json"), "left out 1 line of other groups"))).toMatchObject({
+    group: "first",
+    partitions: [{ topic: "orders", partition: 0, from: 1, to: 4 }],
+    skippedLines: [2],
+  });
+  expect(await offsetsOf("first")).toBe("orders-0=1");
+});
+
 check("share groups are created, copied, shifted and lose a topic", async () => {
   const take = (group: string) => succeed(`weir consume clicks --share-group ${group} --max-messages 1`);
   await succeed("weir group create workers --type share --topic clicks --to 2; weir group reset workers --shift-by 1");

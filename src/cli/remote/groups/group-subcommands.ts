@@ -16,6 +16,7 @@ Examples:
   weir group reset billing --to 2026-05-01T12:00:00Z --dry-run
   weir group reset workers --to beginning --topic jobs:0,1
   weir group reset billing --shift-by -100      read the last 100 records of each partition again
+  weir group reset billing --from-file offsets.csv --dry-run
   weir group create audit --topic orders --to -1h
   weir group copy billing billing-v2 --dry-run
   weir group delete-offsets billing --topic clicks
@@ -46,6 +47,10 @@ export function addGroupSubcommands(program: Command, run: Run): void {
   );
 }
 
+const RESET_HELP = `
+The lines of --from-file are TOPIC,PARTITION,OFFSET for the named group, or GROUP,TOPIC,PARTITION,OFFSET.
+If no group is named, all groups of the file are reset. A group that does not exist is created.`;
+
 const PLACES = "beginning, latest, an offset, a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS";
 const OWN_TOPICS = "(default: the group's topics; of a streams group its input topics)";
 
@@ -67,12 +72,24 @@ function addOffsetSubcommands(group: Command, run: Run): void {
   const expectTopics = ({ topic }: OffsetFlags): void => {
     if (topic.length === 0) throw usage("no topic is named", "add --topic");
   };
-  addSubcommand("reset <group>", "set or shift the offsets of a group that has no members", OWN_TOPICS)
+  addSubcommand("reset [group]", "set or shift the offsets of a group that has no members", OWN_TOPICS)
     .option("--to <place>", PLACES)
     .option("--shift-by <count>", "instead of --to: add this to each offset; a negative number goes back", parseShift)
-    .action((groupId: string, flags: Flags<{ to?: string; shiftBy?: bigint }>) => {
-      const { to, shiftBy = 0n } = flags;
-      if ((to === undefined) === (flags.shiftBy === undefined)) throw usage("a reset needs either --to or --shift-by", "use one of them");
+    .option("--from-file <file>", "instead of --to: take the offsets from the CSV of kafka-consumer-groups.sh --export; - is stdin")
+    .addHelpText("after", RESET_HELP)
+    .action(async (groupId: string | undefined, flags: Flags<{ to?: string; shiftBy?: bigint; fromFile?: string }>) => {
+      const { to, shiftBy = 0n, fromFile } = flags;
+      if ([to, flags.shiftBy, fromFile].filter((each) => each !== undefined).length !== 1)
+        throw usage("a reset needs either --to, --shift-by or --from-file", "use one of them");
+      if (fromFile !== undefined) {
+        if (flags.topic.length > 0)
+          throw usage("the file names the partitions, so --topic has no effect", "leave it out, and delete lines instead");
+        if (groupId === "") throw invalidValue("<group>", groupId, "name a group, or leave it out");
+        const file = (await import("./offsets-file.ts")).readOffsetsFile(fromFile, groupId);
+        const { resetFromFile } = await import("./reset-from-file.ts");
+        return run(flags, (session) => resetFromFile(session, file, groupId !== undefined, flags.dryRun));
+      }
+      if (groupId === undefined) throw usage("no group is named", "write `weir group reset GROUP`");
       return change(groupId, flags, (readPlace) => ({
         action: "reset",
         to: to === undefined ? { kind: "shift", by: shiftBy } : readPlace(to),

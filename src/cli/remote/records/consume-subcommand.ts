@@ -11,13 +11,21 @@ import type { BrokerFlags, BrokerSession } from "../broker-session.ts";
 import type { ChoiceFlags } from "../schemas/chosen-schemas.ts";
 import { withRegistryOption } from "../schemas/schema-options.ts";
 import { addRemote, collect, parseCount, parseDuration, parseNumber, parseOneOf, type Run } from "../subcommand-options.ts";
-import type { Format, Rendering } from "./print-records.ts";
+import type { Rendering } from "./print-records.ts";
+import { type Format, PART_TOKENS, type Part, parseFormat, printsPart } from "./record-format.ts";
+import { type RecordTemplate, separatesRecords } from "./record-template.ts";
 
 const EXAMPLES = `
+A format string has the tokens and escapes of kcat -f. End it with \\n, because a pipe or a file gets no other line feed.
+  %k  key         %K  its length, or -1 for null     %t  topic         %T  timestamp in milliseconds
+  %s  value       %S  its length, or -1 for null     %p  partition     %R  length of %s as 4 bytes, big-endian
+  %h  headers, as name=value,name=value              %o  offset        %%  \\n  \\r  \\t  \\\\  \\xNN
+
 Examples:
   weir consume greetings --from beginning --until-end
   weir consume orders --last 10
   weir consume orders --from -1h --to -10min --format json | jq .value
+  weir consume orders --last 10 --format '%p:%o %k %s\\n'
   weir consume orders --until-end --key order-1234
   weir consume orders --last 5 --field customer.city=Basel --isolation read_committed
   weir consume orders --partition 0 --from 1000 --max-messages 10 --format key-value --key-decoder int64
@@ -56,7 +64,6 @@ interface ConsumeFlags extends BrokerFlags, ChoiceFlags {
   readonly headerDecoder: readonly string[];
 }
 
-const parseFormat = parseOneOf("--format", ["value", "key-value", "json", "csv"]);
 const parseIsolation = parseOneOf("--isolation", ["read_committed", "read_uncommitted"]);
 
 const parseDecoder = (option: string) => (text: string) => {
@@ -135,7 +142,7 @@ function checkGroupFlags({ group, shareGroup, last }: ConsumeFlags, searches: re
     throw usage("stdout is closed, so records would be committed that nobody has seen", "to discard them, redirect stdout to /dev/null");
 }
 
-function checkSchemaFlags(flags: ConsumeFlags, format: Format, searches: readonly RecordSearch[]): void {
+function checkSchemaFlags(flags: ConsumeFlags): void {
   for (const part of ["key", "value"] as const) {
     if (flags[`${part}Schema`] === undefined) {
       if (flags[`${part}Message`] !== undefined) throw usage(`--${part}-message needs a schema`, `add --${part}-schema`);
@@ -146,8 +153,41 @@ function checkSchemaFlags(flags: ConsumeFlags, format: Format, searches: readonl
       );
     }
   }
-  if (flags.keySchema !== undefined && format === "value" && searches.every(({ type }) => type === "header"))
-    throw usage("keys are not printed, so --key-schema has no effect", "add --format key-value");
+}
+
+/** A decoder or a schema has an effect only if its part of the record is printed or searched. */
+function checkDecodingFlags(flags: ConsumeFlags, format: Format, searches: readonly RecordSearch[]): void {
+  const isSearched = (part: Part): boolean =>
+    searches.some(({ type }) => (part === "headers" ? type === "header" : type !== "header" && (part === "key" || type !== "key")));
+  const isUsed = (part: Part): boolean => printsPart(format, part) || isSearched(part);
+  const expectUsed = (part: Part, option: string, given: unknown): void => {
+    if (given === undefined || isUsed(part)) return;
+    const remedy =
+      typeof format === "string" ? `add --format ${part === "key" ? "key-value" : "json"}` : `add ${PART_TOKENS[part]} to --format`;
+    throw usage(`${part === "headers" ? part : `${part}s`} are not printed, so ${option} has no effect`, remedy);
+  };
+  for (const part of ["key", "value"] as const) {
+    expectUsed(part, `--${part}-schema`, flags[`${part}Schema`]);
+    expectUsed(part, `--${part}-decoder`, flags[`${part}Decoder`]);
+  }
+  expectUsed("headers", "--header-decoder", flags.headerDecoder[0]);
+  if (!flags.decode) return;
+  const printed = (["key", "value"] as const).filter((part) => printsPart(format, part));
+  if (printed.length === 0 && !isUsed("key"))
+    throw usage("keys and values are not printed, so --decode has no effect", "add %s to --format");
+  if (printed.length > 0 && printed.every((part) => flags[`${part}Decoder`] !== undefined))
+    throw usage(`--${printed.at(-1)}-decoder replaces the schema, so --decode has no effect`, "use one of them");
+}
+
+function checkTemplateFlags(flags: ConsumeFlags, template: RecordTemplate): void {
+  if (flags.output === "json") throw usage("a format string and --output json differ", "use one of them");
+  if (flags.keySeparator !== undefined)
+    throw usage("a format string has its own separators, so --key-separator has no effect", "write the separator between %k and %s");
+  if (flags.nullMarker !== undefined && !Object.values(PART_TOKENS).some((token) => template.includes(token)))
+    throw usage("the format string has no %k, %s or %h, so --null-marker has no effect", "leave it out");
+  const isOneRecord = flags.maxMessages === 1 || (flags.last === 1 && !flags.follow);
+  if (!separatesRecords(template) && !isOneRecord && process.stdout.isTTY !== true)
+    warn("nothing separates the records; for a line each, end --format with \\n");
 }
 
 const choosesSchema = ({ keySchema, valueSchema }: ConsumeFlags): boolean => (keySchema ?? valueSchema) !== undefined;
@@ -155,22 +195,17 @@ const choosesSchema = ({ keySchema, valueSchema }: ConsumeFlags): boolean => (ke
 function checkFlags(flags: ConsumeFlags, format: Format, searches: readonly RecordSearch[]): void {
   checkGroupFlags(flags, searches);
   checkShareFlags(flags, searches);
-  checkSchemaFlags(flags, format, searches);
+  checkSchemaFlags(flags);
+  if (typeof flags.format === "object") checkTemplateFlags(flags, flags.format);
+  checkDecodingFlags(flags, format, searches);
   if (flags.follow && (flags.untilEnd || flags.to !== undefined))
     throw usage(`--follow waits for new records, and ${flags.untilEnd ? "--until-end" : "--to"} does not`, "use one of them");
   if (flags.last !== undefined && !flags.follow && flags.timeoutMs !== undefined)
     throw usage("--last does not wait for records, so --timeout-ms has no effect", "add --follow, or leave it out");
   if ((flags.last ?? flags.to) !== undefined && (flags.from === "latest" || flags.from === "end"))
     throw usage(`no record lies after --from ${flags.from}`, "leave it out");
-  const isPlain = format === "value" || format === "key-value";
-  if (flags.keyDecoder !== undefined && format === "value" && searches.every(({ type }) => type === "header"))
-    throw usage("keys are not printed, so --key-decoder has no effect", "add --format key-value");
-  if (flags.headerDecoder.length > 0 && isPlain && flags.header.length === 0)
-    throw usage("headers are not printed, so --header-decoder has no effect", "add --format json");
-  if (flags.nullMarker !== undefined && !isPlain)
+  if (flags.nullMarker !== undefined && (format === "json" || format === "csv"))
     throw usage(`${format} marks null itself, so --null-marker has no effect`, "leave it out");
-  if (flags.decode && flags.valueDecoder !== undefined && (format === "value" || flags.keyDecoder !== undefined))
-    throw usage("--value-decoder replaces the schema, so --decode has no effect", "use one of them");
   if (flags.output === "json" && flags.format === "csv") throw usage("--format csv and --output json differ", "use one of them");
   // Scripts rely on these two, as Kafka's console consumer ignores a separator too.
   if (flags.output === "json" && (flags.format ?? "json") !== "json") warn("--format has no effect with --output json");
@@ -223,9 +258,13 @@ export function addConsumeSubcommand(program: Command, run: Run): void {
     .option("--header <name=value>", "only records with this header", collect, [])
     .option("--filter <text>", "only records that contain this text, ignoring case", collect, [])
     .option("--regex <pattern>", "only records that match this RE2 pattern", collect, [])
-    .option("--format <form>", "value, key-value, json (for weir produce, with every byte) or csv (default: value)", parseFormat)
+    .option(
+      "--format <form>",
+      "value, key-value, json (for weir produce, with every byte), csv, or a format string (default: value)",
+      parseFormat,
+    )
     .option("--key-separator <text>", "text between key and value (default: a tab)")
-    .option("--null-marker <text>", "print this for a null key or value (default: null for a key, nothing for a value)")
+    .option("--null-marker <text>", "print this for a null key or value (default: null for the key of key-value, otherwise nothing)")
     .option("--key-decoder <decoder>", `how keys are shown: ${DECODER_CHOICES.join(", ")}`, parseDecoder("--key-decoder"))
     .option("--value-decoder <decoder>", "how values are shown; takes the same decoders", parseDecoder("--value-decoder"))
     .option("--header-decoder <[name=]decoder>", "how all headers are shown, or the named one; can be repeated", collect, [])

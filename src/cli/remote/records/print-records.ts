@@ -16,8 +16,8 @@ import type { RecordPart } from "../../../schema/wire-format.ts";
 import { escapeOutput } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import type { DecodeRecords } from "../schemas/decode-records.ts";
-
-export type Format = "value" | "key-value" | "json" | "csv";
+import { type Format, printsPart } from "./record-format.ts";
+import { fillTemplate, hasLineFeed, type RecordTemplate } from "./record-template.ts";
 
 export interface Decoders {
   readonly key: DecoderChoice | undefined;
@@ -30,7 +30,7 @@ export interface Rendering {
   readonly topic: string;
   readonly format: Format;
   readonly keySeparator: string;
-  /** What the plain formats print for null. Undefined: "null" for a key, and nothing for a value. */
+  /** What the plain formats print for null. Without it, key-value prints "null" for a key and nothing for a value. */
   readonly nullMarker: string | undefined;
   /** Whether records of internal topics and those that name a schema are shown as JSON. With "optional", a registry that fails causes only a warning. */
   readonly decoding: "needed" | "optional" | undefined;
@@ -49,6 +49,9 @@ type Shown = readonly (ShownPart | undefined)[];
 /** JSON can be many times larger than its record. */
 const RECORDS_AT_ONCE = 2_000;
 const NEWLINE = Buffer.from("\n");
+
+const chooseBytes = (stored: Uint8Array | null, shown: ShownPart | undefined): Uint8Array | null =>
+  shown === undefined ? stored : Buffer.from(shown.text);
 
 /** Tabs and line feeds stay. Other control characters, and bytes that are not UTF-8, become `\xNN`. */
 export function escapeForTerminal(bytes: Uint8Array): string {
@@ -120,8 +123,8 @@ export class RecordPrinter {
     if (!(await print(Buffer.from(head)))) return false;
     for (let start = 0; start < records.length; start += RECORDS_AT_ONCE) {
       const some = records.slice(start, start + RECORDS_AT_ONCE);
-      const keys = format === "value" ? [] : await this.#show("key", some, decoding !== undefined);
-      const values = await this.#show("value", some, decoding !== undefined);
+      const keys = printsPart(format, "key") ? await this.#show("key", some, decoding !== undefined) : [];
+      const values = printsPart(format, "value") ? await this.#show("value", some, decoding !== undefined) : [];
       if (!(await print(this.#render(some, keys, values)))) return false;
     }
     return true;
@@ -160,20 +163,18 @@ export class RecordPrinter {
 
   /** Keys and values that are not decoded are printed byte for byte, except to a terminal. */
   #render(records: readonly ShownRecord[], keys: Shown, values: Shown): Uint8Array {
-    const { topic, format, keySeparator, nullMarker, decoders, isTerminal } = this.#args;
+    const { topic, format, keySeparator, nullMarker, isTerminal } = this.#args;
+    if (typeof format !== "string") return this.#renderTemplate(format, records, keys, values);
     if (format === "json" || format === "csv") {
       const lines = records.map((record, at) => {
-        const showHeader = ({ key, value }: ShownRecord["headers"][number]) =>
-          this.#showPlain(record, "header", value, decoders.headers.get(key) ?? decoders.headers.get(undefined));
-        const shownHeaders = decoders.headers.size === 0 ? undefined : record.headers.map(showHeader);
-        const shown = { ...record, shownKey: keys[at], shownValue: values[at], shownHeaders };
+        const shown = { ...record, shownKey: keys[at], shownValue: values[at], shownHeaders: this.#showHeaders(record) };
         return format === "json" ? writeRecordLine(topic, shown) : writeCsvRow(shown);
       });
       return Buffer.from(format === "csv" && isTerminal ? escapeOutput(lines.join("").replaceAll("\r\n", "\n")) : lines.join(""));
     }
     const [separator, noKey, noValue] = [Buffer.from(keySeparator), Buffer.from(nullMarker ?? "null"), Buffer.from(nullMarker ?? "")];
     const toBytes = (stored: Uint8Array | null, shown: ShownPart | undefined): Uint8Array | null => {
-      const bytes = shown === undefined ? stored : Buffer.from(shown.text);
+      const bytes = chooseBytes(stored, shown);
       return isTerminal && bytes !== null ? Buffer.from(escapeForTerminal(bytes)) : bytes;
     };
     const pieces: Uint8Array[] = [];
@@ -182,5 +183,35 @@ export class RecordPrinter {
       pieces.push(toBytes(record.value, values[at]) ?? noValue, NEWLINE);
     }
     return Buffer.concat(pieces);
+  }
+
+  /** A pipe or a file gets exactly the bytes of the template, as from kcat. A terminal gets a line for each record in any case. */
+  #renderTemplate(template: RecordTemplate, records: readonly ShownRecord[], keys: Shown, values: Shown): Uint8Array {
+    const { topic, nullMarker, isTerminal } = this.#args;
+    const options = {
+      topic,
+      nullMarker: nullMarker === undefined ? undefined : Buffer.from(nullMarker),
+      escapeBytes: (bytes: Uint8Array) => (isTerminal ? Buffer.from(escapeForTerminal(bytes)) : bytes),
+    };
+    const whole = isTerminal && !hasLineFeed(template) ? [...template, NEWLINE] : template;
+    const pieces: Uint8Array[] = [];
+    for (const [at, record] of records.entries()) {
+      const shown = template.includes("%h") ? this.#showHeaders(record) : undefined;
+      const headers = shown?.map((each, index) => ({ ...record.headers[index]!, value: chooseBytes(record.headers[index]!.value, each) }));
+      const printed = {
+        key: chooseBytes(record.key, keys[at]),
+        value: chooseBytes(record.value, values[at]),
+        headers: headers ?? record.headers,
+      };
+      fillTemplate(pieces, whole, record, printed, options);
+    }
+    return Buffer.concat(pieces);
+  }
+
+  /** The result is undefined if no header has a decoder. */
+  #showHeaders(record: ShownRecord): Shown | undefined {
+    const { headers: decoders } = this.#args.decoders;
+    if (decoders.size === 0) return undefined;
+    return record.headers.map(({ key, value }) => this.#showPlain(record, "header", value, decoders.get(key) ?? decoders.get(undefined)));
   }
 }

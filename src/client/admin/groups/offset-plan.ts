@@ -273,7 +273,7 @@ function noOffsets(failure: string, { group }: ChangedGroup, partitions: readonl
 }
 
 /** By `keyOf`. An offset is null where a share group has not started yet. */
-async function readStored(client: KafkaClient, { group, type }: ChangedGroup): Promise<ReadonlyMap<string, Stored>> {
+export async function readStored(client: KafkaClient, { group, type }: ChangedGroup): Promise<ReadonlyMap<string, Stored>> {
   const stored: readonly Stored[] =
     type === "share"
       ? (await readShareStarts(client, group)).map(({ topic, partition, start }) => ({ topic, partition, offset: start }))

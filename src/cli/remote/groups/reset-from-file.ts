@@ -1,0 +1,111 @@
+/**
+ * `weir group reset --from-file`: sets the offsets of one or several groups to those of a CSV file. All rows and all groups are checked before
+ * the first group is changed. A group that does not exist is created, as by Kafka's tool, so that a file can move groups between clusters.
+ */
+import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
+import { keepTrouble } from "../../../base/trouble.ts";
+import { comparePartitions, keyOf } from "../../../client/admin/groups/group-view.ts";
+import { expectNoMembers, findOrNameGroup, readStored, writeOffsets } from "../../../client/admin/groups/offset-plan.ts";
+import { type Bounds, laterOf, readBounds } from "../../../client/admin/groups/partition-bounds.ts";
+import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { counted, renderJson, renderLines, renderTable } from "../../output.ts";
+import type { BrokerSession } from "../broker-session.ts";
+import { badLine, type OffsetRow, type OffsetsFile } from "./offsets-file.ts";
+
+type GroupPlan = Awaited<ReturnType<typeof planGroup>>;
+type FittedRow = OffsetRow & { readonly to: bigint };
+
+const MAX_LISTED = 5;
+
+/** With `namesGroup`, the JSON has the form of any other reset. Otherwise it has a list of groups. */
+export async function resetFromFile(session: BrokerSession, file: OffsetsFile, namesGroup: boolean, dryRun: boolean): Promise<void> {
+  const { client, output, print, warn } = session;
+  const { path, rows, skipped } = file;
+  for (const [topic, [first]] of Map.groupBy(rows, (row) => row.topic))
+    await client.retrying(() => client.topics([topic])).catch(addContext(`line ${first!.line} of ${path}: `));
+  const bounds = await client.retrying(() => readBounds(client, rows, undefined));
+  const fitted = rows.map((row) => ({ ...row, to: fitIntoLog(path, row, bounds) }));
+  const plans: GroupPlan[] = [];
+  for (const [groupId, own] of Map.groupBy(fitted, (row) => row.group))
+    plans.push(await client.retrying(() => planGroup(client, groupId, own)).catch(addContext(`line ${own[0]!.line} of ${path}: `)));
+  if (!dryRun) await applyPlans(client, plans);
+
+  if (output === "json") {
+    const groups = plans.map(({ group: { group, type }, ...rest }) => ({ group, type, ...rest }));
+    await print(renderJson({ ...(namesGroup ? groups[0] : { groups }), skippedLines: skipped.map(({ line }) => line), dryRun }));
+  } else await print(plans.map((plan) => renderPlan(plan, dryRun)).join("\n"));
+
+  for (const { line, topic, partition, offset, to } of fitted)
+    if (to !== offset)
+      warn(`line ${line} of ${path}: ${topic}:${partition} no longer has offset ${offset}, so the group gets its start, ${to}`);
+  for (const { group, created } of plans) {
+    const doubt = created ? findNameDoubt(group.group) : undefined;
+    if (doubt !== undefined) warn(`the new group ${spellName(group.group)} ${doubt.text}`);
+  }
+  if (skipped.length > 0) {
+    const others = listSome([...new Set(skipped.map(({ group }) => spellName(group)))]);
+    warn(`left out ${counted(skipped.length, "line")} of other groups (${others}); to reset all groups of the file, name no group`);
+  }
+}
+
+/**
+ * Returns the offset that the group gets. In a log with the offsets 100 to 199, a row with 40 gives 100, because retention has deleted the
+ * records between, and the group misses nothing else. A row with 200 gives 200, the end. A row with 900 is rejected, because it must come from
+ * another log, and a group at the end would skip all 100 records.
+ */
+export function fitIntoLog(path: string, row: OffsetRow, { topics, starts, ends }: Bounds): bigint {
+  const { line, topic, partition, offset } = row;
+  const [start, end] = [starts.get(keyOf(row)), ends.get(keyOf(row))];
+  if (start === undefined || end === undefined) {
+    const count = topics.get(topic)?.partitions.length;
+    const remedy = count === undefined ? "the topic has just been deleted" : `it has partitions 0 to ${count - 1}`;
+    throw badLine(path, line, `topic ${topic} has no partition ${partition}`, remedy);
+  }
+  if (offset <= end) return laterOf(offset, start);
+  const remedy = `check that the file belongs to this cluster. To skip all records, write ${end}`;
+  throw badLine(path, line, `offset ${offset} is beyond the end of ${topic}:${partition}, which is ${end}`, remedy);
+}
+
+const describeFailure = (groupId: string): string => `group ${groupId} was not reset`;
+
+async function planGroup(client: KafkaClient, groupId: string, rows: readonly FittedRow[]) {
+  const { group, isNew } = await findOrNameGroup(client, groupId, { type: undefined }, describeFailure(groupId));
+  expectNoMembers(group, describeFailure(groupId));
+  const stored = isNew ? undefined : await readStored(client, group);
+  const partitions = rows
+    .toSorted(comparePartitions)
+    .map((row) => ({ topic: row.topic, partition: row.partition, from: stored?.get(keyOf(row))?.offset ?? null, to: row.to }));
+  return { group, created: isNew, partitions, outOfRange: rows.filter(({ offset, to }) => offset !== to).length };
+}
+
+/** Kafka's protocol changes one group at a time. If a coordinator rejects a group, the error says which groups have been changed. */
+async function applyPlans(client: KafkaClient, plans: readonly GroupPlan[]): Promise<void> {
+  const done: string[] = [];
+  for (const { group, partitions } of plans) {
+    const positions = partitions.map(({ topic, partition, to }) => ({ topic, partition, offset: to }));
+    const progress = done.length === 0 ? "" : `only the first ${done.length} of ${plans.length} groups were reset (${listSome(done)}): `;
+    await client.retrying(() => writeOffsets(client, group, positions, describeFailure(group.group))).catch(addContext(progress));
+    done.push(spellName(group.group));
+  }
+}
+
+function renderPlan({ group: { group }, created, partitions }: GroupPlan, dryRun: boolean): string {
+  const verb = created ? "created" : "reset";
+  const rows = partitions.map(({ topic, partition, from, to }) => [topic, partition, from, to]);
+  return (
+    renderLines([dryRun ? `group ${group} can be ${verb}; nothing was changed` : `${verb} group ${group}`]) +
+    renderTable(["topic", "partition", "from", "to"], rows)
+  );
+}
+
+/** The same Trouble is thrown again, because the remedy for a member of a tenant depends on its class and on its missing permissions. */
+const addContext =
+  (context: string) =>
+  (error: unknown): never => {
+    const trouble = keepTrouble(error);
+    trouble.message = context + trouble.message;
+    throw trouble;
+  };
+
+const listSome = (names: readonly string[]): string =>
+  names.slice(0, MAX_LISTED).join(", ") + (names.length > MAX_LISTED ? `, and ${names.length - MAX_LISTED} more` : "");

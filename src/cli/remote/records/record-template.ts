@@ -1,0 +1,95 @@
+/** The format strings of `weir consume --format`, such as `%k %s\n`. They have the tokens and escapes of `kcat -f`. */
+import { invalidValue } from "../../../base/trouble.ts";
+import type { ConsumedRecord } from "../../../client/consumer.ts";
+
+const TOKENS = ["%k", "%s", "%h", "%t", "%p", "%o", "%T", "%K", "%S", "%R"] as const;
+type Token = (typeof TOKENS)[number];
+
+/** A template lists the tokens of a format string, and the bytes between them. */
+export type RecordTemplate = readonly (Token | Buffer)[];
+
+/** The key, the value and the headers of a record as they are printed. A decoder may have replaced the stored bytes. */
+export type PrintedParts = Pick<ConsumedRecord, "key" | "value" | "headers">;
+
+export interface TemplateOptions {
+  readonly topic: string;
+  readonly nullMarker: Uint8Array | undefined;
+  /** This function is applied to the bytes that come from a record, and not to the text of the format string. */
+  readonly escapeBytes: (bytes: Uint8Array) => Uint8Array;
+}
+
+const ESCAPES: ReadonlyMap<string, string> = new Map(Object.entries({ "\\n": "\n", "\\r": "\r", "\\t": "\t", "\\\\": "\\", "%%": "%" }));
+const PIECES = /%.?|\\x[\da-fA-F]+|\\.?|[^%\\]+/gsu;
+const [NOTHING, NULL, COMMA, EQUALS] = [Buffer.alloc(0), Buffer.from("NULL"), Buffer.from(","), Buffer.from("=")];
+
+/** Throws Trouble "usage" for an unknown token or escape. */
+export function parseTemplate(text: string): RecordTemplate {
+  const reject = (remedy: string) => invalidValue("--format", text, remedy);
+  return (text.match(PIECES) ?? []).map((piece) => {
+    const [token, escaped] = [TOKENS.find((each) => each === piece), ESCAPES.get(piece)];
+    if (token !== undefined) return token;
+    if (escaped !== undefined) return Buffer.from(escaped);
+    if (piece.startsWith("%")) throw reject(`${piece} is not a token. Use ${TOKENS.join(", ")}, or %% for a percent sign`);
+    if (!piece.startsWith("\\")) return Buffer.from(piece);
+    if (piece.length <= 2 || !piece.startsWith("\\x")) throw reject(`${piece} is not an escape. Use \\n, \\r, \\t, \\\\ or \\xNN`);
+    // kcat reads all hexadecimal digits after \x. So \x09da is not a tab and "da", and guessing that would print other bytes than kcat.
+    const byte = Number.parseInt(piece.slice(2), 16);
+    if (piece.length > 5 || byte > 0xff) throw reject(`${piece} is not one byte. Write a digit or letter after \\xNN as \\xNN too`);
+    return Buffer.of(byte);
+  });
+}
+
+export const hasLineFeed = (template: RecordTemplate): boolean =>
+  template.some((piece) => typeof piece !== "string" && piece.includes("\n"));
+
+/** A reader can split the output into records if the template has a line feed, has a length, or ends with text. */
+export const separatesRecords = (template: RecordTemplate): boolean =>
+  hasLineFeed(template) || template.includes("%R") || template.includes("%S") || typeof template.at(-1) !== "string";
+
+/** Appends the bytes of one record to `output`. */
+export function fillTemplate(
+  output: Uint8Array[],
+  template: RecordTemplate,
+  record: ConsumedRecord,
+  printed: PrintedParts,
+  options: TemplateOptions,
+): void {
+  for (const piece of template)
+    output.push(typeof piece === "string" ? options.escapeBytes(fillToken(piece, record, printed, options)) : piece);
+}
+
+function fillToken(token: Token, record: ConsumedRecord, printed: PrintedParts, { topic, nullMarker }: TemplateOptions): Uint8Array {
+  switch (token) {
+    case "%k":
+      return printed.key ?? nullMarker ?? NOTHING;
+    case "%s":
+      return printed.value ?? nullMarker ?? NOTHING;
+    case "%h":
+      return Buffer.concat(
+        printed.headers.flatMap(({ key, keyBytes, value }, at) => [
+          at === 0 ? NOTHING : COMMA,
+          keyBytes ?? Buffer.from(key),
+          EQUALS,
+          value ?? nullMarker ?? NULL,
+        ]),
+      );
+    case "%t":
+      return Buffer.from(topic);
+    case "%p":
+      return Buffer.from(`${record.partition}`);
+    case "%o":
+      return Buffer.from(`${record.offset}`);
+    case "%T":
+      return Buffer.from(`${record.timestamp}`);
+    case "%K":
+      return Buffer.from(`${record.key?.length ?? -1}`);
+    case "%S":
+      return Buffer.from(`${record.value?.length ?? -1}`);
+    case "%R": {
+      // A program splits the output of %R%s by this length, so it is the length of the printed value, also after decoding.
+      const length = Buffer.alloc(4);
+      length.writeInt32BE(printed.value?.length ?? -1);
+      return length;
+    }
+  }
+}
