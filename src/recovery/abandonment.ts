@@ -61,7 +61,7 @@ export interface Loss {
   readonly nodeId: number;
   readonly partitions: readonly LostPartition[];
   readonly transactions: readonly TransactionAtGap[];
-  /** This is set if the WAL has a remote replica. The records are then recovered from that replica, and nothing is lost. */
+  /** Describes the remote replica from which the lost WAL is recovered, if there is one. No records are lost in that case. */
   readonly recoverable?: RecoverableWal;
 }
 
@@ -73,7 +73,7 @@ export interface AbandonRequest {
   readonly isForced?: boolean;
 }
 
-/** Gives up a lost WAL, or recovers it if it has a remote replica. Rejects with a Trouble. */
+/** Gives up a lost WAL and accepts the loss of its records. If a remote replica still has them, recovers them from there instead. */
 export async function abandonWal(config: Config, world: World, { walId, accept, isForced = false }: AbandonRequest): Promise<void> {
   const undo = new Undo();
   try {
@@ -92,7 +92,8 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
     const walIds = [...new Set([walId, ...listUnfinished(image, nodeId)])];
     const partitions = walIds.flatMap((id) => listPartitions(image, id));
     const transactions = await listOpenTransactions({ config, world, cluster, walIds });
-    // A WAL with a remote replica must be abandoned even if it has no partitions. Until then, no broker can start with its node id.
+    // A WAL that the metadata lists with a remote replica must be given up even if it has no partitions. Until then, no broker can start
+    // with the node id of that WAL's broker.
     const isNeeded = partitions.length > 0 || awaitsHandOver(image, nodeId) || isInUse(image.getRemoteWal(walId));
     if (!accept({ nodeId, partitions, transactions }) || !isNeeded) return;
     await liveness.refuseWriting();
@@ -105,7 +106,7 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
   }
 }
 
-/** Lists the temporary WALs of interrupted runs of this command. Those WALs were in memory, so they were lost with their process. */
+/** Lists the temporary in-memory WALs that interrupted runs of `weir wal abandon` have left in the metadata. They are lost too. */
 function listUnfinished(image: ClusterImage, nodeId: number): readonly string[] {
   const broker = image.getBroker(nodeId);
   const finishedId = broker !== undefined && isEmptyWalNoted(image, broker) ? broker.walId : undefined;
@@ -117,7 +118,10 @@ function isInMemory(image: ClusterImage, walId: string): boolean {
   return image.getRemoteWal(walId) === undefined && tryWalKindAt(findWalPlace(image, walId)) === MEMORY_WAL;
 }
 
-/** Whether an earlier run has written the offset gaps but not reassigned the partitions, and a running broker could now take them. */
+/**
+ * Whether an earlier `weir wal abandon` has skipped the lost offsets but not reassigned the partitions, and a running broker could now take
+ * them.
+ */
 function awaitsHandOver(image: ClusterImage, nodeId: number): boolean {
   const broker = image.getBroker(nodeId);
   if (broker === undefined || !isEmptyWalNoted(image, broker) || !isInMemory(image, broker.walId)) return false;
@@ -131,7 +135,7 @@ export interface ContinueStep {
   readonly cluster: OpenedCluster;
   readonly walIds: readonly string[];
   readonly transactions: readonly TransactionAtGap[];
-  /** The epoch that the broker had when it was found dead. If it has restarted since, the step fails and does not fence it. */
+  /** The epoch that the broker had when it was found dead. If it has restarted since, giving up its WALs fails and it is not fenced. */
   readonly expectedEpoch: number | undefined;
   /** True if no broker is left to take the partitions. The next broker that starts then gets them all. */
   readonly isClusterLost: boolean;
@@ -173,7 +177,10 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
   });
 }
 
-/** Writes each partition's offset gap, and reassigns the partitions. Returns whether all that it appended is in the object store. */
+/**
+ * Makes each partition skip the offsets that the lost WAL may have used, and reassigns the partitions. Returns whether all batches that
+ * were appended for this are in the object store.
+ */
 async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<StreamKey, StreamId>, step: ContinueStep): Promise<boolean> {
   const { metadata, storage, ownership, handOver } = acting;
   const { world, cluster, walIds, transactions, isClusterLost } = step;
@@ -233,8 +240,8 @@ interface SkipStep {
 }
 
 /**
- * Appends empty batches that skip the lost offsets, and then a commit marker for each of `commits`. Nobody else can have appended before,
- * because abandoning the WAL gave the partition a new leader epoch.
+ * Appends empty batches that skip the partition's lost offsets, and then a commit marker for each transaction in `commits`. No other broker
+ * can have appended in between, because giving up the lost WAL raised the partition's leader epoch.
  */
 async function skipOffsets({ topicId, partition }: StreamId, commits: readonly TransactionAtGap[], step: SkipStep): Promise<void> {
   const { metadata, storage, world } = step;
@@ -244,9 +251,10 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
   const skippedOffsets = countSkippedOffsets(metadata.image, topicId, partition);
   if (skippedOffsets === 0) return;
   const { leaderEpoch, committedEndOffset } = view;
-  // DeleteRecords may have moved the log start offset into the lost records. The gap still begins where the uploaded records end.
+  // DeleteRecords may have moved the log start offset into the lost records. The empty batches that replace those records must still begin
+  // where the uploaded records end.
   const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);
-  // This process writes no checkpoint of the partition's state. The next leader replays these batches like all others.
+  // This process saves no snapshot of the partition's state. The next leader rebuilds that state by replaying the batches appended here.
   const checkpointSource = { takeCheckpoint: () => undefined };
   const stream = storage.openStream({ topicId, partition }, { leaderEpoch, committedEndOffset, logStartOffset, checkpointSource });
   assert(stream.nextOffset === committedEndOffset, `the gap begins at ${stream.nextOffset}, not at ${committedEndOffset}`);
@@ -263,8 +271,8 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
     await append(batch, MAX_EMPTY_OFFSETS, NO_TIMESTAMP);
   }
   for (const commit of commits) {
-    // The broker's last upload may have been committed after the transactions were listed. The producer may then have another transaction
-    // open, which this marker would wrongly commit.
+    // Skips the commit marker if another upload of the dead broker was committed after the open transactions were listed. The producer may
+    // have begun a new transaction in that upload, which the marker would wrongly commit.
     if (commit.committedEndOffset !== committedEndOffset) continue;
     const nowMs = world.clock.latestWallMs();
     await append(makeMarker({ ...commit, isCommit: true, transactionVersion: 0 }, nowMs, false, world.crc32c), 1, nowMs);

@@ -26,8 +26,8 @@ import { watchFence } from "./existing-cluster.ts";
 export interface ActingWal {
   readonly header: WalHeader;
   /**
-   * Stops all writes to the WAL's replicas, and returns a device to read them. It is called after the registration. `from` is the position
-   * up to which the WAL is uploaded. Closing the storage closes the device.
+   * Stops all writes to the WAL's replicas, and returns a device to read them. It is called once the failed broker is fenced. `from` is the
+   * position up to which the WAL is uploaded. The device is closed together with the partitions' storage.
    */
   seal(from: WalPosition): Promise<WalDevice>;
   /** Where the WAL's device is, such as a file path. The registration stores it as `MemberInfo.walPlace`. */
@@ -44,7 +44,10 @@ export interface ActAsBrokerOptions {
   readonly wal: ActingWal;
   /** The epoch that the broker had when it was found dead. If it has registered again since, the call rejects and fences nobody. */
   readonly expectedEpoch: number | undefined;
-  /** Tells the controller which replica is read, and why the broker may be fenced. It is set only for a WAL with a remote replica. */
+  /**
+   * Tells the controller which WAL replica the failover reads, and why the failed broker may be fenced. It is undefined if the WAL has no
+   * remote replica.
+   */
   readonly takeover?: TakeoverClaim | undefined;
   readonly witness?: BrokerRegistration["witness"];
   readonly relay?: Relay | undefined;
@@ -53,9 +56,9 @@ export interface ActAsBrokerOptions {
   readonly signal?: AbortSignal;
   /** Records how long the registration (`registerMs`) and the scan of the WAL (`recoverMs`) take. */
   readonly steps?: StepTimes;
-  /** Called with each new entry (slot) of the metadata log after the registration. */
+  /** Called with each metadata log entry that follows this process's registration under the failed broker's node id. */
   readonly onSlot?: (news: EvacuationNews) => void;
-  /** Says at shutdown whether this process records its stop in the metadata log (signs off). By default it does not. */
+  /** Called at shutdown. Returns whether this process records in the metadata log that it has stopped. By default it does not. */
   readonly getSignOff?: () => Parameters<BrokerMetadata["close"]>[0];
 }
 
@@ -65,13 +68,13 @@ export interface ActingBroker extends OwnedPartitions {
   readonly end: WalPosition;
   /** Rejects when this process is fenced, because the broker itself or another recovery process has registered with the node id. */
   readonly fenced: Promise<never>;
-  /** Unregisters the broker. If a partition still depends on the WAL, the broker stays registered and the reason is returned. */
+  /** Unregisters the failed broker. If one of its partitions has not moved yet, the broker stays registered and the reason is returned. */
   leave(): Promise<string | undefined>;
 }
 
 /**
- * Registers under the failed broker's node id, scans its WAL, and opens its partitions. Rejects with a Trouble. `undo` closes what was
- * opened, also after a rejection.
+ * Registers under the failed broker's node id, scans its WAL, and opens its partitions. The cleanup of everything that is opened is added
+ * to `undo`, which the caller must run even if this call rejects.
  */
 export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Promise<ActingBroker> {
   const { world, cluster, wal, expectedEpoch, takeover, witness, relay, signal, steps, onSlot, onRegistered, getSignOff } = options;
@@ -105,8 +108,8 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
 
   const leave = async (): Promise<string | undefined> => {
     const refusal = await metadata.leave("evacuated");
-    // No new partition can depend on the WAL. This process holds its lock or has taken it out of use, so nobody has registered with it
-    // since.
+    // No partition can have been placed on the failed broker's WAL in the meantime. That would need a broker to register with the WAL, but
+    // this process holds its lock or has retired it.
     if (refusal === undefined) assert(!metadata.image.hasPartitionsOf(walId), `broker ${nodeId} has left, but WAL ${walId} has partitions`);
     return refusal;
   };

@@ -8,11 +8,17 @@ import type { HandOver } from "../partition/hand-over.ts";
 import type { LocalStorage } from "../storage/local-storage.ts";
 import type { StreamId } from "../storage/types.ts";
 
-/** The size of one wave of partitions, whose records are uploaded as one object. Smaller waves cost more requests than they save time. */
+/**
+ * A failover moves partitions in groups (waves) with this many bytes of records, and uploads each group as one object. Smaller groups cost
+ * more requests than they save time.
+ */
 const WAVE_BYTES = 8 * 1024 * 1024;
-/** A WAL with more than 128 MiB to upload is split into larger waves, so that their number stays near this limit. */
+/**
+ * The approximate limit on the number of groups (waves) in which a failover moves partitions. With more than 128 MiB to upload, the groups
+ * get larger instead of more numerous.
+ */
 const MAX_WAVES = 16;
-/** Several waves of partitions run at once, so that one is committed while the next ones are uploaded. */
+/** How many groups of partitions (waves) a failover moves at once, so that one group is committed while the next ones are uploaded. */
 const PARALLEL_WAVES = 4;
 
 export interface WavesOptions {
@@ -55,7 +61,10 @@ export async function handOverSingly(ids: readonly StreamId[], { handOver, rando
   return movedCount;
 }
 
-/** Groups the partitions into waves, smallest first. Partitions with nothing to upload form a wave of their own. */
+/**
+ * Splits the partitions into groups (waves) that are uploaded and reassigned together. The partitions with the fewest bytes to upload come
+ * first, and those with none form a group of their own.
+ */
 export function planWaves(partitions: readonly { readonly id: StreamId; readonly bytes: number }[]): StreamId[][] {
   const totalBytes = partitions.reduce((sum, { bytes }) => sum + bytes, 0);
   const limitBytes = Math.max(WAVE_BYTES, totalBytes / MAX_WAVES);

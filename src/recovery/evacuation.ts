@@ -54,13 +54,13 @@ export interface EvacuationResult {
 }
 
 export interface EvacuationOptions {
-  /** Called with each new entry (slot) of the metadata log, because that entry may give partitions new leaders. */
+  /** Called with each new entry of the metadata log, because that entry may give partitions new leaders. */
   readonly onSlot?: (news: EvacuationNews) => void;
   /** A reader that has loaded most of the metadata log in advance. The evacuation closes it. */
   readonly standby?: Standby;
   /**
-   * Sends requests to the controller through the broker that started this process. It is used only if the order has a `verdict`. Verdicts
-   * exist only in cluster formats in which every controller accepts relayed requests.
+   * Sends requests to the controller through the broker that started this process. It is used only when that broker has ordered a failover
+   * from a remote WAL replica. Older controllers reject forwarded requests, but clusters that have such replicas have no such controllers.
    */
   readonly relay?: Relay;
 }
@@ -70,7 +70,10 @@ interface Attempts {
   ownEpoch: number | undefined;
 }
 
-/** The pause between two attempts. A restarted broker that waits for its WAL tries to lock it ten times during this pause. */
+/**
+ * The pause before a failover is tried again. The WAL is unlocked meanwhile, so its own broker can take it back if it has restarted. Such a
+ * broker tries the lock ten times in this period.
+ */
 const ATTEMPT_PAUSE_MS = 1_000;
 /**
  * From this attempt of a failover on, partitions with records in the WAL are recovered one by one, and an unreadable replica is skipped.
@@ -96,7 +99,7 @@ export async function evacuate(
       return await attempt({ config, world, order, attempts, onSlot, relay, standby: reader });
     } catch (error) {
       if (!(error instanceof Trouble) || !REPEATED_CODES.includes(error.code)) throw error;
-      // The failed broker's registration has changed, so the broker that ordered this failover must decide again whether it is needed.
+      // The failed broker's registration has changed. The broker that started this process must then decide anew whether to fail it over.
       if (error.code === REGISTRATION_CHANGED && order.verdict !== undefined) throw overtaken(nodeId);
       const message = `the WAL of broker ${nodeId} is released, and its failover begins again: ${error.message}`;
       world.logger.warn("takeover.interrupted", message, { peer: nodeId, code: error.code });
@@ -127,7 +130,7 @@ async function attempt(step: AttemptStep): Promise<EvacuationResult> {
     const isDeviceOnly = image.getWal(broker.walId) !== undefined && image.getRemoteWal(broker.walId) === undefined;
     if (order.doubtsDevice === true && !isDeviceOnly) await saveRemains(order.devicePlace ?? "", cluster, world);
     if (isDone(image, broker)) return { movedCount: 0, tookMs: 0, steps: steps.fields };
-    // The proof that the broker is dead holds only for this epoch. The broker may have been restarted since with another WAL.
+    // The proof that the broker is dead holds only for its current broker epoch. After a restart it may be running with another WAL.
     const expectedEpoch = broker.brokerEpoch;
     if (verdict !== undefined && expectedEpoch !== verdict.brokerEpoch && expectedEpoch !== attempts.ownEpoch) throw overtaken(nodeId);
     steps.done("readLogMs");
@@ -164,7 +167,7 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   let isKnown = false;
   const wal = {
     header: sources[0]!.header,
-    // The new registration keeps the device's location from the old one, unless the order names a device on this machine.
+    // This process registers in the failed broker's place with the same WAL device location, unless it was given a device on this machine.
     place: order.devicePlace ?? member?.walPlace ?? "",
     machineId: order.devicePlace === undefined ? member?.machineId : undefined,
     async seal(from: WalPosition): Promise<WalDevice> {
@@ -188,8 +191,8 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   const hasRecords = claim !== undefined && claim.source.kind !== "none";
   const noteEnd = () => noteWalEnd(cluster.clusterStore, walId, { position: acting.end, isKnown });
   const noting = hasRecords ? getStartRetry(world).run("noting the end of the WAL", noteEnd) : Promise.resolve();
-  // An end of the WAL that is only assumed must be recorded before any partition moves. The new leaders assign the offsets after that end
-  // again, so records that turn up there later must be recognized as missed.
+  // If the readable replica may lack the WAL's last records, its end is recorded in the bucket before any partition moves. The new leaders
+  // reuse the offsets after that end. If another replica turns up with more records, the recorded end shows which ones were missed.
   if (!isKnown) await unlessEnded(noting);
   const [movedCount] = await unlessEnded(Promise.all([handOverAll(acting, world), noting]));
   steps.done("handOverMs");
@@ -202,8 +205,8 @@ async function takeOver(step: TakeOverStep): Promise<number> {
 }
 
 /**
- * Uploads what else a volume holds, because the volume is deleted after its evacuation. That may be replicas of other brokers' WALs, or
- * records that an earlier failover has missed. Returns true if anything was saved.
+ * Uploads the data on a failed broker's volume that its failover does not cover, because the volume is deleted afterwards. That may be
+ * replicas of other brokers' WALs, or records that an earlier failover has missed. Returns true if anything was saved.
  */
 export async function saveRemains(devicePlace: string, { image, clusterStore }: OpenedCluster, world: World): Promise<boolean> {
   // Opening the device locks it, which proves that no broker still writes to the WAL replicas on it.
@@ -252,8 +255,8 @@ async function handOverAll({ storage, ownership, handOver, metadata }: ActingBro
 }
 
 /**
- * Uploads everything and records that the WAL is empty, so that the next broker that serves gets the partitions. Returns false if some
- * records are still only in the WAL.
+ * Uploads all recovered records and notes in the metadata log that the WAL is empty. The next broker that becomes ready can then take the
+ * partitions. Returns false if some records are still only in the WAL.
  */
 async function leaveUnassigned({ storage, ownership, metadata }: ActingBroker): Promise<boolean> {
   await storage.flushToObjects();

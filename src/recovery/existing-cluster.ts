@@ -9,12 +9,15 @@ import { type OpenedCluster, openClusterMetadata } from "../controller/open-clus
 import { findClusterId } from "../metadata/log/cluster-id.ts";
 import { checkFromOutside } from "./outside-presence.ts";
 
-/** Each process keeps one retry policy. Once the object store has responded, a later failure is an outage and not a wrong setting. */
+/**
+ * The policy for retrying object store requests, shared within a process. It remembers whether the store has ever responded, because from
+ * then on a failure means an outage and not a wrong setting.
+ */
 const startRetries = new WeakMap<World, StartRetry>();
 
 /**
- * Returns the policy by which this process retries during an outage of the object store. `isStoreKnown` says that a running broker uses the
- * same settings, so they cannot be wrong. Only its value in the first call counts.
+ * Returns this process's policy for retrying failed object store requests. Pass `isStoreKnown` if a running broker uses the same store
+ * settings. An unreachable store then counts as an outage, not as a wrong setting. Only the value in the first call counts.
  */
 export function getStartRetry(world: World, isStoreKnown = false): StartRetry {
   const events = { failing: "recovery.waiting", working: "recovery.resumed" } as const;
@@ -22,9 +25,8 @@ export function getStartRetry(world: World, isStoreKnown = false): StartRetry {
 }
 
 /**
- * Finds the cluster in the bucket, and returns a function that opens its metadata under a node id. `undo` closes the store.
- * It never creates a cluster, and rejects with Trouble "cluster-missing" if there is none.
- * `askedId` is the setting `cluster.id`. If the bucket has recorded another id, the call rejects with Trouble "cluster-id-mismatch".
+ * Finds the cluster in the bucket, and returns a function that opens its metadata for acting as a given broker. It never creates a cluster.
+ * Rejects if the bucket has none, or if its id differs from `askedId`, the configured `cluster.id`. Running `undo` closes the object store.
  */
 export async function findCluster(world: World, undo: Undo, askedId?: string): Promise<(nodeId: number) => Promise<OpenedCluster>> {
   const store = undo.add(await world.openObjectStore());
@@ -33,7 +35,8 @@ export async function findCluster(world: World, undo: Undo, askedId?: string): P
   if (!found.exists) throw mistake("cluster-missing", `${store.description} holds no cluster`, "check object.store");
   if (askedId !== undefined)
     await startRetry.run("reading the cluster's id", () => confirmAskedId(store, found.clusterId, askedId, world.crc32c));
-  // This process may not know the brokers' replaced.object.retention.ms, so it deletes no object that has been rewritten.
+  // Objects that were replaced by rewritten ones must be kept for replaced.object.retention.ms. This process may not know the brokers'
+  // value of that setting, so it never deletes such objects.
   const replacedRetentionMs = Number.POSITIVE_INFINITY;
   const options = { ...world, store, found, allowSeveralBrokers: true, replacedRetentionMs, checkPresence: checkFromOutside(world) };
   return (nodeId) => startRetry.run("opening the metadata log", () => openClusterMetadata({ ...options, nodeId }));

@@ -106,8 +106,8 @@ export class Liveness {
   }
 
   /**
-   * Rejects if a broker that `refuseRunning` could not reach still writes to the metadata log. A running broker reaches the bucket even
-   * from behind a firewall. The check waits for a whole upload interval, so call it only when a change is about to be made.
+   * Rejects if a broker that could not be reached over the network still writes to the metadata log. A running broker reaches the bucket
+   * even from behind a firewall. This waits for a whole upload interval, so call it only just before a WAL is given up.
    */
   async refuseWriting(): Promise<void> {
     const { config, world, cluster } = this.#options;
@@ -123,7 +123,8 @@ export class Liveness {
         attempts++;
         return cluster.reach(cluster.image.slot + 1);
       });
-      // A retry means that the object store had an outage. A running broker could not write then either, so the watch starts over.
+      // A retry means that the object store had an outage, in which a live broker could not have written to the metadata log either. So the
+      // period of watching for such writes starts over.
       if (attempts > 1) step = -1;
       for (const { nodeId, brokerEpoch, lastSequence } of this.#silent) {
         const now = cluster.image.getBroker(nodeId);

@@ -39,9 +39,9 @@ export interface TransactionAtGap extends StreamId {
   readonly coordinatorEpoch: number;
   /** The offset at which the partition's uploaded records end. The transaction is still open there. */
   readonly committedEndOffset: number;
-  /** The id is null if no uploaded record of a transaction coordinator names the producer. */
+  /** The producer's transactional id, or null if no coordinator's log in the bucket mentions the producer. */
   readonly transactionalId: string | null;
-  /** The outcome is "undecided" if it may be in a WAL that is not given up, or if it cannot be read now. */
+  /** How the transaction ends. It is "undecided" if the coordinator's decision may be in a WAL that still exists, or cannot be read now. */
   readonly outcome: "commit" | "abort" | "undecided";
 }
 
@@ -115,7 +115,8 @@ class TransactionFinder {
     const found: Found[] = [];
     await forEachAtOnce(waiting, PARALLEL_READS, async ({ topic, ...id }) => {
       for (const open of (await this.#read(id, async (log) => log.listOpenTransactions(), READ_TRIES)) ?? []) {
-        // A forked (cloned) topic aborts the transactions that were open in its source anyway, so the lost WAL does not affect them.
+        // A topic that was cloned from another one aborts the transactions that were open at the time of cloning, with or without the lost
+        // WAL.
         if (open.firstOffset < (this.#ranges.getForkedEnd(id) ?? 0)) continue;
         found.push({ id, topic, open, history: new TransactionHistory({ ...open, topic, partition: id.partition }) });
       }
@@ -124,8 +125,8 @@ class TransactionFinder {
   }
 
   /**
-   * Fills the producers' histories from the logs of the transaction coordinators. A history is final if its coordinator's WAL is lost too,
-   * because that coordinator will never have more than what is uploaded.
+   * Reads from the transaction coordinators' logs how each producer's transactions ended. The result for a producer is final if its
+   * coordinator's WAL is lost too, because no records beyond the uploaded ones can then turn up.
    */
   async #readCoordinators(histories: readonly TransactionHistory[]) {
     const { topicId, partitionCount } = this.#image.getTopic(TRANSACTIONS_TOPIC)!;
@@ -164,7 +165,10 @@ class TransactionFinder {
     return this.#search.walIds.includes(this.#image.getPartitionState(topicId, partition)!.ownerWalId);
   }
 
-  /** Calls `look` with the partition's log, or returns undefined if it cannot be read. With retries, `look` must have no side effects. */
+  /**
+   * Calls `look` with the partition's log and returns its result, or undefined if the log cannot be read. Each retry calls `look` again, so
+   * it must have no side effects if `tries` is above 1.
+   */
   async #read<Result>(id: StreamId, look: (log: PartitionLog) => Promise<Result>, tries = 1): Promise<Result | undefined> {
     try {
       return await this.#reader.inspect(id, this.#image.getPartition(id.topicId, id.partition)!, look);

@@ -13,11 +13,11 @@ import { probeConditionalWrites } from "../objectstore/probe-store.ts";
 
 export const STORE_STALLED = "store-stalled";
 
-/** The interval between test writes to the object store. Most failovers have finished before the first one. */
+/** The interval between the test writes by which a failover detects an outage of the object store. Most failovers end before the first. */
 const PROBE_EVERY_MS = 2_000;
 /**
- * The WAL is released after this long without a successful write. A starting broker waits `drain.timeout.ms` for its WAL, and this is well
- * below the default of that setting.
+ * A failover unlocks the failed broker's WAL after this long without a successful write to the object store. If that broker restarts, it
+ * waits `drain.timeout.ms` for the lock, so this time is well below that setting's default.
  */
 const OUTAGE_MS = 15_000;
 

@@ -17,7 +17,10 @@ const IGNORED = { data: () => {}, drained: () => {}, ended: () => {} };
 export function checkFromOutside(world: Pick<World, "neighbours" | "makePeerTransport" | "clock">): CheckPresence {
   const { neighbours, clock } = world;
   let transport: Pick<PeerTransport, "connect"> | undefined;
-  /** The certificate fingerprints of the brokers that did not respond. A failover asks several times, and waits for each only once. */
+  /**
+   * The brokers that did not complete a TLS handshake, by certificate fingerprint. A failover checks the same brokers several times, and
+   * this set saves it from waiting for the same timeout again.
+   */
   const missed = new Set<string>();
 
   return async (_broker, member) => {

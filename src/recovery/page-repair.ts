@@ -6,8 +6,8 @@ import type { PageRepair } from "../controller/changes.ts";
 import { findCluster } from "./existing-cluster.ts";
 
 /**
- * The repair writes a metadata log entry, which makes this node id the controller. No broker responds under this id, so the next broker
- * with a change becomes the controller.
+ * The node id under which `weir object repair` writes to the metadata log. Writing an entry makes this id the controller. No broker
+ * responds under it, so the next broker that needs a metadata change takes the controller role back.
  */
 const OUTSIDER_NODE_ID = 2 ** 31 - 1;
 

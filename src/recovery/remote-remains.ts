@@ -53,7 +53,8 @@ export async function findRecoverable(step: RemainsStep, walId: string): Promise
       world.logger.warn("broker.keeps-copies", message, { walIds: walId });
       return undefined;
     }
-    // The broker that stored the replica may have restarted with a blank volume. Only its own log output shows that, so --force decides.
+    // The running broker that should have the WAL's replica may have restarted with a blank volume. Only its log output shows that, so the
+    // operator can use --force to declare the replica lost.
     if (isForced) return undefined;
     const remedy = `wait for its takeover; if the log of broker ${holder.nodeId} says that the replica is gone or damaged, use --force`;
     throw mistake("wal-present", `WAL ${walId} is not lost: broker ${holder.nodeId} runs and stores its replica`, remedy);

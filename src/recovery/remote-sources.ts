@@ -29,7 +29,7 @@ export class RemoteSources {
     return this.#remoteWal.side.place.kind === "bucket" && this.trouble !== undefined && isSideGone(this.trouble);
   }
 
-  /** Tries every location of the remote replica, and returns the copies that no earlier call has returned. */
+  /** Looks for the WAL's remote replica wherever it may be, and returns only the copies that no earlier call has found. */
   async reachMore(): Promise<readonly WalSource[]> {
     const step = this.#step;
     const { walId, side, attempt } = this.#remoteWal;

@@ -61,7 +61,8 @@ export async function restoreCluster(
     // The recoveries run in parallel, because each may wait 10 s for its broker to show a sign of life.
     const evacuations = await Promise.allSettled(recoverable.map(({ nodeId }) => evacuate(config, world, { nodeId })));
     for (const evacuation of evacuations) if (evacuation.status === "rejected") throw evacuation.reason;
-    // The newest broker comes first. In cluster format 1, an older broker can register again only after the newest one has stopped.
+    // The broker that registered last is handled first. In version 1 of the cluster's metadata format, no other broker can register again
+    // until that one is recorded as stopped.
     const brokers = image.brokers().toSorted((left, right) => right.brokerEpoch - left.brokerEpoch);
     const troubles: Trouble[] = [];
     for (const { nodeId, brokerEpoch } of brokers) {
@@ -99,7 +100,7 @@ async function findLostWals(step: RemainsStep, liveness: Liveness): Promise<Pick
         continue;
       }
       const partitions = listPartitions(image, walId);
-      // This WAL is empty and need not be given up. The broker created it when it was started without its lost WAL.
+      // A WAL that is on this machine and has no partitions need not be given up. Its broker created it when started without the lost WAL.
       if (partitions.length === 0 && (await liveness.isPresent(walId))) continue;
       await liveness.refusePresent(walId, nodeId);
       wals.push({ walId, nodeId, partitions });

@@ -31,12 +31,14 @@ export interface SealStep {
   readonly world: World;
   /** True if the WAL's broker may still run. The remote replica must then be closed to its writes, or the attempt fails. */
   readonly mustSeal: boolean;
-  /** If true, a replica that is temporarily unreadable fails this attempt, because the next attempt may be able to read it. */
+  /** If true, a temporarily unreadable WAL replica fails this failover attempt instead of being skipped, so that a retry can read it. */
   readonly isPatient: boolean;
 }
 
 export interface Surveys {
-  /** The replicas that could be read. An outdated snapshot of a volume counts as failed, because it says nothing about the WAL's end. */
+  /**
+   * The WAL replicas that could be read. A disk restored from an outdated snapshot is left out, because it cannot show where the WAL ends.
+   */
   readonly read: readonly SourceSurvey[];
   readonly failed: readonly FailedSurvey[];
 }

@@ -22,16 +22,19 @@ export interface SideWaitStep extends RemoteStep {
   readonly remoteWal: RemoteWal;
   /** The longest wait for the WAL's other replica, from `takeover.side.wait.ms`. */
   readonly mostMs: number;
-  /** Tries the WAL's remote replica again, and returns the copies that no earlier call has returned. */
+  /** Looks again for the WAL's remote replica, and returns only the copies that no earlier call has found. */
   readonly reachMore: () => Promise<readonly WalSource[]>;
-  /** Waits while it follows the metadata log. Rejects if another process has begun the failover meanwhile. */
+  /** Sleeps for `forMs` while following the metadata log. Rejects if another process has meanwhile begun to fail over the same broker. */
   readonly pause: (forMs: number) => Promise<void>;
 }
 
 const GIVEN_UP_WAIT_MS = 10_000;
 const POLL_MS = 500;
 
-/** Waits for the WAL's other replica if necessary, and returns the readable replicas. If there is none, it rejects with the read error. */
+/**
+ * If the WAL replicas found so far may lack the newest records, waits a limited time for the missing one. Returns the readable replicas, or
+ * rejects with the read error if there is none.
+ */
 export async function awaitOtherSide(reached: readonly WalSource[], step: SideWaitStep): Promise<readonly WalSource[]> {
   if (reached.some(({ notesEnd }) => notesEnd)) return reached;
   const { world, remoteWal, mostMs } = step;
@@ -72,11 +75,11 @@ async function wasAssumed(read: readonly SourceSurvey[], { cluster, remoteWal }:
 }
 
 /**
- * Whether the missing replica of the WAL is unlikely to return.
- * - If the remote replica is missing, that is so when the broker that stored it has restarted. Such a broker uploads its replicas before it
- *   registers, so it has none left.
- * - If the device is missing, that is so unless another broker has ordered this failover. The caller is then the failed broker itself on a
- *   new volume, or an operator's command.
+ * Whether the WAL replica that a failover is waiting for is unlikely to return.
+ * - The copy on another broker is unlikely to return if that broker has restarted. A starting broker uploads such copies to the bucket
+ *   before it registers, so it has none left.
+ * - The failed broker's own disk is unlikely to return if the failover is run by an operator's command, or by that broker itself on a new
+ *   volume.
  */
 function isOtherSideGivenUp({ cluster: { image }, remoteWal, order }: SideWaitStep, hasDevice: boolean): boolean {
   if (!hasDevice) return order.verdict === undefined;

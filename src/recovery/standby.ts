@@ -22,12 +22,12 @@ export class Standby {
     this.#world = world;
   }
 
-  /** Whether this process has waited as a standby. It is false if the process was started only when the failover began. */
+  /** Whether this process was started ahead of the failover, and has followed the metadata log while it waited. */
   get hasFollowed(): boolean {
     return this.#hasFollowed;
   }
 
-  /** Reads the metadata log up to the entry `slot`. If a read fails, the next call tries again. */
+  /** Reads the metadata log up to the entry with the number `slot`. If a read fails, the next call tries again. */
   follow(slot: number): Promise<void> {
     this.#hasFollowed = true;
     this.#reading ??= this.#reach(slot).finally(() => {
@@ -36,7 +36,7 @@ export class Standby {
     return this.#reading;
   }
 
-  /** Reads the metadata log to its end, and opens the cluster under that node id. Call it only once. Rejects with a Trouble. */
+  /** Reads the metadata log to its end, and opens the cluster's metadata for acting as broker `nodeId`. Call it only once. */
   async openAs(nodeId: number): Promise<OpenedCluster> {
     await this.#reading;
     const cluster = this.#cluster;

@@ -25,7 +25,10 @@ import { reachDevice, reachNothing, type WalSource } from "./wal-sources.ts";
 export interface TakeoverPlan {
   /** The replicas from which the WAL is read. There is at least one. If the broker's own device is among them, it comes first. */
   readonly sources: readonly WalSource[];
-  /** What the controller checks before it fences the broker. It is undefined for a WAL without a remote replica. */
+  /**
+   * The WAL replica that will be read, and the evidence that its broker has failed. The controller checks both before it fences that
+   * broker. It is undefined for a WAL without a remote replica.
+   */
   readonly claim: TakeoverClaim | undefined;
 }
 
@@ -48,16 +51,16 @@ export const BROKER_LIVES = "wal-device-busy";
  */
 export const STRANGER_WAIT_MS = 10_000;
 /**
- * A process that has locked the WAL's device waits at most this long for another process's failover that makes no progress. Only one
- * process can have the lock, so two cannot keep replacing each other.
+ * A process that has locked the failed broker's WAL device waits at most this long for another process's stalled failover, and then
+ * replaces it. Only one process can hold the lock, so two cannot keep replacing each other.
  */
 const DEVICE_PATIENCE_MS = 10_000;
 const LISTENER_WAIT_MS = 1_500;
 const POLL_MS = 100;
 
 /**
- * Opens the failed broker's WAL, and establishes that the broker may be fenced. Rejects with a Trouble: BROKER_LIVES if the broker is
- * alive, REGISTRATION_CHANGED if the plan must be made again, or the reason why the WAL cannot be reached.
+ * Opens the failed broker's WAL, and establishes that the broker may be fenced. Rejects with BROKER_LIVES if the broker is alive, with
+ * REGISTRATION_CHANGED if its registration changed meanwhile and the caller must start over, or with the reason why the WAL is unreachable.
  */
 export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const { image, broker, order } = step;
@@ -65,7 +68,7 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const devicePlace = findDevicePlace(step);
   if (remoteWal === undefined) {
     if (devicePlace === undefined) throw unreachable(step, image.getMember(broker.nodeId)?.walPlace ?? "place unknown");
-    // The broker is checked before its device is locked, because the lock would hold up a broker that is just starting.
+    // Whether the broker is alive is checked before its WAL device is locked, because the lock would hold up a broker that is starting.
     if (order.doubtsDevice === true && mayRun(step)) await refuseLiving(step);
     return { sources: [await reachDevice(step, devicePlace)], claim: undefined };
   }
@@ -85,7 +88,7 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const pause = (forMs: number): Promise<void> => watchLog(step, () => forMs).then(step.onWaiting);
   const mostMs = remote.isGone && device !== undefined ? 0 : step.sideWaitMs;
   const sources = await awaitOtherSide(reached, { ...step, remoteWal, mostMs, reachMore: () => remote.reachMore(), pause });
-  // The controller rejects this claim if the broker has switched to another remote replica in the meantime.
+  // The result names the WAL replica that will be read. The controller rejects the failover if the broker has since switched to another.
   return { sources, claim: { source: sources.at(-1)!.claim, suspicionSlot, recoveringBroker: order.verdict?.recoveringBroker } };
 }
 
@@ -95,8 +98,8 @@ function findDevicePlace({ image, broker, order, machineId }: PlanStep): string 
 }
 
 /**
- * Locks the WAL's device, or returns undefined. A held lock is an error, unless another broker has ordered this failover. That broker may
- * fail over a process that still holds its lock, such as a suspended one.
+ * Locks the failed broker's WAL device, or returns undefined if it cannot be opened. If another process holds the lock, this rejects,
+ * unless a running broker has already declared the owner failed. A suspended process, for example, has failed but keeps its lock.
  */
 async function tryReachDevice(step: PlanStep, place: string): Promise<WalSource | undefined> {
   try {
@@ -112,9 +115,10 @@ function mayRun({ world, image, broker }: PlanStep): boolean {
   return isRunning(broker) && (member === undefined || world.neighbours.readCondition(member) !== "gone");
 }
 
-/** Waits for as long as another process's attempt at this failover makes progress. */
+/** If another process is already failing over this broker, waits for as long as that process makes progress. */
 async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice: boolean): Promise<void> {
-  // An attempt that no other broker ordered came from an earlier start on this device. That process has ended, because the lock was free.
+  // An earlier failover attempt that no running broker ordered came from a restart of the failed broker on this WAL device. That process
+  // has ended, because this one could lock the device, so there is nothing to wait for.
   if (attempt === undefined || isGivenUp(attempt, step.broker) || (hasDevice && attempt.recoveringBroker === undefined)) return;
   const mostMs = hasDevice ? DEVICE_PATIENCE_MS : Number.POSITIVE_INFINITY;
   const getBroker = (nodeId: number) => step.cluster.image.getBroker(nodeId);
@@ -122,8 +126,8 @@ async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice:
 }
 
 /**
- * Rejects if the broker of a WAL without a remote replica is alive. It tries the broker's listeners. From cluster format 6 on, it also asks
- * for a sign of life through the metadata log.
+ * Rejects if the supposedly failed broker is alive, by trying its listeners. If the cluster's metadata format is 6 or later, it also asks
+ * the broker for a sign of life through the metadata log. It is used for WALs without a remote replica.
  */
 async function refuseLiving(step: PlanStep): Promise<void> {
   const { world, image, broker } = step;
@@ -156,7 +160,10 @@ function alive(nodeId: number, proof: string): Trouble {
   );
 }
 
-/** Resolves when the broker has written nothing to the metadata log for `getWaitMs()`. Rejects if its registration changes or ends. */
+/**
+ * Resolves once nothing has been written to the metadata log under the failed broker's node id for the time that `getWaitMs` returns.
+ * Rejects if that broker registers again or is fenced.
+ */
 async function watchLog({ world, cluster, broker }: PlanStep, getWaitMs: () => number): Promise<void> {
   const { clock } = world;
   let [sinceMs, { lastSequence }] = [clock.monotonicMs(), broker];

@@ -35,13 +35,13 @@ export interface WalSource {
   readonly claim: TakeoverSource;
   readonly header: WalHeader;
   /**
-   * True if sealing this replica establishes where the WAL ends. Sealing any other source changes nothing, so such a source may be read
-   * before the broker is fenced.
+   * True if closing this WAL replica to writes establishes for certain where the WAL ends. For any other replica the closing step changes
+   * nothing, so that replica may be read before the failed broker is fenced.
    */
   readonly notesEnd: boolean;
   /**
-   * True if the replica was found at another address than the metadata log names. That may be a copy of the bucket that lacks the last
-   * objects.
+   * True if the WAL replica was found in a bucket at another address than the metadata log names. That bucket may be a copy of the original
+   * which lacks the newest WAL objects.
    */
   readonly isMoved?: boolean;
   /**
@@ -63,8 +63,8 @@ export interface SourceStep {
 
 const EMPTY_SIDE_BYTES = 16 * 1024 ** 2;
 /**
- * A bucket whose zone is down never responds, so the read has a short deadline. The read is retried later, and the WAL's device may be
- * enough without the bucket.
+ * The deadline for reading a WAL replica's header from a bucket other than the cluster's own. It is short because a bucket whose zone is
+ * down never responds. The failover can retry later, or may need only the failed broker's disk.
  */
 const OTHER_BUCKET_CALL = { deadlineMs: 5_000 };
 

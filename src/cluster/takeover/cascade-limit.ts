@@ -12,7 +12,10 @@ import type { ClusterImage } from "../../metadata/image.ts";
 
 interface Loss {
   readonly zone: string;
-  /** The newest metadata log entry when the lost broker last responded. A broker that registers later counts as its replacement. */
+  /**
+   * The number of the newest metadata log entry at the time when the failed broker last responded to a ping. A broker that registers after
+   * that entry counts as its replacement.
+   */
   readonly heardSlot: number;
   readonly atMs: number;
 }
@@ -28,7 +31,7 @@ export class CascadeLimit {
   readonly #clock: Pick<Clock, "monotonicMs">;
   /** The brokers that were failed over in the last minute and are not replaced yet, oldest first. */
   #losses: Loss[] = [];
-  /** The epoch of the newest broker that was counted as a replacement, so that no broker replaces two lost ones. */
+  /** The epoch of the newest broker that was counted as the replacement of a failed one. It keeps one new broker from counting twice. */
   #usedEpoch = 0;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {

@@ -37,7 +37,7 @@ export interface PeerReport {
   readonly isBusy?: boolean;
 }
 
-/** What the detector remembers about another broker, until that broker registers again. */
+/** What the failure detector remembers about its connection to another broker. It is reset when that broker registers again. */
 interface History {
   readonly brokerEpoch: number;
   isLost: boolean;
@@ -66,7 +66,7 @@ export function countReached(reports: readonly PeerReport[]): number {
   return 1 + reports.filter(({ silentMs }) => silentMs < REACHED_MS).length;
 }
 
-/** Whether `count` is more than half of the running brokers, which are this broker and the running ones in `reports`. */
+/** Whether `count` brokers are a majority of all running brokers, including this one. */
 export function isMajority(count: number, reports: readonly PeerReport[]): boolean {
   return 2 * count > 1 + reports.filter(({ broker }) => isRunning(broker)).length;
 }

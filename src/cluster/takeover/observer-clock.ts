@@ -8,9 +8,9 @@
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 
-/** If two ticks of this clock are further apart than this, the event loop was late, and the time between them is not counted. */
+/** If two updates of the failure detection clock are further apart than this, the event loop was late, and the gap is not counted. */
 const MAX_STEP_MS = 500;
-/** The clock stops when the last successful poll of the metadata log is older than this. Normally there are four polls a second. */
+/** The clock for failure detection stops when the metadata log was last polled longer ago than this. Normally it is polled every 250 ms. */
 const MAX_POLL_AGE_MS = 1_000;
 /** A broker that has not been able to read the metadata log for this long counts as cut off from the bucket. */
 const CUT_OFF_MS = 5_000;
@@ -37,7 +37,7 @@ export class ObserverClock {
     return this.#nowMs;
   }
 
-  /** Whether the event loop and the polls of the metadata log were both on time at the last tick. */
+  /** Whether the event loop and the polling of the metadata log were both on time when this clock was last updated. */
   get isOnTime(): boolean {
     return this.#isOnTime;
   }
@@ -46,18 +46,22 @@ export class ObserverClock {
     return this.#pollAgeMs >= CUT_OFF_MS;
   }
 
-  /** How much of this clock's time has passed since this broker was last cut off from the bucket. */
+  /** The time since this broker's last bucket outage ended, not counting periods in which its event loop or metadata reads were late. */
   get sinceOutageMs(): number {
     return this.#nowMs - this.#outageEndMs;
   }
 
-  /** Advances the clock, unless the event loop or the polls were late. It is called at each check of the other brokers. */
+  /**
+   * Adds the time since the last call to this clock, unless the event loop or the polling of the metadata log was late. It is called in
+   * each periodic health check of the other brokers.
+   */
   tick(): void {
     const stepMs = this.#clock.monotonicMs() - this.#tickedAtMs;
     this.#tickedAtMs += stepMs;
     this.#isOnTime = stepMs <= MAX_STEP_MS && this.#pollAgeMs <= MAX_POLL_AGE_MS;
     if (this.#isOnTime) this.#nowMs += stepMs;
-    // After a long gap between ticks, an old poll shows no outage of the bucket. This broker was paused, or was alone and polled rarely.
+    // After a long gap between calls, the lack of a recent metadata log read does not prove that the bucket was down. This broker may have
+    // been paused, or may have been the only broker, which reads the log rarely.
     if (this.isCutOff && stepMs <= MAX_STEP_MS) this.#outageEndMs = this.#nowMs;
   }
 

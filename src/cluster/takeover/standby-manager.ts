@@ -51,8 +51,8 @@ export class StandbyManager {
   }
 
   /**
-   * Starts the standby process, tells it of the newest metadata log entry, or stops it. `isImminent` says that this broker is about to run
-   * a failover, and so needs the process now.
+   * Starts or stops the standby, a child process that is kept ready for failovers, and tells it of the newest metadata log entry.
+   * `isImminent` means that this broker is about to run a failover, and so needs the process now.
    */
   update(isImminent: boolean): void {
     const { metadata, fencer, evacuators, nodeId, hasStandby, clock } = this.#options;

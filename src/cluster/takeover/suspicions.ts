@@ -40,27 +40,34 @@ export interface SuspicionsOptions {
 
 export interface OpenSuspicion {
   readonly slot: number;
-  /** How much longer the suspected broker has to respond. Its time is up when this is 0 or less. */
+  /** The time left for a broker that is suspected of having failed to show that it is alive. It is 0 or less after the deadline. */
   readonly leftMs: number;
-  /** True if the suspicion is older than this broker's registration, and this broker has watched it for `takeover.wait.ms`. */
+  /**
+   * True if the other broker was already suspected of having failed before this broker registered, and this broker has since waited
+   * `takeover.wait.ms` for its response.
+   */
   readonly isInherited: boolean;
 }
 
-/** An open suspicion in the metadata log, as this broker sees it. Its times are by the observer clock, which stops during outages. */
+/**
+ * An unanswered request in the metadata log that a broker show a sign of life (a suspicion), as this broker tracks it. Its times are by a
+ * clock that stops while this broker is paused or cannot read the log.
+ */
 interface Watched {
   readonly suspicion: Suspicion;
   readonly walId: string;
   readonly zone: string;
   readonly seenAtMs: number;
   /**
-   * `heardMs` is when the suspected broker last responded to pings. `wellMs` is when it last did so without saying that it is cut off. Both
-   * begin as `seenAtMs`.
+   * `heardMs` is when the suspected broker last responded to a ping. `wellMs` is when it last did so without reporting that it is cut off
+   * from the bucket or from most brokers. Both start at the time when this broker first saw the suspicion.
    */
   heardMs: number;
   wellMs: number;
   /**
-   * True if the suspect gets more time because many brokers have just failed (`cascade-limit.ts`). This is decided when the suspicion is
-   * first seen, so that brokers that fail together do not delay each other's failover.
+   * True if the suspected broker gets more time to show that it is alive, because a third of the brokers have just failed and overload may
+   * be the cause. This is decided once, when the suspicion is first seen, so that brokers that fail together do not delay each other's
+   * failover.
    */
   readonly isProtected: boolean;
 }
@@ -68,16 +75,19 @@ interface Watched {
 /** What this broker remembers about another broker that seems to have failed. It is dropped when that broker's pings are normal again. */
 interface Doubt {
   readonly brokerEpoch: number;
-  /** When the other broker first seemed to have failed, by the observer clock. */
+  /** When the other broker first seemed to have failed, by the clock that stops while this broker is paused or cannot read the bucket. */
   readonly sinceMs: number;
   sentCount: number;
-  /** The earliest time for the next suspicion against that broker, by the monotonic clock. */
+  /** The earliest time at which the silent broker may be asked for a sign of life again, by the monotonic clock. */
   nextMs: number;
-  /** True if the silent broker has opened or answered a suspicion in the metadata log. It is then alive, and the network is at fault. */
+  /**
+   * True if the broker has written to the metadata log while it does not respond to pings, to accuse another broker of having failed or to
+   * refute such an accusation. It is then alive, and the network is at fault.
+   */
   hasSpoken: boolean;
 }
 
-/** The longer time to respond, for a suspected broker that may be alive and still unable to respond within `takeover.wait.ms`. */
+/** The extended time to show a sign of life, for a broker that may need more than `takeover.wait.ms`, such as after a bucket outage. */
 export const LONG_WAIT_MS = 10_000;
 /** The time to respond for a suspected broker whose network was saturated, because it may lose several packets in a row. */
 const BUSY_WAIT_MS = 5_000;
@@ -88,11 +98,14 @@ const FIRST_CONTACT_MS = 1_000;
  * brokers, and the others need a moment to recover.
  */
 const AFTER_OUTAGE_MS = 2_000;
-/** A broker on this machine can often be failed over without a suspicion. It is suspected only if that has not happened in this time. */
+/**
+ * A failed broker on this machine can often be proven dead by its process or its WAL lock. It is asked for a sign of life through the
+ * metadata log only if it has not been failed over after this long.
+ */
 const NEIGHBOUR_MS = 5_000;
 /**
- * A broker that is cut off from the majority withholds its response for this long beyond `takeover.wait.ms`. If the majority has not failed
- * it over by then, the majority is unable to, so the broker responds after all.
+ * A broker that cannot reach most brokers lets itself be failed over, by not responding when asked for a sign of life. If no failover has
+ * come this long after `takeover.wait.ms`, the others are evidently unable to run one, so it responds after all.
  */
 const WITHHOLD_MS = 15_000;
 const PAUSE = { firstPauseMs: 1_000, maxPauseMs: 60_000 };
@@ -102,10 +115,16 @@ export class Suspicions {
   readonly #cascade: CascadeLimit;
   readonly #sent: Counter;
   readonly #answered: Counter;
-  /** `#watched` has the open suspicions, and `#doubts` has the brokers that seem to have failed. Both are keyed by node id. */
+  /**
+   * By node id, `#watched` has the brokers that were asked for a sign of life through the metadata log and have not responded yet.
+   * `#doubts` has the brokers whose pings suggest that they have failed.
+   */
   readonly #watched = new Map<number, Watched>();
   #doubts = new Map<number, Doubt>();
-  /** The node ids against which a suspicion is being written. This broker's own id means that its response is being written. */
+  /**
+   * The node ids of the brokers for which a request for a sign of life is being written to the metadata log. This broker's own id is in the
+   * set while its response to such a request is being written.
+   */
   readonly #sending = new Set<number>();
   /** The state of the connection to each other broker, as of the last check. */
   #reports: readonly PeerReport[] = [];
@@ -124,12 +143,18 @@ export class Suspicions {
     });
   }
 
-  /** Whether this broker is cut off from most brokers, and so deliberately does not respond to its suspicion. Its pings report that. */
+  /**
+   * Whether this broker deliberately ignores a request for a sign of life, so that it is failed over. It does that when it cannot reach
+   * most brokers. Its pings then report that it is cut off.
+   */
   get isWithholding(): boolean {
     return this.#isWithholding;
   }
 
-  /** Responds to a suspicion against this broker, and suspects silent brokers. Call it at each check, after the observer clock's tick. */
+  /**
+   * Asks silent brokers for a sign of life through the metadata log, and responds if this broker was asked for one. Call it in each
+   * periodic health check, after advancing the clock for failure detection.
+   */
   update(reports: readonly PeerReport[]): void {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;
@@ -150,8 +175,8 @@ export class Suspicions {
     const { metadata, observer, waitMs } = this.#options;
     const watched = this.#watched.get(report.broker.nodeId);
     if (watched === undefined) return undefined;
-    // A suspect that responds to pings is alive, and its response in the log may only be waiting for a slow bucket. So its time runs only
-    // while it says that it is cut off.
+    // A broker that is suspected of having failed but responds to pings is alive, and a slow bucket may be delaying its response in the
+    // metadata log. So its deadline approaches only while its pings say that it is cut off from the bucket or from most brokers.
     const isLong = report.heardSlot === undefined || isHeard(report) || watched.isProtected || this.#isSplit(watched.suspicion);
     const { slot } = watched.suspicion;
     const openMs = observer.nowMs - watched.seenAtMs;
@@ -164,8 +189,8 @@ export class Suspicions {
   }
 
   /**
-   * Whether the network seems to be split. Brokers that cannot reach each other compete for each entry of the metadata log, so a suspect
-   * may need several attempts to write its response.
+   * Whether the network seems to be partitioned. Brokers that cannot reach each other race to write each entry of the metadata log. A
+   * broker that is suspected of having failed may then need several attempts to write its sign of life.
    */
   #isSplit({ reachedCount }: Suspicion): boolean {
     return !isMajority(reachedCount, this.#reports) && [...this.#doubts.values()].some(({ hasSpoken }) => hasSpoken);
@@ -222,9 +247,10 @@ export class Suspicions {
     const { metadata, observer, logger } = this.#options;
     const watched = this.#watched.get(own.nodeId);
     if (watched === undefined || this.#sending.has(own.nodeId)) return;
-    // No other machine can recover a WAL that has no remote replica, so the broker of such a WAL always responds.
+    // A broker whose WAL has no remote replica always responds when asked for a sign of life, because no other machine could recover it.
     const hasRemoteSide = metadata.image.getRemoteWal(own.walId) !== undefined;
-    // A broker that cannot reach the bucket stays silent. Otherwise the controller would write its response, and prevent its failover.
+    // A broker that cannot reach the bucket should be failed over, so it does not refute the suspicion that it has failed. It otherwise
+    // could, because the controller would write the response to the metadata log on its behalf.
     if (hasRemoteSide && observer.isCutOff) return;
     if (this.#options.isYielding()) return;
     const { senderNodeId: peer, slot } = watched.suspicion;
@@ -250,13 +276,15 @@ export class Suspicions {
   }
 
   /**
-   * Returns how long the broker must stay in its present state before it is suspected, or undefined if there is no reason to suspect it.
+   * Returns how long a broker must stay unreachable or cut off before it is asked for a sign of life through the metadata log. Returns
+   * undefined if there is no reason to ask.
    */
   #findGraceMs({ broker, contact }: PeerReport): number | undefined {
     const { metadata, fencer, observer } = this.#options;
     if (contact === "answering" || contact === "none") return undefined;
     const hasRemoteSide = metadata.image.getRemoteWal(broker.walId) !== undefined;
-    // A broker that is cut off is suspected only if its WAL has a remote replica. Any other one keeps serving until its WAL is full.
+    // A broker that reports being cut off from the bucket or from most brokers is suspected of having failed only if its WAL has a remote
+    // replica to fail over from. Without one, it keeps serving until its WAL is full.
     if (contact === "cut-off") return hasRemoteSide && observer.sinceOutageMs >= AFTER_OUTAGE_MS ? 0 : undefined;
     const member = metadata.image.getMember(broker.nodeId);
     if (member !== undefined && (hasRemoteSide ? fencer.isGone(member) : fencer.canReach(member))) return NEIGHBOUR_MS;
@@ -275,7 +303,8 @@ export class Suspicions {
     const { nodeId, brokerEpoch } = report.broker;
     const doubt = this.#getDoubt(report.broker);
     if (this.#watched.has(nodeId) || this.#sending.has(nodeId)) {
-      // The pause before the next suspicion is pushed back while one is open, so it begins only when the suspect has responded.
+      // A broker is asked for a sign of life again only after a backoff. The backoff restarts here while the previous request is
+      // unanswered, so that it counts from the response.
       if (doubt.sentCount > 0) doubt.nextMs = clock.monotonicMs() + longestPauseMs(PAUSE, doubt.sentCount);
       return;
     }

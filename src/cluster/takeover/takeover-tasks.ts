@@ -36,7 +36,10 @@ export interface TakeoverTasksOptions {
   readonly nodeId: number;
 }
 
-/** Why a broker with a remote WAL replica is failed over. With "lock", the failover proceeds only if its device's lock is free. */
+/**
+ * Why a broker with a remote WAL replica is failed over. "lock" means that it is unreachable but on this machine. The failover then
+ * proceeds only if its WAL device turns out to be unlocked.
+ */
 export type SideReason = "suspicion" | "signed-off" | "process-gone" | "lock" | "stalled-attempt";
 
 /** What this broker must do about a failed broker. It begins `waitMs` after the first check that finds the task. */
@@ -52,22 +55,25 @@ const SIDE_RANK_MS = 500;
 /** A broker whose attempt at a failover has failed lets two other brokers try first. */
 const FAILED_RANK = 2;
 /**
- * The broker that stores a WAL replica gets 10 s (20 ranks) to run the failover, if it responds to pings. Only then do other brokers use
- * the copy that it has uploaded.
+ * The broker that stores a failed broker's WAL replica gets a head start of 10 s (20 turns of 500 ms) for the failover, if it responds to
+ * pings. Only then do other brokers try, using the copy of the replica that it has uploaded to the bucket.
  */
 const BEHIND_HOLDER_RANK = 20;
 /** A broker without a remote WAL replica must be silent for this long before the brokers on its machine inspect its process. */
 const DEVICE_SILENCE_MS = 1_500;
-/** A broker that was never reached gets this much more time, because either broker may still be starting. */
+/** The extra delay before failing over a broker to which there has never been a connection, because either broker may still be starting. */
 const FIRST_CONTACT_MS = 1_500;
 /** A broker that has stopped with partitions gets this long to return. It may have been the last one to stop, and be restarting now. */
 const COMING_BACK_MS = 3_000;
-/** The recovery process is started this long before a suspected broker's time to respond is up. */
+/** The child process for a failover is started this long before the deadline by which a silent broker must show that it is alive. */
 const PREPARE_MS = 2_000;
 
 export class TakeoverTasks {
   readonly #options: TakeoverTasksOptions;
-  /** Maps a failed broker's node id to the time when its recovery process last wrote to the metadata log, by the observer clock. */
+  /**
+   * Maps a failed broker's node id to the time when the process that recovers its WAL last wrote to the metadata log. The clock for these
+   * times stops while this broker is paused or cannot read the log.
+   */
   #progress = new Map<number, { readonly broker: BrokerState; readonly atMs: number }>();
   #reports: readonly PeerReport[] = [];
 
@@ -75,7 +81,7 @@ export class TakeoverTasks {
     this.#options = options;
   }
 
-  /** Notes the progress of running failovers. Call it at each check of the other brokers, before the other methods. */
+  /** Notes when each running failover last made progress. Call it in each periodic health check, before the other methods. */
   update(reports: readonly PeerReport[]): void {
     this.#reports = reports;
     const before = this.#progress;
@@ -108,7 +114,8 @@ export class TakeoverTasks {
     const graceMs = this.#findDeviceGraceMs(report);
     const member = image.getMember(report.broker.nodeId);
     if (graceMs === undefined || member === undefined) return undefined;
-    // After a cloud's termination notice, a broker stops but its process stays alive and may hold the WAL's lock.
+    // After a cloud's notice that its machine will be terminated, a broker stops serving, but its process stays alive and may keep its WAL
+    // locked. If that WAL is empty, the partitions are reassigned without opening it.
     const isHeld = (): boolean => isEmptyWalNoted(image, report.broker) && fencer.assess(report.broker.nodeId, member) === "alive";
     if (!fencer.canReach(member) || isHeld()) return this.#findAdoption(report.broker, graceMs);
     const before = this.#reports.filter(
@@ -150,7 +157,8 @@ export class TakeoverTasks {
     if (cause === undefined || rank === undefined) return undefined;
     const { reason, ...proof } = cause;
     const verdict = { recoveringBroker: { nodeId, brokerEpoch: metadata.brokerEpoch }, brokerEpoch: report.broker.brokerEpoch, ...proof };
-    // Only the brokers on the failed broker's machine can see its process or its lock, so they do not wait for brokers elsewhere.
+    // Only brokers on the failed broker's machine can see that its process has ended or its WAL is unlocked. They therefore start the
+    // failover without giving brokers on other machines their turn first.
     const turn = reason === "process-gone" || reason === "lock" ? Math.min(rank, this.#getHashRank(report.broker, true)) : rank;
     return { kind: "side", reason, verdict, waitMs: turn * SIDE_RANK_MS };
   }
@@ -170,14 +178,14 @@ export class TakeoverTasks {
   }
 
   /**
-   * Whether the last attempt at the failover has failed or stopped making progress. This is never called while this broker's own recovery
-   * process runs. So an attempt of this broker has failed, even if the metadata log does not say so.
+   * Whether the last attempt to fail over the broker has failed or stopped making progress. An attempt that this broker started counts as
+   * failed even if the metadata log does not say so, because this method is called only after its recovery process has exited.
    */
   #hasStalled(broker: BrokerState, attempt: TakeoverAttempt): boolean {
     const { metadata, observer } = this.#options;
     const timeoutMs = getAttemptTimeoutMs(attempt, (id) => metadata.image.getBroker(id));
-    // An attempt that no other broker ordered is that of the restarting broker itself. It pauses between its own attempts, so the others
-    // add no pause, or they would never get a turn.
+    // A failover attempt that no running broker started comes from the failed broker itself, which is restarting. The other brokers retry
+    // such an attempt without a backoff. Otherwise that broker's own next attempt would always come first.
     const pauseMs = attempt.recoveringBroker === undefined ? 0 : Math.min(timeoutMs, longestPauseMs(FAILURE_PAUSE, attempt.count));
     const hasFailed = this.#isOwn(attempt) || isGivenUp(attempt, broker);
     return observer.nowMs - (this.#progress.get(broker.nodeId)?.atMs ?? observer.nowMs) >= (hasFailed ? pauseMs : timeoutMs);
@@ -211,8 +219,8 @@ export class TakeoverTasks {
   }
 
   /**
-   * Returns this broker's place in line after a failed attempt. The order changes with each attempt, because the cause of the failure may
-   * lie in the broker that ran it.
+   * Returns this broker's place in the order in which brokers retry a failed failover, where 0 is first. The order changes with each
+   * attempt, because the cause of the failure may lie in the broker that ran it.
    */
   #getNextRank({ nodeId: failedId }: BrokerState, attempt: TakeoverAttempt): number {
     const others = this.#listCandidates(failedId).filter((id) => id !== attempt.recoveringBroker?.nodeId);
@@ -222,8 +230,8 @@ export class TakeoverTasks {
   }
 
   /**
-   * Counts the responsive brokers that are ahead of this one for the failover. A hash orders them, so that the failovers of a lost zone are
-   * spread over the survivors.
+   * Counts the responsive brokers whose turn to run this failover comes before this broker's. The order is a hash of the node ids, so that
+   * the failovers of a lost zone are spread over the surviving brokers.
    */
   #getHashRank({ nodeId: failedId }: BrokerState, isMachineOnly = false): number {
     const { metadata, nodeId } = this.#options;
@@ -239,7 +247,10 @@ export class TakeoverTasks {
   }
 }
 
-/** Hashes two node ids. Each step is reversible, so two brokers never get the same hash for one `failedId`. */
+/**
+ * Hashes the node ids of a failed broker and of a candidate to run its failover. For one failed broker, no two candidates get the same
+ * hash, because each arithmetic step is reversible.
+ */
 function hashPair(failedId: number, nodeId: number): number {
   const mixed = Math.imul(nodeId ^ Math.imul(failedId, 0x9e3779b1), 0x85ebca6b);
   return Math.imul(mixed ^ (mixed >>> 15), 0xc2b2ae35) >>> 0;

@@ -79,15 +79,18 @@ interface Case {
   readonly openedMs: number;
   /** Why the other broker needed a failover at the last check. It is undefined if none was needed. */
   cause: TakeoverTask["kind"] | SideReason | undefined;
-  /** When a check first found the current `cause` for a failover. */
+  /** When this broker first saw the current reason to fail over the other broker. The delay before the failover counts from here. */
   sinceMs: number;
   /**
-   * The earliest time for the next attempt. It is infinite if the failed broker's process could not be fenced. Its partitions then wait
-   * until it restarts.
+   * The earliest time for the next failover attempt. It is infinite if the failed broker's process could not be fenced, in which case the
+   * partitions wait until that broker restarts.
    */
   nextTryMs: number;
   running: TakeoverTask["kind"] | undefined;
-  /** Kills the process that recovers a remote WAL replica if it reports no progress until `dueMs`, by the observer clock. */
+  /**
+   * The deadline for the child process that recovers a WAL from its remote replica, and the means to kill it. Each report of progress
+   * extends the deadline. Its clock stops while this broker is paused or cannot read the metadata log.
+   */
   watchdog: { dueMs: number; readonly abort: AbortController } | undefined;
   failureCount: number;
   hasTriedLock: boolean;
@@ -96,8 +99,8 @@ interface Case {
 
 const CHECK_EVERY_MS = 250;
 /**
- * Checks run at this shorter interval while a broker with a remote WAL replica is late. Each step towards its failover begins only at a
- * check, so frequent checks make the failover faster.
+ * The interval between health checks while a broker with a remote WAL replica is late in responding to pings. It is shorter than usual
+ * because each step towards a failover waits for the next check.
  */
 const ALERT_CHECK_EVERY_MS = 100;
 const MAX_EVACUATORS = 2;
@@ -179,8 +182,8 @@ export class Takeover {
       const { nodeId, walId } = report.broker;
       const isLate = report.contact === "none" ? image.hasPartitionsOf(walId) : report.silentMs >= LATE_MS;
       if (isLate && image.getRemoteWal(walId) !== undefined) this.#isAlert = true;
-      // The other broker's process is watched from its first late ping on. So the wait before a suspended process is killed overlaps with
-      // the wait before the failover.
+      // A suspended broker process is killed only after it has been watched for a while. Watching begins at its first late ping, so that
+      // this delay overlaps with the delay before the failover.
       fencer.watch(nodeId, isLate ? image.getMember(nodeId) : undefined);
       this.#pursue(report);
     }
@@ -189,8 +192,8 @@ export class Takeover {
   }
 
   /**
-   * Whether a recovery process should be started in advance. That is so just before a failover, and while this broker is still closing its
-   * replica of the WAL. The watchdog is set only after that, when the process gets its order.
+   * Whether the child process that recovers a failed broker's WAL should be started in advance. It should just before a failover, and while
+   * this broker is still closing its replica of that WAL to writes. The process has no timeout (`watchdog`) until that is done.
    */
   #needsEvacuator(report: PeerReport): boolean {
     const { running, watchdog } = this.#getCase(report);
@@ -274,8 +277,8 @@ export class Takeover {
     const remoteWal = metadata.image.getRemoteWal(walId);
     const copy = tryHolderId(remoteWal?.side.place) === ownId ? await sealReplica(walId) : undefined;
     if (this.#tasks.isClosed) return;
-    // The wait for the failed broker's device counts from this broker's start, if the replica is older than that start. Had the failed
-    // broker run since then, it would have switched to a new replica. The start may also have waited for it already.
+    // A failover waits a limited time for the failed broker's own disk to return. If the WAL replica predates this broker's start, that
+    // time counts from the start. The failed broker has been down since then, or it would have switched to a new replica.
     const sinceMs = (remoteWal?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;
     const held = copy && { copy, waitedMs: Math.round(clock.monotonicMs() - sinceMs) };
     const outcome = await this.#evacuate(open, { nodeId, verdict: { ...verdict, ...held } });
@@ -319,8 +322,8 @@ export class Takeover {
   }
 
   /**
-   * Sets a timeout for the recovery process, and returns a function that restarts the timeout. No other broker may be able to take over a
-   * stalled attempt, so this broker applies the same timeout that another one would.
+   * Sets a timeout after which a WAL recovery process that makes no progress is killed, and returns a function that restarts the timeout.
+   * Other brokers replace a stalled failover after the same time, but there may be none that can read this WAL.
    */
   #setWatchdog(open: Case): () => void {
     const attemptCount = this.#options.metadata.image.getRemoteWal(open.broker.walId)?.attempt?.count ?? 0;

@@ -19,12 +19,18 @@ interface Search {
   nextMs: number;
 }
 
-/** The pauses between searches of the bucket. If the broker that stores the replica runs, it has done the failover before the first one. */
+/**
+ * The pauses before each look into the bucket for an uploaded replica of a failed broker's WAL. Normally no look is needed, because the
+ * broker that stores the replica finishes the failover within the first pause.
+ */
 const PAUSE = { firstPauseMs: 2_000, maxPauseMs: 10_000 };
 
 export class UploadWatch {
   readonly #options: UploadWatchOptions;
-  /** The search for each WAL replica. The metadata keeps the same `side` object while it lists the replica, so that object is the key. */
+  /**
+   * For each WAL replica, the state of polling the bucket for an uploaded copy. The key is the metadata's object for that replica, which
+   * stays the same object for as long as the replica is in use.
+   */
   readonly #searches = new WeakMap<RemoteWal["side"], Search>();
 
   constructor(options: UploadWatchOptions) {
