@@ -6,7 +6,10 @@ export interface Commit {
   readonly kind: CommitKind;
   readonly lsn: Lsn;
   readonly ringBlock: number;
-  /** The most blocks that this commit may grow to. The limit also keeps it from crossing the end of the memory ring or of the device. */
+  /**
+   * The most 4 KiB blocks that this commit may grow to. This limit also keeps the commit from wrapping around the end of the ring buffer or
+   * of the device.
+   */
   readonly maxBlocks: number;
   /** When the commit was opened, by the monotonic clock. `releasedBeforeBytes` is how many bytes the WAL had acknowledged by then. */
   readonly openedMs: number;

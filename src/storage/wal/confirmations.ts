@@ -18,9 +18,15 @@ import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { Lsn } from "../types.ts";
 import type { Wal } from "./wal.ts";
 
-/** Marks the moment at which a request arrived, by two counters and not by a clock. A mark that was taken later is safe too. */
+/**
+ * Records when a request arrived, as the number of fencing checks and the LSN of the WAL writes that had begun by then. Only a check or
+ * write that begins later proves that this broker was not fenced. Recording these values after the arrival is safe too.
+ */
 export interface Arrival {
-  /** How many fencing checks had begun when the request arrived. Only a later check can confirm the request. */
+  /**
+   * How many checks that this broker is not fenced had begun when the request arrived. Only a check that begins later proves that the
+   * broker was not fenced at that moment.
+   */
   readonly callCount: number;
   readonly submittedLsn: Lsn;
 }
@@ -43,12 +49,14 @@ export interface ConfirmationsOptions {
  */
 export const CONFIRM_WITHIN_MS = 3_000;
 /**
- * The most fencing checks a second that may go to the bucket, on average over BILLED_WINDOW_S. A check costs two GETs, so clients that send
- * requests in a loop cause 20 GETs a second.
+ * The most checks a second that ask the bucket whether this broker is fenced, on average over 10 s (BILLED_WINDOW_S). A check costs two
+ * GETs, so clients that send requests in a loop cause at most 20 GETs a second.
  */
 export const BILLED_CALLS_PER_S = 10;
 export const BILLED_WINDOW_S = 10;
-/** If a fencing check has no response after this time, the next check may begin, because the first one's connection may be dead. */
+/**
+ * If a check that this broker is not fenced gets no response in this time, another check may begin. The first one's connection may be dead.
+ */
 const SLOW_CALL_MS = 500;
 const MAX_OPEN_CALLS = 4;
 const RETRY_MS = 100;
@@ -73,7 +81,10 @@ export class Confirmations {
   /** The sequence number of the newest fencing check that has succeeded. */
   #confirmedCall = 0;
   #releasedLsn = 0;
-  /** No new fencing check begins while this timer runs. */
+  /**
+   * A timer that delays the next check that this broker is not fenced. It runs while a check is in flight, after one has failed, or to
+   * limit the rate of checks.
+   */
   #pause: TimerHandle | undefined;
   #lastFailure: string | undefined;
 
@@ -95,8 +106,8 @@ export class Confirmations {
   }
 
   /**
-   * Resolves with true once it is proved that this broker was not fenced at `arrival`. Resolves with false if there is no proof within
-   * CONFIRM_WITHIN_MS. It never rejects.
+   * Resolves with true once it is proved that no failover had fenced this broker when the request arrived. Resolves with false if there is
+   * no proof within 3 s (CONFIRM_WITHIN_MS). It never rejects.
    */
   confirm(arrival: Arrival = this.noteArrival()): Promise<boolean> {
     if (this.#isConfirmed(arrival)) return Promise.resolve(true);

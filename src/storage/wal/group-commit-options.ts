@@ -25,8 +25,8 @@ export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
 }
 
 /**
- * Returns the most bytes that the WAL may be writing beyond its durable LSN. That is `writeDepth + 1` ordinary commits, plus one commit of
- * `largest` blocks. Recovery searches that far beyond a broken commit.
+ * Returns the most bytes that the WAL may be writing beyond its durable LSN: one ordinary commit for each concurrent write, one more, and
+ * one large commit of `largest` blocks. Recovery searches that far beyond a broken commit.
  */
 export function inFlightBytesOf(
   { writeDepth, maxCommitBlocks }: Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks">,

@@ -53,7 +53,7 @@ import {
 } from "./wal-format.ts";
 import { WalMetrics } from "./wal-metrics.ts";
 
-/** While a write is in flight, the open commit gets a write of its own only once it has collected this many bytes. */
+/** While one device write is in flight, a second one starts only when at least this many appended bytes are waiting. */
 const GATHER_BYTES = 64 * 1024;
 
 const RESOLVED: Promise<void> = Promise.resolve();
@@ -75,8 +75,8 @@ export class GroupCommitWal implements Wal {
   readonly maxCommitBytes: number;
   readonly maxPayloadBytes: number;
   /**
-   * How many of the newest blocks can still be read back. That is the device's capacity. Without a disk it is at most the memory ring's
-   * capacity minus one largest commit, which the ring may waste where it wraps.
+   * How many of the WAL's newest blocks can still be read back. With a disk, that is the device's capacity. Without one, it is at most the
+   * size of the ring buffer minus the largest commit, because up to that much is wasted where the buffer wraps around.
    */
   readonly #keptBlocks: number;
 
@@ -89,8 +89,8 @@ export class GroupCommitWal implements Wal {
   #allowedInFlightBytes: number;
   #allowing: Promise<void> | undefined;
   /**
-   * An upper bound for the length of any commit in this WAL. So many blocks stay free, because recovery needs to find the last commit
-   * before the trimmed position.
+   * An upper bound for the length of any commit in this WAL, in blocks. At least that many blocks of the device stay free. That keeps the
+   * last uploaded commit from being overwritten, because recovery needs to find it.
    */
   #longestBlocks: number;
   /** How many commits with a single large batch are not acknowledged yet. */
@@ -98,7 +98,7 @@ export class GroupCommitWal implements Wal {
   readonly #commits: Commit[] = [];
   #headLsn: Lsn;
   #trimLsn: Lsn;
-  /** The position after the last commit that may be acknowledged (is released). */
+  /** The WAL position after the last commit that is durable and may be acknowledged to producers. */
   #released: WalPosition;
   /** The checksum of the last commit whose write has begun. The next commit stores it, which chains the commits together. */
   #chainChecksum: number;
@@ -170,10 +170,11 @@ export class GroupCommitWal implements Wal {
       onGivenUp: (trouble) => this.#fail(trouble),
     });
     this.#reservations = new Reservations({
-      // A commit cannot wrap around the end of the ring, which wastes less than one commit. A skip commit needs a block of the ring too.
+      // Part of the ring buffer cannot be reserved. A commit cannot wrap around the buffer's end, which wastes less than one commit. The
+      // marker that skips the unused blocks at the device's end needs a block of the buffer too.
       ringBlocks: () => options.ring.capacityBlocks - Math.min(this.#allowedBlocks, options.largestCommitBlocks) - 2,
-      // Space for two commits stays free on the device. One covers the waste where a commit would wrap. The other protects the last commit
-      // before the trimmed position, which the next recovery looks for.
+      // Space for two commits stays free on the device. One covers the blocks that are skipped because a commit cannot wrap around the
+      // device's end. The other protects the last uploaded commit, which the next recovery compares with the metadata log.
       deviceBlocks: () => Math.min(options.header.capacityBlocks - 2 * this.#allowedBlocks, this.#keptBlocks),
       maxPayloadBytes: this.maxPayloadBytes,
       heldRingBlocks: () => this.#ring.heldBlocks,
@@ -408,7 +409,7 @@ export class GroupCommitWal implements Wal {
     return commit;
   }
 
-  /** Returns the number of blocks between the WAL's head and the end of the device's data area, where the WAL wraps around. */
+  /** Returns the number of blocks from the WAL's append position to the end of the device's data area, where the WAL wraps around. */
   #deviceLeft(): number {
     return this.capacityBlocks - (this.#headLsn % this.capacityBlocks);
   }
@@ -433,12 +434,15 @@ export class GroupCommitWal implements Wal {
 
   #pumpAfterAppend(commit: Commit): void {
     if (commit.usedBytes >= OPERATION_BYTES) this.#pumpAfterEvent();
-    // Normally the commit is submitted at the end of this event-loop turn. That attempt is skipped if the commit must wait anyway, and the
-    // pacing timer is already set to submit it.
+    // After an append, an attempt to write the commit is scheduled for the end of this event-loop turn. That is skipped if the commit is
+    // being delayed on purpose, and a timer is already set to write it.
     if (this.#paceTimer === undefined || this.#commits.at(-2)?.isSubmitted === false || !this.#isPaced(commit)) this.#deferPump();
   }
 
-  /** Submits commits right after the current event, so that the device writes while the event loop reads the other sockets of this turn. */
+  /**
+   * Starts the writes of waiting commits in a microtask, and not at the end of the event-loop turn. The device then writes while the event
+   * loop reads the remaining sockets.
+   */
   #pumpAfterEvent(): void {
     if (this.#isPumpQueued) return;
     this.#isPumpQueued = true;
@@ -542,7 +546,7 @@ export class GroupCommitWal implements Wal {
     this.#pump();
   }
 
-  /** Releases commits for acknowledgement in LSN order. It stops at the first commit that the device or the remote replica still lacks. */
+  /** Lets commits be acknowledged in LSN order, up to the first one that is not yet durable on both the device and the remote replica. */
   #releaseInOrder(isSideLast: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
     let oldest: Commit | undefined;

@@ -25,7 +25,7 @@ interface Operation {
 export interface HangWatchOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Command-line tools leave this out, because nobody scrapes their metrics. */
+  /** The registry for the metric about hanging device operations. Command-line tools leave it out, because nobody scrapes their metrics. */
   readonly metrics?: Metrics;
 }
 

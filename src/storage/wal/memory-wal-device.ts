@@ -7,7 +7,7 @@ export class MemoryWalDevice implements WalDevice {
   readonly capacityBytes: number;
   readonly #bytes: Uint8Array;
 
-  /** Creates a device that is filled with zeros, or that begins with a copy of `image` if one is given. */
+  /** Creates a device that is filled with zeros. If initial content (`image`) is given, the device begins with a copy of those bytes. */
   constructor(capacityBytes: number, image?: Uint8Array) {
     assert(capacityBytes > 0 && capacityBytes % WAL_BLOCK_BYTES === 0, `capacity is not whole blocks: ${capacityBytes}`);
     this.description = `memory: (${capacityBytes} bytes)`;

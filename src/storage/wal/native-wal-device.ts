@@ -41,13 +41,16 @@ export async function awaitWalDevice(addon: Pick<Addon, "mapRing">, path: string
   // O_NONBLOCK keeps the open call from blocking if the path is no device at all, but for example a named pipe.
   const openWith = (flags: number): ReturnType<typeof open> => open(path, constants.O_RDONLY | constants.O_NONBLOCK | flags);
   try {
-    // Some file systems do not support O_DIRECT. The page cache may then serve the read, but the sync below still reaches the device.
+    // Some file systems do not support O_DIRECT, so the file is then opened without it. The page cache may hide a hanging device from a
+    // read, but `datasync` still reaches the device.
     await using file = await openWith(constants.O_DIRECT).catch(() => openWith(0));
-    // Opening a WAL file later syncs it, which could hang too. So the sync is tried here first.
+    // Opening a WAL file syncs it on the event loop's thread, where a hang would freeze the process. So a sync is tried on another thread
+    // first.
     await file.datasync();
     await file.read(addon.mapRing(WAL_BLOCK_BYTES), 0, WAL_BLOCK_BYTES, 0);
   } catch {
-    // The error is ignored here. The code that opens the device next gets the same error, and reports it with a remedy.
+    // This function only waits until the device responds, so it ignores errors. The code that opens the device next gets the same error,
+    // and reports it with a remedy.
   }
 }
 

@@ -56,7 +56,8 @@ export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Rando
     const message = `WAL ${device.description} has ${device.capacityBytes} bytes; at least ${neededBytes} are needed`;
     throw mistake("wal-device-too-small", message);
   }
-  // The reserved blocks between the header and the data area are zeroed too, so that old data there is never mistaken for a fence.
+  // The reserved blocks between the header and the data area are zeroed too. One is set aside for a marker that fences the WAL's writer,
+  // and old data there must never be mistaken for such a marker.
   await device.write(new Uint8Array((DATA_START_BLOCK - 2) * WAL_BLOCK_BYTES), 2 * WAL_BLOCK_BYTES);
   return writeBothHeaders(device, crc32c, {
     walId: randomUuid(random),
@@ -185,8 +186,8 @@ type CommitLimits = Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks" | 
 type ScanLimits = Pick<WalHeader, "maxInFlightBytes" | "maxCommitBlocks">;
 
 /**
- * Returns the size limits for the header of a WAL without a remote replica. They never shrink, because older commits may still be on the
- * device. The WAL raises them again when its first large batch arrives.
+ * Returns the largest commit size and the most bytes in flight, for the header of a WAL without a remote replica. Recovery relies on these
+ * limits. They never shrink, because older commits may still be on the device. The WAL raises them when its first large batch arrives.
  */
 function raiseLimits(header: WalHeader, limits: CommitLimits): ScanLimits {
   return {

@@ -18,17 +18,20 @@ const PIECE_BLOCKS = 128;
 const DISTANCE_BLOCKS = 64;
 const AHEAD_BLOCKS = 512;
 /**
- * Zeros are written ahead only while commits have at most this many blocks. Zeros double the bytes written, which pays only for small
- * commits.
+ * Unused blocks of a new WAL file are filled with zeros in advance only while commits have at most this many blocks. That speeds up later
+ * writes to those blocks but doubles the bytes written, which pays only for small commits.
  */
 const SMALL_COMMIT_BLOCKS = 8;
-/** Zeros are written ahead only after this many small commits in a row, so a WAL that is hardly used gets none. */
+/**
+ * Unused blocks of a new WAL file are filled with zeros in advance, which speeds up small commits. That begins only after this many small
+ * commits in a row, so a WAL that is hardly used is spared the extra writes.
+ */
 const SMALL_COMMITS_IN_A_ROW = 16;
 
 export interface PrewriterOptions {
   readonly device: Pick<WalDevice, "write">;
   readonly header: WalHeader;
-  /** The LSN at which the first pass over the file begins. The default is 0, but a WAL replica may begin later. */
+  /** The LSN of the first block that is ever written to this WAL file. The default is 0, but a WAL replica may begin later. */
   readonly firstLsn?: Lsn;
   readonly onBegun: (bytes: number) => void;
   readonly onSettled: () => void;
@@ -38,7 +41,7 @@ export class Prewriter {
   readonly #options: PrewriterOptions;
   #zeros: Uint8Array | undefined;
   #smallCommits = 0;
-  /** The LSN at which the latest write of zeros ends. */
+  /** The LSN at which the latest write ends that fills unused blocks of the WAL file with zeros. */
   #writtenLsn = 0;
   #piece: { readonly lsn: number; readonly settled: Promise<void> } | undefined;
   #hasFailed = false;
@@ -47,13 +50,17 @@ export class Prewriter {
     this.#options = options;
   }
 
-  /** Whether a commit that ends at `endLsn` could overlap the zeros that are being written. Such a commit must wait for `onSettled`. */
+  /**
+   * Whether a commit that ends at `endLsn` could overlap a running write that fills unused blocks of the WAL file with zeros. Such a commit
+   * must wait until that write has ended, or the zeros could overwrite it.
+   */
   isInTheWay(endLsn: Lsn): boolean {
     return this.#piece !== undefined && endLsn > this.#piece.lsn;
   }
 
   /**
-   * Is called after each commit is submitted, and may start the next write of zeros. Everything that was appended must lie below `headLsn`.
+   * Is called after the write of each commit has begun, and may start to fill further unused blocks of the WAL file with zeros. `headLsn`
+   * is the WAL's append position, so no appended data may lie beyond it.
    */
   noteCommit(blocks: number, headLsn: Lsn): void {
     this.#smallCommits = blocks <= SMALL_COMMIT_BLOCKS ? this.#smallCommits + 1 : 0;
@@ -64,7 +71,7 @@ export class Prewriter {
     if (lsn < endLsn && lsn < headLsn + AHEAD_BLOCKS) this.#write(lsn, endLsn);
   }
 
-  /** Resolves when no zeros are being written. */
+  /** Resolves when no write that fills unused blocks of the WAL file with zeros is in flight. */
   async idle(): Promise<void> {
     await this.#piece?.settled;
   }
@@ -81,8 +88,8 @@ export class Prewriter {
     const settled = device
       .write(zeros, deviceOffsetOf(lsn, header))
       .catch(() => {
-        // A failed write of zeros is harmless, so it only turns the prewriter off. If the device is failing, the writes of commits report
-        // that.
+        // Filling unused blocks with zeros is only an optimization, so a failure just turns it off. If the device is failing, the writes of
+        // commits report that.
         this.#hasFailed = true;
       })
       .then(() => {

@@ -101,8 +101,8 @@ export class ReadWatch {
       this.#lose(`reads fail, and the device now holds ${found} instead of WAL ${header.walId} of epoch ${header.walEpoch}`);
       return;
     }
-    // The header is intact, so only some blocks are bad. The callers report their failed reads and retry them. The header is checked again
-    // for as long as those reads fail and no other read succeeds.
+    // Reads have failed but the WAL's header is intact, so the device is not lost and only some blocks are bad. The callers report their
+    // failed reads and retry them. The header is checked again for as long as those reads fail and no other read succeeds.
     this.#noteReadable();
     this.#failingSinceMs = this.#hasFailedAgain ? clock.monotonicMs() : undefined;
     if (this.#hasFailedAgain) this.#lookLater();

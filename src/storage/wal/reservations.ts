@@ -21,7 +21,8 @@ const MAX_LARGE_BATCHES = 2;
 
 export interface RoomLimits {
   /**
-   * The most blocks that appends and reservations together may take in the memory ring. `deviceBlocks` is the same limit for the device.
+   * The most blocks that appended data and reservations together may take in the WAL's ring buffer. The next method is the same limit for
+   * the device.
    */
   ringBlocks(): number;
   deviceBlocks(): number;
@@ -69,7 +70,8 @@ class RoomReservation implements Reservation {
   }
 
   /**
-   * Gives up the reserved space of one entry. It is called directly before the append, which then takes the blocks that it really needs.
+   * Deducts one entry from this reservation of WAL space, and frees the worst-case space that was held for that entry. It is called
+   * directly before the append, which then takes only the blocks that it really needs.
    */
   spend(payloadBytes: number): void {
     assert(!this.#released, "append under a released reservation");

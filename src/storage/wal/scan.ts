@@ -65,7 +65,8 @@ export interface ScanResult {
   /** The position after the last valid commit. The next commit is appended there. */
   readonly end: WalPosition;
   /**
-   * This LSN is above `end` if the scan saw remains of further commits after the end of the log. Such remains are torn writes or damage.
+   * The LSN up to which the recovery scan saw traces of commits. It is above the end of the valid log if torn writes or damage follow that
+   * end.
    */
   readonly remainsEndLsn: number;
   /** The durable LSN that the last valid commit states. Everything below it may have been acknowledged to producers. */
@@ -80,8 +81,8 @@ type CommitAt = { readonly header: CommitHeader; readonly bytes: Buffer } | { re
 export class WalScanner {
   readonly #options: ScanOptions;
   /**
-   * The blocks that were last read from the device, beginning at `#windowLsn`. The next read frees this buffer, so no view of it may be
-   * kept across a read.
+   * A cache of the blocks that were last read from the device. The first of them has the LSN `#windowLsn`. The next read frees this buffer,
+   * so no view of it may be kept across a read.
    */
   #window: Buffer = Buffer.alloc(0);
   #windowLsn = 0;
@@ -102,7 +103,8 @@ export class WalScanner {
     const gaps: { fromLsn: Lsn; toLsn: Lsn; reason: string }[] = [];
     let position = from;
     let [commitCount, releasedLsn] = [0, 0];
-    // The scan goes around the circular device at most once, because the WAL never overwrites the position at which the scan starts.
+    // The recovery scan goes around the circular device at most once, because the WAL never overwrites records that are not uploaded yet,
+    // and the scan starts at the first of those.
     const lastLsn = Math.min(from.lsn + header.capacityBlocks, endLsn ?? Number.POSITIVE_INFINITY);
     for (;;) {
       const found = await this.#readCommit(position, lastLsn);
@@ -126,21 +128,22 @@ export class WalScanner {
   }
 
   /**
-   * Whether the device holds the history that the metadata log knows, up to the position `committed`. It is false for an old snapshot of
-   * the volume, which ends before that position.
+   * Whether the device really holds this WAL up to `committed`, the position up to which the metadata log says that it was uploaded. It is
+   * false for an old snapshot of the volume, which ends before that position.
    */
   async continues(committed: WalPosition, { commitCount }: ScanResult): Promise<boolean> {
     const { side, claimedBy, walEpoch } = this.#options.header;
     if (committed.lsn === 0 || commitCount > 0) return true;
-    // A remote replica that begins exactly at the committed position cannot have the commit before it, so its header is compared instead.
+    // A remote replica that begins exactly where the uploaded data ends does not hold the last uploaded commit. Its header has that
+    // commit's checksum, so that is compared with the checksum from the metadata log.
     if (side?.first.lsn === committed.lsn && side.first.predecessorChecksum === committed.predecessorChecksum) return true;
     return claimedBy !== undefined && committed.walEpoch <= walEpoch && this.holdsCommitBefore(committed);
   }
 
   /**
-   * Whether the device holds the commit that ends at `position`, with the expected checksum and epoch. The search goes back by the length
-   * of the longest allowed commit. The WAL never overwrites the last commit before the committed position. If that commit is missing, the
-   * device has another history than the metadata log.
+   * Whether the device holds the commit that ends at `position`, with the expected checksum and epoch. It is looked for up to one longest
+   * commit before that position. The WAL never overwrites its last uploaded commit. So if that one is missing, the device does not hold the
+   * WAL that the metadata log describes.
    */
   async holdsCommitBefore(position: WalPosition): Promise<boolean> {
     const { header } = this.#options;
@@ -254,8 +257,8 @@ export class WalScanner {
   }
 
   /**
-   * Returns the first LSN from `lsn` on at which a commit might begin, as far as the blocks in memory show. This cheap test skips nearly
-   * all blocks after the end of the log.
+   * Skips the cached blocks from `lsn` on that cannot be the start of a commit, and returns the LSN of the next block. This one-byte test
+   * rules out nearly all blocks after the end of the log.
    */
   #skipBlank(lsn: number): number {
     const windowEnd = this.#windowLsn + this.#window.length / WAL_BLOCK_BYTES;

@@ -20,7 +20,10 @@ export interface VerifyReport {
   /** A summary of the valid commits in the WAL. It is undefined if the device holds no commit. */
   readonly log:
     | {
-        /** The LSN of the oldest commit of the log that is still on the device. Damaged ranges may lie between it and the end. */
+        /**
+         * The LSN of the WAL's oldest commit that is still on the device. There may be damaged blocks between that commit and the newest
+         * one.
+         */
         readonly firstLsn: number;
         readonly endLsn: number;
         readonly firstEpoch: number;
@@ -81,7 +84,9 @@ export async function verifyWal(options: ScanOptions): Promise<VerifyReport> {
   };
 }
 
-/** Reports damage if the commits of a closed WAL replica stop before the end that its header states. */
+/**
+ * Reports damage if a closed WAL replica lacks its last commits. Its header records the LSN at which it was closed, which they must reach.
+ */
 function findMissingEnd({ side }: WalHeader, last: Run | undefined): VerifiedGap[] {
   if (side?.endLsn === undefined) return [];
   const fromLsn = last?.endLsn ?? side.first.lsn;
@@ -97,8 +102,8 @@ function isNewer(run: Run, other: Run): boolean {
 }
 
 /**
- * Reads all commits, and joins those that follow each other into runs. Only a summary of each run is kept, so a large WAL needs little
- * memory.
+ * Reads all commits on the device, and groups them into unbroken sequences (runs). Only a summary of each sequence is kept, so a large WAL
+ * needs little memory.
  */
 async function collectRuns(options: ScanOptions): Promise<Run[]> {
   const scanner = new WalScanner(options);

@@ -94,13 +94,16 @@ export const WAL_FORMAT_VERSION = 1;
 export const SIDES_HEADER_VERSION = 2;
 export const HEADER_COPIES = 2;
 export const DATA_START_BLOCK = 16;
-/** A device that stores replicas of other brokers' WALs is divided into this many regions. The first region holds the device's own WAL. */
+/** A device that stores replicas of other brokers' WALs is divided into this many parts (regions). The first holds the device's own WAL. */
 export const REGION_COUNT = 4;
 /** A device is too small to be a WAL if its data area would have fewer blocks of 4 KiB than this. */
 export const MIN_CAPACITY_BLOCKS = 64;
 export const COMMIT_HEADER_BYTES = 80;
 export const ENTRY_HEADER_BYTES = 64;
-/** A commit may take at most a quarter of the device. A commit of several batches may also take at most a quarter of the memory ring. */
+/**
+ * A commit may take at most a quarter of the device. A commit of several batches may also take at most a quarter of the WAL's memory
+ * buffer.
+ */
 export const MAX_COMMIT_FRACTION = 4;
 
 const HEADER_MAGIC = "WEIRWAL1";
@@ -126,13 +129,13 @@ export interface WalHeader {
   readonly maxCommitBlocks: number;
   readonly metadataSlot: { readonly slot: number; readonly hash: string } | undefined;
   /**
-   * The size in blocks of each region, if the device is divided to store other brokers' WAL replicas, and 0 if it is not divided. The field
-   * is absent if the WAL has no remote replica.
+   * A device can be divided into equal parts (regions) to store other brokers' WAL replicas. This is the size of each part in blocks, or 0
+   * if the device is not divided. The field is absent if the WAL has no remote replica.
    */
   readonly regionBlocks?: number;
   /**
-   * Only the header of a remote replica has this field. It holds the replica's number and the position of its first commit. `endLsn` is
-   * where the replica ends, once it is closed or fenced.
+   * Only the header of a WAL's remote replica has this field. It holds the replica's sequence number among the replicas of that WAL, and
+   * the position of its first commit. `endLsn` is where the replica ends, once it is closed or fenced.
    */
   readonly side?: { readonly number: number; readonly first: WalPosition; readonly endLsn?: Lsn };
 }
@@ -391,7 +394,9 @@ export function usedBytesOf(bytes: Uint8Array): number {
   return asBuffer(bytes).readUInt32LE(52);
 }
 
-/** Whether a commit that begins at block `place` of the data area ends inside that area, and is no larger than a quarter of it. */
+/**
+ * Whether a commit that begins at block `place` of the device's data area ends inside that area, and takes at most a quarter of the area.
+ */
 export function fitsAt(commit: CommitHeader, place: number, wal: WalHeader): boolean {
   return commit.blockCount <= wal.capacityBlocks / MAX_COMMIT_FRACTION && place + commit.blockCount <= wal.capacityBlocks;
 }
@@ -409,8 +414,8 @@ export function commitChecksumMatches(bytes: Uint8Array, header: CommitHeader, c
 }
 
 /**
- * Writes an entry's header of 64 bytes into `target` at offset `at`. The payload must already follow it, because the header has its
- * checksum.
+ * Writes the 64-byte header of a WAL entry into `target` at offset `at`. The payload must already be in place after the header, because the
+ * header stores the payload's checksum.
  */
 export function encodeEntryHeader(target: Buffer, at: number, entry: EntryFields, payloadBytes: number, crc32c: Crc32c): void {
   assert(entry.kind >= 0 && entry.kind <= 255, "entry kind out of range", entry.kind);

@@ -42,8 +42,8 @@ export interface WalLocation {
   /** The LSN (block number in the WAL) at which the entry's commit begins. */
   readonly lsn: Lsn;
   /**
-   * The commit's position in the memory ring, in blocks. Positions keep rising when the ring wraps. -1 means that only the device has the
-   * commit.
+   * The commit's position in the WAL's in-memory ring buffer, in blocks. Positions keep rising when the buffer wraps. -1 means that only
+   * the device has the commit.
    */
   readonly ringBlock: number;
   /** The payload's byte offset within its commit. The entry's header lies directly before the payload. */
@@ -88,16 +88,20 @@ export interface DamageReport {
   /** The LSN ranges [fromLsn, toLsn) in which no valid commit could be read. The scan continued after each range. */
   readonly gaps: readonly { readonly fromLsn: Lsn; readonly toLsn: Lsn; readonly reason: string }[];
   /**
-   * The partitions that are known to have lost entries in a gap. For example, a partition ends at offset 99 before the gap and continues at
-   * offset 120 after it. A partition that is not listed may have lost entries too, if its last entries were in the gap.
+   * The partitions that are known to have lost records in a damaged part of the WAL. For example, a partition ends at offset 99 before the
+   * damage and continues at offset 120 after it. A partition that is not listed may have lost records too, if its last ones were in that
+   * part.
    */
   readonly streams: readonly { readonly stream: StreamId; readonly expectedOffset: number; readonly foundOffset: number }[];
 }
 
 export interface WalCut {
-  /** The LSN directly after everything that was appended before the call of `Wal.cut`. */
+  /** The LSN that divides the WAL at the moment of the call of `Wal.cut`: all earlier appends lie below it, and no later one does. */
   readonly lsn: Lsn;
-  /** Resolves with the WAL position of the cut, once everything before it is durable. Rejects with a Trouble if the WAL fails. */
+  /**
+   * Resolves once everything that was appended before the call of `Wal.cut` is durable, with the WAL position directly after that data.
+   * Rejects with a Trouble if the WAL fails.
+   */
   readonly durable: Promise<WalPosition>;
 }
 
@@ -190,8 +194,8 @@ export interface Wal {
   isInRing(location: WalLocation): boolean;
 
   /**
-   * The memory of the ring buffer, for background jobs that copy payloads out of it. Appends may overwrite a payload meanwhile, so a copy
-   * is valid only if `isInRing` is still true after it.
+   * The memory of the WAL's ring buffer, for background jobs that copy payloads out of it. Appends may overwrite a payload meanwhile, so a
+   * job must check after its copy that the payload is still in the buffer (`isInRing`).
    */
   readonly ringMemory: Uint8Array;
 
@@ -247,7 +251,9 @@ export interface OpenWalOptions {
   readonly device: WalDevice;
   /** The memory for the WAL's ring buffer. Its length is a multiple of WAL_BLOCK_BYTES, and a real device needs it page-aligned. */
   readonly ring: Uint8Array;
-  /** Is passed to `MemoryRing`, which calls it to have the pages of a part of the ring mapped before their first use. */
+  /**
+   * Has the kernel map the memory pages of a part of the WAL's ring buffer before their first use, so that appends cause no page faults.
+   */
   readonly populateRing?: ((part: Uint8Array) => void) | undefined;
   readonly crc32c: Crc32c;
   readonly clock: Clock;
@@ -274,13 +280,13 @@ export interface OpenWalOptions {
   /** The most writes that may be in flight to the device at once. The default is 4. */
   readonly writeDepth?: number;
   /**
-   * Batches are grouped into one commit up to this size. The default is LARGE_BATCH_BYTES. The size is capped at a quarter of the memory
-   * ring and a quarter of the device.
+   * Record batches are grouped into one commit up to this size. The default is 4 MiB (LARGE_BATCH_BYTES). The size is capped at a quarter
+   * of the WAL's memory buffer and a quarter of the device.
    */
   readonly maxCommitBytes?: number;
   /**
-   * A batch above `maxCommitBytes` gets a commit of its own, up to this size. The size is capped at a third of the memory ring and a
-   * quarter of the device. By default such batches are rejected.
+   * A record batch that is too large to share a commit gets a commit of its own, up to this size. The size is capped at a third of the
+   * WAL's memory buffer and a quarter of the device. By default such batches are rejected.
    */
   readonly largestCommitBytes?: number;
   /**
@@ -304,8 +310,8 @@ export interface OpenWalOptions {
   /** How long failing writes are retried before the WAL fails. The default is 30 s, or MIRROR_DEVICE_LIMIT_MS for a mirrored WAL. */
   readonly failAfterMs?: number;
   /**
-   * Fills ring memory with 0xDB before it is reused. Tests and the simulator set this, to expose code that keeps a view of the ring too
-   * long.
+   * Fills each part of the WAL's ring buffer with 0xDB before that part is reused. Tests and the simulator set this, to expose code that
+   * still reads the old bytes.
    */
   readonly poisonReused?: boolean;
 }

@@ -48,7 +48,7 @@ function viewRegion(device: WalDevice, index: number, capacityBytes: number): Re
   };
 }
 
-/** The size of the region that a replica of this WAL needs. */
+/** Returns how many bytes of another broker's device a replica of this WAL needs. */
 export function getReplicaBytes({ dataStartBlock, capacityBlocks }: WalHeader): number {
   return (dataStartBlock + capacityBlocks) * WAL_BLOCK_BYTES;
 }

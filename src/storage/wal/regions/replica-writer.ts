@@ -21,7 +21,10 @@ import type { ReplicaHeader } from "./regions.ts";
 /** The most device writes that one WAL replica has in flight. Commits that arrive meanwhile share the next write, which saves IOPS. */
 export const REPLICA_WRITE_DEPTH = 2;
 export const REPLICA_MEMORY_BYTES = 8 * 1024 * 1024;
-/** The buffer is divided into four pieces, so that two can be written to the device while two more arrive from the network. */
+/**
+ * One device write takes at most a quarter of the receive buffer, so two writes can run while the bytes for two more arrive from the
+ * network.
+ */
 const PIECES_IN_MEMORY = 4;
 
 export interface ReplicaWriterOptions {
@@ -47,7 +50,7 @@ interface Piece {
   readonly lsn: number;
   readonly memoryAt: number;
   blocks: number;
-  /** The end LSN of the last commit that is completely written once this piece and all earlier pieces are. */
+  /** The end LSN of the last commit that is completely on the device once this write and all earlier writes have finished. */
   completeLsn: Lsn;
   state: "waiting" | "writing" | "durable";
 }
@@ -65,13 +68,13 @@ export class ReplicaWriter {
   readonly #options: ReplicaWriterOptions;
   readonly #pieceBytes: number;
   readonly #prewriter: Prewriter | undefined;
-  /** The device writes (pieces) that still occupy the buffer, in LSN order. */
+  /** The waiting, running and finished device writes whose bytes still occupy the receive buffer, in LSN order. */
   readonly #pieces: Piece[] = [];
   readonly #writes = new Set<Promise<void>>();
   #arriving: Arriving | undefined;
   /**
-   * `#headAt` is where the next byte goes in the buffer. `#usedBytes` counts the occupied bytes, and `#looseBytes` those of them that are
-   * not assigned to a device write yet.
+   * `#headAt` is the offset in the receive buffer at which the next byte is stored. `#usedBytes` counts the buffer's occupied bytes, and
+   * `#looseBytes` those of them that are not assigned to a device write yet.
    */
   #headAt = 0;
   #usedBytes = 0;
@@ -199,7 +202,8 @@ export class ReplicaWriter {
   }
 
   /**
-   * Assigns the newly received bytes to a device write (a piece). They extend the last waiting write if they are adjacent to it and fit.
+   * Assigns the newly received bytes to a device write. They join the last write that has not started yet, if they directly follow its
+   * bytes and it stays within its size limit.
    */
   #cutPiece(commit: Arriving): void {
     const { header, memory } = this.#options;

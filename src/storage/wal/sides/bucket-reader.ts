@@ -93,8 +93,9 @@ export class BucketReader {
   }
 
   /**
-   * Finds out what the key for `lsn` holds. `listedBytes` is the object's size if a listing has shown it. The whole object is read and
-   * cached if the cache has room. Otherwise only the head of a listed object is read.
+   * Finds out whether the WAL object at `lsn` has commits, is missing, is damaged, or is an empty object that fences the old broker.
+   * `listedBytes` is the object's size if a listing has shown it. If that size does not fit into the cache, only the object's header is
+   * read.
    */
   async find(lsn: number, listedBytes: number | undefined): Promise<FoundObject> {
     if (listedBytes === 0) return "fence";

@@ -61,11 +61,13 @@ export class BucketSeal {
   readonly #header: WalHeader;
   readonly #options: BucketReaderOptions;
   readonly #reader: BucketReader;
-  /** What was found at each key, by LSN. An object never changes, so what was read before the failover began is still valid. */
+  /**
+   * What was found at each object key of the WAL replica, by LSN. An object never changes, so one that was prefetched before the failover
+   * began need not be read again.
+   */
   readonly #found = new Map<number, Promise<FoundObject>>();
   #isReadingAhead = false;
 
-  /** `header` is the WAL replica's header, as `readSideHeader` returns it. */
   constructor(place: BucketSidePlace, header: WalHeader, options: BucketReaderOptions) {
     this.#place = place;
     this.#header = header;
@@ -96,13 +98,14 @@ export class BucketSeal {
   async seal(from: WalPosition): Promise<SealedSide> {
     const { store, walId, sideNumber } = this.#place;
     const { objects, endLsn } = await this.#followKeys(from.lsn);
-    // The scan reads by device offset, and offsets wrap around. Each offset maps to the one LSN that is less than the WAL's capacity above
-    // `from`.
+    // Recovery reads by device offset, but the objects are addressed by LSN. The device is circular, so many LSNs share one offset. Each
+    // offset is mapped to the first such LSN at or after the start of the recovery.
     const [lapBytes, fromOffset] = [this.#header.capacityBlocks * WAL_BLOCK_BYTES, deviceOffsetOf(from.lsn, this.#header)];
     const read = (offset: number, lengthBytes: number): Promise<Uint8Array> =>
       this.#reader.read(objects, from.lsn * WAL_BLOCK_BYTES + ((offset - fromOffset + lapBytes) % lapBytes), lengthBytes);
     const description = `${sidePrefix(walId, sideNumber)} in ${store.description}`;
-    // Any number of objects may be missing, so the scan must search up to the replica's end for commits beyond a gap.
+    // Recovery searches beyond a gap in the WAL only as far as this header field says. Any number of objects may be missing from the
+    // bucket, so the field is set to reach the replica's end.
     const maxInFlightBytes = (endLsn - from.lsn) * WAL_BLOCK_BYTES;
     const shown = { ...this.#header, maxInFlightBytes, side: { number: sideNumber, first: from, endLsn: endLsn as Lsn } };
     return new SealedSide({ description, read, close: async () => this.close() }, shown, this.#options.crc32c);
@@ -113,7 +116,10 @@ export class BucketSeal {
     this.#reader.close();
   }
 
-  /** Follows the chain of objects, and fences its end. Returns the objects before the final fence, and the LSN of that fence. */
+  /**
+   * Follows the replica's objects, each of which names the next key, and creates an empty object (the fence) after the last one to block
+   * the old broker's next PUT. Returns the objects before that fence, and the LSN of the fence.
+   */
   async #followKeys(fromLsn: number): Promise<{ objects: readonly SideObject[]; endLsn: number }> {
     const objects: SideObject[] = [];
     await this.#readListed(fromLsn);
@@ -138,12 +144,12 @@ export class BucketSeal {
     for (let attempt = 1; found === undefined || found === "missing"; attempt++) {
       if (attempt > MAX_FENCE_ATTEMPTS)
         throw new Trouble({ code: "store-conflict", message: `${key} can be neither created nor read`, retryable: true });
-      // If the response to this PUT is lost, the retry finds that the key exists. The read below then sees the fence, and it does not
-      // matter who created it.
+      // This PUT creates the empty object that fences the old broker. If its response is lost, the retry finds that the key exists. The key
+      // is then read, and an empty object counts as success whoever created it.
       const { outcome } = await this.#reader.ask((options) => store.createOnce(key, FENCE, options));
       if (outcome === "created") return "fence";
-      // The key exists, so the old broker may still be writing. Following it key by key takes two requests for each object, which may be
-      // too slow to catch up. So the later objects are prefetched in parallel.
+      // The key that was to be fenced exists already, so the old broker may still be writing. Trying its keys one by one takes two requests
+      // each, which may be too slow to overtake that broker. So its later objects are listed and prefetched in parallel.
       this.readAhead(lsn + 1);
       found = await this.#reader.find(lsn, undefined);
     }

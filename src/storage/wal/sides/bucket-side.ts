@@ -24,11 +24,14 @@ import { CLUSTER_STORE, describeSide, type SideCommit, type SideListing, type Wa
 export interface SidePace {
   /** The usual time between the PUTs of two WAL objects. */
   readonly intervalMs: number;
-  /** When this many bytes wait, they are sent before the interval has ended. The default is the size of a full object, 4 MiB. */
+  /**
+   * When this many bytes of commits wait, they are sent to the bucket before the next PUT is due. The default is the size of a full object,
+   * 4 MiB.
+   */
   readonly sendBytes?: number;
   /**
-   * If true, the interval between PUTs is kept on average and not each time. Timers count whole milliseconds, which would otherwise make a
-   * short interval a fifth longer.
+   * If true, the configured interval between PUTs is met on average: a PUT that is slightly late shortens the next interval. Timers fire
+   * only on whole milliseconds, which would otherwise make a short interval a fifth longer.
    */
   readonly keepsRate?: boolean;
 }
@@ -46,8 +49,8 @@ export interface BucketSideOptions extends BucketWriterOptions, SidePace {
   /** Whether this broker still holds its lease. No new WAL object is sent while this returns false. */
   readonly hasLease: () => boolean;
   /**
-   * Returns true if a failover may be fencing this broker. Objects are then sent no faster than `DOUBTED_PACE`, so that the failover can
-   * catch up.
+   * Returns true if a failover may be trying to fence this broker, by creating the broker's next object key first. Objects are then sent
+   * only every 50 ms or when full (`DOUBTED_PACE`), so that the failover can win that race.
    */
   readonly mayBeTakenOver?: () => boolean;
   readonly crc32c: Crc32c;
@@ -56,11 +59,14 @@ export interface BucketSideOptions extends BucketWriterOptions, SidePace {
 const OBJECT_BYTES = 4 * 1024 * 1024;
 const DOUBTED_PACE = { intervalMs: 50, sendBytes: OBJECT_BYTES };
 const MAX_OPEN_OBJECTS = 16;
-/** The WAL closes its open commit when the send interval ends. The PUT waits this much longer, so that it includes that commit. */
+/**
+ * The WAL keeps collecting appends in one commit until the next PUT is due. The PUT waits this much longer, so that it includes that
+ * commit.
+ */
 const WAIT_FOR_OPEN_COMMIT_MS = 2;
 /**
- * With `keepsRate`, an object may be sent up to `early` ms before its time. If it is up to `late` ms late, the next interval is shorter by
- * that much.
+ * The timer tolerance if the interval between PUTs is to be met on average (`keepsRate`). A PUT may be sent up to `early` ms before it is
+ * due. If it is up to `late` ms late, the next interval is shorter by that much.
  */
 const SLACK_MS = { early: 0.5, late: 1 };
 const LEASE_CHECK_MS = 50;
@@ -77,14 +83,17 @@ export class BucketSide implements WalSide {
   readonly #writer: BucketWriter;
   readonly #trimmer: BucketTrimmer;
   readonly #pool: BufferPool;
-  /** The LSNs at which an upload may end, and which the sent objects have not reached yet. A new object must begin at each of them. */
+  /**
+   * The LSNs ahead at which an upload of the WAL to segment objects may end. Recovery may later start at any of them, so a new WAL object
+   * must begin at each.
+   */
   readonly #cuts = new Set<Lsn>();
   readonly #waiting: Waiting[] = [];
   #headerWatch: HeaderWatch | undefined;
   #onFailed: ((trouble: Trouble) => void) | undefined;
   #waitingBytes = 0;
   #openObjects = 0;
-  /** In the current interval, an object is sent early once this many bytes wait. */
+  /** Once this many bytes of commits wait, they are sent to the bucket without waiting until the next PUT is due. */
   #sendBytes: number;
   #intervalEndMs = Number.NEGATIVE_INFINITY;
   #timer: TimerHandle | undefined;

@@ -45,7 +45,7 @@ export class BucketTrimmer {
   /** Keys that the last trim deleted and the next trim deletes again, because a late duplicate PUT may have recreated them. */
   #repeated: readonly string[] = [];
   #trimmedLsn = 0;
-  /** The pause before failed deletions are retried. It is undefined if no retry is needed. */
+  /** How long to wait before failed deletions of WAL objects are retried. It is undefined if no retry is needed. */
   #retryPauseMs: number | undefined;
   #reportedMs = Number.NEGATIVE_INFINITY;
 

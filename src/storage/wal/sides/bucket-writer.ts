@@ -88,8 +88,8 @@ export class BucketWriter {
   readonly #hedgeTimes = new HedgeTimes();
   readonly #letStoreCool: (() => void) | undefined;
   /**
-   * The budget for duplicate (hedged) PUTs. Each object adds 1, and a hedge costs OBJECTS_PER_HEDGE. The budget starts with enough for one
-   * hedge.
+   * The budget that limits duplicate (hedged) PUTs to one in ten objects. Each object adds 1, and a duplicate costs 10 (OBJECTS_PER_HEDGE).
+   * The budget starts with enough for one duplicate.
    */
   #hedgeCredit = OBJECTS_PER_HEDGE;
   #noHedgeUntilMs = Number.NEGATIVE_INFINITY;
@@ -97,7 +97,7 @@ export class BucketWriter {
   #usualMs = 0;
   #closedBy: Trouble | undefined;
 
-  /** `side` is the name of the WAL replica in log and error messages. */
+  /** The first argument is the name of the WAL replica in log and error messages. */
   constructor(side: string, options: BucketWriterOptions) {
     this.#options = options;
     this.#side = side;

@@ -14,7 +14,7 @@ import type { Logger } from "../../../telemetry/telemetry.ts";
 
 export interface HeaderWatchOptions extends PeriodicOptions {
   readonly store: ObjectStore;
-  /** The key of the replica's header object, which must exist already. `bytes` is its content. */
+  /** The key of the object that holds the WAL replica's header. The object must exist already, and `bytes` is its content. */
   readonly key: string;
   readonly bytes: Uint8Array;
   /** The LSN of the WAL replica's first commit. */
@@ -49,7 +49,10 @@ export class HeaderWatch {
   #checkedMs = Number.NEGATIVE_INFINITY;
   /** True if the header object needs a check, because a WAL object was created since the last check began or because that check failed. */
   #isDue = false;
-  /** While the header object is missing, the bucket may also have lost any object below this LSN. */
+  /**
+   * The LSN up to which objects had been sent when the WAL replica's header object was found missing. The bucket may have lost any of those
+   * objects too. It is undefined while the header is not known to be missing.
+   */
   #lostBelowLsn: number | undefined;
 
   constructor(options: HeaderWatchOptions) {

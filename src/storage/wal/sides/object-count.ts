@@ -4,8 +4,8 @@
  */
 
 /**
- * Counts PUTs by a simple model. The first commit after a pause is sent at once. Later commits share a PUT until the interval ends or the
- * object is full.
+ * Estimates how many PUTs a WAL would need if it were replicated to a bucket. The first commit after an idle time gets a PUT at once. Later
+ * commits share one PUT until `intervalMs` has passed or they total `sendBytes`.
  */
 export class WalObjectCount {
   puts = 0;

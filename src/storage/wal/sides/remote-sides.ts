@@ -85,7 +85,10 @@ export class RemoteSides {
   readonly #inRing: RingCommits | undefined;
   /** The LSNs at which uploads that are not committed yet will end, in rising order. A new replica must be told about them. */
   readonly #cuts = new Set<Lsn>();
-  /** One callback for each unfinished call of `confirm`. They repeat their fencing check when a switch of replicas ends. */
+  /**
+   * One callback for each caller that waits for proof that this broker is not fenced. The callbacks repeat the check when a switch to
+   * another replica ends.
+   */
   readonly #confirmations = new Set<() => void>();
   #listed: SideFeed;
   #change: Change | undefined;
@@ -172,8 +175,8 @@ export class RemoteSides {
   }
 
   /**
-   * Records that the metadata log has certainly committed the upload up to `position`. The replicas are then trimmed, and `onTrimmed` is
-   * called. Both wait while a new replica is being filled, because that copy still needs the data.
+   * Records that the WAL up to `position` is uploaded to segment objects, and that the metadata log has certainly committed that upload.
+   * The remote replica and the local WAL may then discard that data. They keep it for as long as the WAL is being copied to a new replica.
    */
   trim(position: WalPosition): void {
     if (position.lsn <= this.#committed.lsn) return;
@@ -183,10 +186,11 @@ export class RemoteSides {
   }
 
   /**
-   * Switches the WAL to the replica `side`. Resolves with undefined on success. Otherwise it resolves with the reason, `side` is closed,
-   * and the metadata log will never list it.
+   * Switches the WAL to the new remote replica `side`. Resolves with undefined on success. Otherwise it resolves with the reason, the new
+   * replica is closed, and the metadata log will never list it.
    *
-   * If `propose` rejects, this call rejects too. The log may then list either replica, so acknowledgements wait for both from then on.
+   * `propose` asks the metadata log to list the new replica. If it rejects, this call rejects too. The log may then list either replica, so
+   * acknowledgements wait for both from then on.
    *
    * The switch is given up if acknowledgements would pause for more than about `longestPauseMs` while the new replica catches up.
    */
@@ -260,7 +264,10 @@ export class RemoteSides {
     for (const ask of this.#confirmations) ask();
   }
 
-  /** The new replica of a running switch, once acknowledgements wait for it too. It is undefined before that step. */
+  /**
+   * While the WAL switches replicas, this is the new replica, from the moment at which acknowledgements wait for it too. Otherwise it is
+   * undefined.
+   */
   get #joined(): SideFeed | undefined {
     return this.#change?.step === "copying" ? undefined : this.#change?.to;
   }
@@ -276,14 +283,15 @@ export class RemoteSides {
     const { to } = change;
     const { clock } = this.#options;
     const begun = to.begin({ ...this.#options.header, side: { number: to.side.listing.number, first: this.#committed } });
-    // The new replica must know where the pending uploads end. Recovery may start at any of those LSNs, so no object in a bucket may cross
-    // one.
+    // The new replica is told the LSNs at which the pending uploads to segment objects end. Recovery may start at any of those LSNs, so a
+    // replica in a bucket must begin a new object at each.
     for (const cut of this.#cuts) to.side.noteCut(cut);
     await begun;
-    // The copy runs in rounds. Each round copies what was acknowledged during the previous one, until little is left or the backlog stops
-    // shrinking.
+    // The WAL is copied to the new replica in rounds. Each round copies what was acknowledged during the previous one. That ends when the
+    // backlog is small enough for acknowledgements to wait for it, or stops shrinking.
     let [leftBlocks, leftBeforeBlocks] = [this.#releasedLsn - to.sentLsn, Infinity];
-    // The duration of the last round estimates how long acknowledgements will pause while the rest is copied.
+    // The duration of the last round of copying to the new replica. It estimates how long acknowledgements will pause while the rest is
+    // copied.
     let roundMs = Infinity;
     while ((leftBlocks > JOIN_WITHIN_BLOCKS || roundMs > longestPauseMs) && leftBlocks < leftBeforeBlocks) {
       const beganMs = clock.monotonicMs();
@@ -307,7 +315,8 @@ export class RemoteSides {
   async #copy(to: SideFeed, untilLsn: Lsn): Promise<void> {
     while (to.sentLsn < untilLsn) {
       await to.until(() => to.sentLsn - to.durableLsn < COPY_WINDOW_BLOCKS);
-      // If the new replica has failed, the switch is over and the WAL may be trimmed again. The commits to copy may then be gone.
+      // Copying stops if the new replica has failed. The WAL then no longer keeps old commits for that replica, so they may be overwritten
+      // already.
       if (to.failure !== undefined) return;
       const commits = this.#inRing?.read(to.sentLsn, untilLsn) ?? (await readCommits(this.#options, to.sentLsn, untilLsn));
       for (const commit of commits) to.write(commit);
@@ -342,8 +351,8 @@ export class RemoteSides {
   }
 
   /**
-   * Asks each replica that the metadata log may list whether this broker is still unfenced. Returns false if one has failed and must be
-   * replaced first.
+   * Asks the current remote replica whether a failover has fenced this broker. During a switch, the new replica is asked too if the
+   * metadata log may list it already. Returns false if a replica has failed and must be replaced first.
    */
   async #confirmOnce(): Promise<boolean> {
     const feeds = this.#change?.step === "proposed" ? [this.#listed, this.#change.to] : [this.#listed];

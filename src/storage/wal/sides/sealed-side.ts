@@ -7,7 +7,10 @@ import type { Crc32c } from "../../../base/crc32c.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
 import { encodeHeader, HEADER_COPIES, type WalHeader } from "../wal-format.ts";
 
-/** Gives read access to the commits of a WAL replica, at the same offsets that they have on the original broker's device. */
+/**
+ * Gives read access to the commits of a WAL replica. Reads use the byte offsets that the commits have on the device of the broker that
+ * wrote the WAL.
+ */
 export type SideContent = Pick<WalDevice, "description" | "read" | "close">;
 
 export class SealedSide implements WalDevice {

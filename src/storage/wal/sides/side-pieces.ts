@@ -15,7 +15,7 @@ export interface Stretch {
 
 /** A readable range of WAL blocks. It never crosses the end of the device's data area, where the WAL wraps around. */
 export interface SidePiece extends Stretch {
-  /** Reads bytes into a new buffer that belongs to the caller. `at` counts from the start of the piece. */
+  /** Reads bytes into a new buffer that belongs to the caller. `at` is a byte offset from the start of this range of WAL blocks. */
   read(at: number, lengthBytes: number): Promise<Uint8Array>;
 }
 
@@ -30,7 +30,10 @@ export function cutStretch({ fromLsn, toLsn }: Stretch, { capacityBlocks }: WalH
   return stretches;
 }
 
-/** Presents the pieces as one readable WAL replica. Closing that replica does not close the sources of the pieces. */
+/**
+ * Presents block ranges that are stored in different places as one readable WAL replica. Closing the result does not close the devices or
+ * buckets that the ranges are read from.
+ */
 export function joinPieces(description: string, header: WalHeader, pieces: readonly SidePiece[]): SideContent {
   const read = async (offset: number, lengthBytes: number): Promise<Uint8Array> => {
     const target = new Uint8Array(lengthBytes);

@@ -73,14 +73,14 @@ export function getToldEndLsn({ side, scan }: SideSurvey): number {
 
 /**
  * Combines the scanned replicas into one WAL. Each commit comes from the first replica that has it intact. A commit that is intact on none
- * counts as damage, up to the end of the longest replica. All `surveys` must have been scanned from `from` on. Rejects with a Trouble if a
- * replica cannot be read.
+ * counts as damage, up to the end of the longest replica. The scans of all replicas must have started at the same position, `from`. Rejects
+ * with a Trouble if a replica cannot be read.
  */
 export async function combineSides(surveys: readonly SideSurvey[], from: WalPosition, tools: SurveyTools): Promise<SealedSide> {
   const all = [...surveys];
   let end = findLongest(all).scan.end;
-  // One replica's scan may have stopped at a broken commit that another replica has intact. The first replica may have more commits after
-  // it, so it is scanned again from the longest end so far.
+  // The scan of replica A may have stopped at a broken commit that replica B has intact. A may still have later commits that B lacks, so A
+  // is scanned again from the furthest LSN that any scan has reached.
   for (let isGrowing = true; isGrowing; isGrowing = end !== findLongest(all).scan.end) {
     end = findLongest(all).scan.end;
     for (const { side, scan } of surveys) {
@@ -90,7 +90,8 @@ export async function combineSides(surveys: readonly SideSurvey[], from: WalPosi
   const endLsn = Math.max(...all.map(getToldEndLsn)) as Lsn;
   const { header } = surveys.map(({ side }) => side).reduce((best, side) => (side.header.walEpoch > best.header.walEpoch ? side : best));
   const description = surveys.map(({ side }) => side.device.description).join(" and ");
-  // A damaged range can have any length here, so the scan must search up to the WAL's end for commits beyond a gap.
+  // Recovery searches beyond a damaged commit only as far as `maxInFlightBytes` says. Damage in the combined replicas can have any length,
+  // so that field is set to reach the WAL's end.
   const shown = { ...header, maxInFlightBytes: (endLsn - from.lsn) * WAL_BLOCK_BYTES, side: { number: 1, first: from, endLsn } };
   return new SealedSide(joinPieces(description, header, choosePieces(all, from.lsn, header)), shown, tools.crc32c);
 }

@@ -24,8 +24,8 @@ export function noteWalEnd(store: ObjectStore, walId: string, { position, isKnow
 }
 
 /**
- * Lists the positions at which recoveries have ended this WAL, lowest first. At the same LSN, an assumed end comes before a known one.
- * Rejects with a Trouble if the bucket cannot be listed.
+ * Lists the positions that past recoveries took as the end of this WAL, lowest first. An end is only "assumed" if the recovery could not
+ * read a replica that may be longer. At the same LSN, such an end is listed first. Rejects with a Trouble if the bucket cannot be listed.
  */
 export async function listWalEnds(store: ObjectStore, walId: string): Promise<readonly WalEnd[]> {
   const ends: WalEnd[] = [];

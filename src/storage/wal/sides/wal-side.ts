@@ -6,7 +6,9 @@ import type { Trouble } from "../../../base/trouble.ts";
 import type { Lsn } from "../../types.ts";
 import type { WalHeader } from "../wal-format.ts";
 
-/** The value of `SidePlace.store` that stands for the cluster's own bucket and prefix, as set in `object.store`. */
+/**
+ * Where a WAL replica's location names a bucket, this value stands for the cluster's own bucket and prefix (the setting `object.store`).
+ */
 export const CLUSTER_STORE = "";
 
 export type SidePlace =
@@ -38,14 +40,17 @@ export interface SideCommit {
 /** The error code for a write to a WAL replica that a failover has fenced. That replica never accepts a write from the old broker again. */
 export const SIDE_SEALED = "wal-side-sealed";
 
-/** A write no longer counts as sending when none of its bytes has moved for this long. */
+/** A write to a remote WAL replica counts as still being transmitted until none of its bytes has been sent for this long. */
 export const SENDING_PAUSE_MS = 100;
 
 export interface WalSide {
   readonly listing: SideListing;
   /** The name of the WAL replica in log messages, for example "WAL replica 2 on broker 3". */
   readonly description: string;
-  /** How long the replica may delay a commit to group it with later ones. It is absent if commits are always sent at once. */
+  /**
+   * How long the remote WAL replica may delay a commit, to send it together with later ones. It is absent if commits are always sent at
+   * once.
+   */
   readonly intervalMs?: number;
   /**
    * For how long no byte of the oldest unfinished write has moved. It is Infinity if there is no such write, and absent if the replica

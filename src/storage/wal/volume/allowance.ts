@@ -10,7 +10,10 @@ export const OPERATION_BYTES = 256 * 1024;
 /** The rate limiter allows a burst of this many milliseconds' worth of bytes, so that a timer that fires late costs no throughput. */
 const BYTES_BURST_MS = 5;
 const OPERATIONS_BURST_MS = 10;
-/** A burst of this many operations always passes at once. That covers the writes of one transaction, which follow each other closely. */
+/**
+ * The rate limiter lets a burst of this many device operations pass without delay. That covers the WAL writes of one Kafka transaction,
+ * which follow each other closely.
+ */
 const BURST_OPERATIONS = 8;
 
 /** A volume's rates, in operations a second and bytes a second. Infinity means no limit. */
@@ -34,8 +37,8 @@ export class Allowance {
   #bytesPaidMs = 0;
 
   /**
-   * Some operations are charged without having waited for their turn. `longestWaitMs` caps the delay that they can cause for later
-   * operations.
+   * `longestWaitMs` caps the wait that this rate limiter imposes. Without the cap, operations that are charged but never wait could build
+   * up an unlimited delay for the others.
    */
   constructor(longestWaitMs: number) {
     this.#longestWaitMs = longestWaitMs;

@@ -11,16 +11,20 @@ import type { Throttling } from "./throttle-detector.ts";
 export const TRIAL_MS = 4_000;
 /** Two measured rates count as the same volume limit if they differ by at most this share. */
 const SAME_LIMIT_SHARE = 0.1;
-/** Slowing down counts as having helped if the time in write stalls falls below this share of what it was before. */
+/**
+ * To test a suspected volume limit, the broker slows down. That counts as having helped if the time in write stalls falls below this share
+ * of what it was before.
+ */
 const HELPED_SHARE = 0.5;
 /**
- * A volume that throttles by queueing improves less when the broker slows down, because writes still wait behind reads. So it gets a milder
- * `helpedShare`. That applies only if its stalls were measured within `mostSpanMs`, as is typical for a queue's short stalls.
+ * A suspected volume limit is tested by slowing down, which must reduce the time in write stalls. A volume that throttles by queueing
+ * improves less, because writes still wait behind reads. Its stall time need only fall below 75% (`helpedShare`) of what it was. That
+ * applies only if its stalls were measured within 1 s (`mostSpanMs`), as is typical for a queue's short stalls.
  */
 const QUEUE = { helpedShare: 0.75, mostSpanMs: 1_000 };
 /**
- * A limit is confirmed only if the stalls return soon after the broker stops slowing down. "Soon" is twice the time that measuring the
- * stalls took, plus this margin.
+ * A suspected volume limit is tested by slowing down. It is confirmed only if write stalls return soon after the slowdown ends. "Soon" is
+ * twice the time that measuring the stalls took, plus this margin.
  */
 const RETURN_MS = 500;
 
@@ -32,12 +36,14 @@ export class LimitTrial {
   readonly rate: number;
   #isPacing = true;
   #pacedUntilMs: number;
-  /** If writes still stall for this share of the time while the broker slows down, slowing down has not helped. */
+  /**
+   * To test a suspected volume limit, the broker slows down. If writes then still stall for this share of the time, that has not helped.
+   */
   readonly #uselessShare: number;
   #stalledMs = 0;
   /**
-   * For how long the load has been near the suspected limit since the broker stopped slowing down. Only that time counts, because a lower
-   * load cannot reveal the limit.
+   * A suspected volume limit is tested by slowing down and then letting the load through again. This is how long the load has been near
+   * that limit since the slowdown ended. A lower load cannot reveal the limit, so its time is not counted.
    */
   #loadedMs = 0;
 
@@ -55,19 +61,23 @@ export class LimitTrial {
     if (this.#isPacing) this.#stalledMs += lengthMs;
   }
 
-  /** Advances the trial. `loadedMs` is how long the load was near the suspected limit since the last call. */
+  /**
+   * Advances the test of a suspected volume limit, in which the broker first slows down and then lets the load through again. `loadedMs` is
+   * how long the load was near that limit since the last call.
+   */
   review(nowMs: number, loadedMs: number): void {
     if (!this.#isPacing) this.#loadedMs += loadedMs;
     else if (nowMs >= this.#pacedUntilMs) this.#endPacing(nowMs);
   }
 
   /**
-   * Decides whether new throttling at the rate `delivered` confirms the suspected limit. The result is "paced" if the broker was slowing
-   * itself down during the measurement, which then proves nothing.
+   * Decides whether new throttling confirms the suspected limit of the volume. `delivered` is the rate that the volume reached while it
+   * throttled. The result is "paced" if the broker was slowing itself down during the measurement, which then proves nothing.
    */
   judge(nowMs: number, delivered: number, { spanMs, stalledShare }: Throttling): "paced" | "confirmed" | "unconfirmed" {
     const isSame = isSameLimit(delivered, this.rate);
-    // The volume stalls about as much at a lower rate, so a rate limit is not the cause. The broker stops slowing down.
+    // Writes stall about as much although the broker has slowed down, so a rate limit of the volume is not the cause. The slowdown ends
+    // early.
     if (this.#isPacing && stalledShare >= this.#uselessShare && !isSame && delivered < this.rate) {
       this.#stalledMs = Number.POSITIVE_INFINITY;
       this.#endPacing(nowMs);

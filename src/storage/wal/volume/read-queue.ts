@@ -8,7 +8,10 @@ import type { ReadPurpose } from "../wal.ts";
 import { Allowance, type Rates } from "./allowance.ts";
 
 const PURPOSES: readonly ReadPurpose[] = ["upload", "catch-up"];
-/** The longest time for which one read can use up a reserved read rate. Only the read of a very large batch reaches this cap. */
+/**
+ * Reads have a small guaranteed share of the volume's rate. One read uses up that share for at most this long. Only the read of a very
+ * large batch reaches this cap.
+ */
 const LONGEST_WAIT_MS = 1_000;
 
 interface WaitingRead {
@@ -47,7 +50,7 @@ export class ReadQueue {
     });
   }
 
-  /** Lets all waiting and all future reads begin at once. */
+  /** Stops the rate limiting of reads, so that all waiting and all future reads begin at once. */
   close(): void {
     this.#isClosed = true;
     this.#admitWaiting();

@@ -7,26 +7,26 @@
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
 import { OPERATION_BYTES } from "./allowance.ts";
 
-/**
- * The fixed part of the time after which a write is overdue. The rest is OVERDUE_FACTOR times the usual write time, plus 1 ms for each 256
- * KiB.
- */
+/** A write is overdue after this time, plus OVERDUE_FACTOR times the volume's usual write time, plus 1 ms for each 256 KiB of its size. */
 const OVERDUE_MS = 4;
 const OVERDUE_FACTOR = 3;
 const LOOK_EVERY_MS = 1;
 const WATCH_MS = 3_000;
-/** The volume's usual write time is that of the fastest write in the current period of this length and in the previous one. */
+/**
+ * The volume's usual write time is measured in periods of this length. It is the duration of the fastest write in the current and the
+ * previous period.
+ */
 const USUAL_PERIOD_MS = 30_000;
 
 export interface WatchedWrite {
   readonly bytes: number;
   readonly startedMs: number;
   readonly overdueMs: number;
-  /** When the timer last found this write overdue. */
+  /** The last time at which the periodic check for stalls found this write unfinished and overdue. */
   seenMs: number;
   /**
-   * The latest time at which this write was certainly still unfinished. It is the timer's second to last sighting, because the last one may
-   * follow a pause of the event loop.
+   * The latest time at which this write was certainly still unfinished. A timer polls overdue writes, and this is its second to last poll.
+   * The last poll does not count, because the write may have finished during a pause of the event loop before it.
    */
   unfinishedMs: number;
 }
@@ -88,7 +88,8 @@ export class StallWatch {
       write.unfinishedMs = write.seenMs;
       write.seenMs = nowMs;
     }
-    // The timer stops if no write is in flight, or if one is overdue by seconds. `hang-watch.ts` reports such a hanging write.
+    // Polling for stalled writes stops if no write is in flight, or if one is more than 3 s overdue. Such a write is hanging and not
+    // throttled, and `hang-watch.ts` reports it.
     if (nextMs === Number.POSITIVE_INFINITY || nowMs - nextMs > WATCH_MS) return;
     this.#timer = this.#clock.schedule(Math.max(LOOK_EVERY_MS, nextMs - nowMs), this.#look);
   };

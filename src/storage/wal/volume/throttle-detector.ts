@@ -15,8 +15,8 @@ const PERIODIC_SPAN_MS = 150;
 const PERIODIC_STALLED_SHARE = 0.05;
 const PERIOD_TOLERANCE = 0.1;
 /**
- * The CPU scheduler can also cause stalls that are shorter than this. So four short stalls are needed to show a periodic limit, and only
- * three long ones.
+ * A write stall counts as long from this duration on. Three long stalls at regular intervals show that the volume throttles. Shorter stalls
+ * can also come from the CPU scheduler, so four of them are needed.
  */
 const LONG_STALL_MS = 15;
 const QUEUED_SPAN_MS = 500;
@@ -25,7 +25,7 @@ const FEWEST_STALLS = 3;
 
 export interface Throttling {
   readonly kind: "periodic" | "queued";
-  /** The length of the time span over which the throttling was measured. */
+  /** For how long the volume's throttling was measured, from the end of one write stall to the end of a later one. */
   readonly spanMs: number;
   /** The IOPS and throughput that the volume delivered while it throttled, for reads and writes together. */
   readonly delivered: Rates;
@@ -43,7 +43,7 @@ interface Totals {
   stalledMs: number;
 }
 
-/** A snapshot of the running totals, taken at the end of a write stall. */
+/** The volume's counters of operations, bytes and stall time, as they were at the end of one write stall. */
 interface Mark extends Readonly<Totals> {
   readonly atMs: number;
   readonly lengthMs: number;
@@ -51,7 +51,7 @@ interface Mark extends Readonly<Totals> {
 
 export class ThrottleDetector {
   readonly #totals: Totals = { operations: 0, readOperations: 0, writes: 0, bytes: 0, stalledMs: 0 };
-  /** One snapshot of the totals for each recent write stall, oldest first. */
+  /** For each recent write stall, the volume's operation and byte counters as they were when the stall ended. The oldest is first. */
   #marks: Mark[] = [];
 
   countWrite(bytes: number): void {
@@ -61,8 +61,8 @@ export class ThrottleDetector {
   }
 
   /**
-   * Counts a write that uses the volume but is not watched for stalls. It is left out of `writes`, where it would lower the share of writes
-   * that stall.
+   * Counts a write that uses the volume but is not watched for stalls. It adds to the operations and bytes, but not to the number of
+   * writes, from which the share of stalled writes is computed.
    */
   countUnwatchedWrite(bytes: number): void {
     this.#totals.operations += countOperations(bytes);
@@ -90,7 +90,8 @@ export class ThrottleDetector {
 }
 
 function findPeriodic(marks: readonly Mark[], last: Mark): Throttling | undefined {
-  // Stalls of less than a third of the latest one's length are ignored, because they have another cause than the periodic limit.
+  // A volume that throttles periodically causes write stalls of similar length. So stalls shorter than a third of the latest one are
+  // ignored.
   const alike = marks.filter(({ lengthMs }) => lengthMs >= last.lengthMs / 3);
   const stalls = takeNewest(alike, last, last.lengthMs >= LONG_STALL_MS ? FEWEST_STALLS : FEWEST_STALLS + 1, PERIODIC_SPAN_MS);
   const [first] = stalls;
@@ -111,8 +112,8 @@ function findQueued(marks: readonly Mark[], last: Mark): Throttling | undefined 
 }
 
 /**
- * Returns the shortest series of the newest stalls that has at least `count` stalls and covers at least `spanMs`. It is empty if there is
- * no such series.
+ * Returns the most recent write stalls: as few as possible, but at least `count`, and with at least `spanMs` between the first and the
+ * last. The result is empty if the recorded stalls are not enough.
  */
 function takeNewest(marks: readonly Mark[], last: Mark, count: number, spanMs: number): readonly Mark[] {
   const start = marks.findLastIndex(({ atMs }, index) => marks.length - index >= count && last.atMs - atMs >= spanMs);

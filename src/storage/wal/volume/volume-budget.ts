@@ -38,28 +38,33 @@ const WRITE_SHARE = 0.5;
  */
 const OWN_WRITE_SHARE = 0.25;
 /**
- * Writes for other brokers' WAL replicas stop counting against a configured limit once they delay this WAL's commits by this much.
- * Otherwise replicas that exceed the limit by themselves would delay those commits for ever.
+ * Writes for other brokers' WAL replicas are charged to the volume's configured limit, which delays this broker's own commits. Once that
+ * delay is this long, those writes are no longer charged. Otherwise replicas that alone exceed the limit would block the commits for ever.
  */
 const COPY_DELAY_MS = 10;
 const READ_RESERVE_SHARE = 0.025;
 /**
- * Uploads must be able to read faster than the WAL is written. Unless a limit is configured, they may always read at this multiple of the
- * write rate, with enough IOPS for reads of UPLOAD_READ_BYTES.
+ * Uploads to the bucket must be able to read the WAL faster than it is written. Unless a volume limit is configured, they are guaranteed
+ * this multiple of the write throughput, and enough IOPS to reach it with reads of 16 KiB (UPLOAD_READ_BYTES).
  */
 const UPLOAD_FACTOR = 2;
 const UPLOAD_READ_BYTES = 16 * 1024;
 /**
- * The average size of throttled operations hints at which limit was hit. Up to this size it was the IOPS limit. From LARGE_OPERATION_BYTES
- * on it was the throughput limit. In between it may be either.
+ * When a volume throttles, the average size of its operations hints at which limit was hit. Up to this size it was the IOPS limit. From 192
+ * KiB (LARGE_OPERATION_BYTES) on it was the throughput limit. In between it may be either.
  */
 const SMALL_OPERATION_BYTES = 32 * 1024;
 const LARGE_OPERATION_BYTES = 192 * 1024;
 const LEAST_READ_SHARE = 0.1;
 const REVIEW_MS = 250;
-/** The operator is warned when the load has used up a known limit of the volume in this many consecutive measurements (REVIEW_MS each). */
+/**
+ * The operator is warned when the load has reached a known limit of the volume in this many consecutive measurements of 250 ms (REVIEW_MS).
+ */
 const EXHAUSTED_REVIEWS = 4;
-/** After this long without a write, reads cannot delay any acknowledgement. They then wait only for configured limits of the volume. */
+/**
+ * After this long without a write, the WAL counts as idle, and reads have no acknowledgement to delay. Reads then obey only the configured
+ * limits of the volume, and not measured or assumed ones.
+ */
 const QUIET_MS = 200;
 /** The longest time for which one read should occupy the volume. A read that would take longer is split if possible. */
 const READ_MS = 2;
@@ -81,18 +86,20 @@ export class VolumeBudget {
   readonly #reads: ReadQueue;
   readonly #report: VolumeReport;
   /**
-   * The rate limiter that small commits wait for. Large commits are charged to it without waiting, so the delay that they cause is capped.
+   * The rate limiter that small commits wait for, so that they collect more appends. Large commits are charged to it too but do not wait.
+   * The delay that they can cause for small commits is capped at about 7 ms.
    */
   readonly #smallWrites = new Allowance(1000 / FEWEST_WRITES_PER_SECOND);
-  /** The rate limiter for the volume's configured limits. All commits wait for it. */
+  /** The rate limiter that enforces the IOPS and throughput that the operator configured for the volume. Every commit waits for it. */
   readonly #statedWrites = new Allowance(Number.POSITIVE_INFINITY);
   /**
-   * All reads and writes are charged to the next two rate limiters, but only reads wait for them. `#stated` has only the configured limits,
-   * and applies while nothing is written. `#whole` also has measured and assumed limits.
+   * All reads and writes are charged to these two rate limiters, but only reads wait for them. While the WAL is idle, reads wait for
+   * `#stated`, which has only the volume's configured limits. Otherwise they wait for `#whole`, which also has measured or default (gp3)
+   * limits.
    */
   readonly #stated = new Allowance(1_000);
   readonly #whole = new Allowance(100);
-  /** The commit that is being delayed: when its wait began, when it last grew, and its size now. */
+  /** The commit that is being delayed to stay within the volume's limits: when its wait began, when it last grew, and its size now. */
   #held: { readonly sinceMs: number; grownMs: number; bytes: number } | undefined;
   #lastWriteMs = Number.NEGATIVE_INFINITY;
   #window = { startMs: 0, operations: 0, bytes: 0, writtenBytes: 0, copyOperations: 0, hasReads: false };
@@ -162,7 +169,10 @@ export class VolumeBudget {
     if (throttling !== undefined) this.#learn(nowMs, throttling);
   }
 
-  /** Counts a write that is not a commit, such as zeros written ahead in a new WAL file. Such a write is never delayed. */
+  /**
+   * Charges the volume's IOPS and throughput budget for a write that is not a commit, such as zeros that initialize the blocks of a new WAL
+   * file. Such a write is never delayed.
+   */
   countOtherWrite(bytes: number): void {
     const nowMs = this.#clock.monotonicMs();
     this.#statedWrites.charge(nowMs, bytes);
@@ -233,11 +243,11 @@ export class VolumeBudget {
   #learn(nowMs: number, throttling: Throttling): void {
     const { kind, delivered, readShare } = throttling;
     this.#report.noteThrottled(throttling);
-    // While writes wait in the volume's queue, new appends merge into larger commits anyway. Learning the limit helps only if there are
-    // enough reads to delay.
+    // If the volume throttles by queueing and there are few reads, its limit is not recorded, because the broker would have nothing to slow
+    // down. Appends already merge into fewer, larger writes while the volume's queue is full.
     if (kind === "queued" && readShare < LEAST_READ_SHARE) return;
-    // Only one of the two limits, IOPS or throughput, was hit. If just one measured rate is near its allowed rate, it was that limit.
-    // Otherwise the average size of the operations decides.
+    // The volume has throttled at either its IOPS limit or its throughput limit. If only one of the two measured rates is near the rate
+    // that the broker allows itself, that is the limit that was hit. Otherwise the average size of the operations decides.
     const [nearOperations, nearBytes] = [this.#operations.isNear(delivered.operations), this.#bytes.isNear(delivered.bytes)];
     const operationBytes = delivered.bytes / delivered.operations;
     const isClear = nearOperations !== nearBytes;

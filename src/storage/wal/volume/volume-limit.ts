@@ -21,14 +21,14 @@ const NEAR_SHARE = 0.3;
 const RISE = 1.05;
 const FORGOTTEN_ABOVE = 1.15;
 /**
- * After a limit was measured, the broker waits this long before it probes for a higher one. The time counts from the start of the trial
- * that confirmed the limit.
+ * After the volume's limit was measured, the broker waits this long before it tries a higher rate again. The time includes the 4 s for
+ * which the broker slowed down to confirm that limit.
  */
 const FIRST_PAUSE_MS = 8_000;
 const LAST_PAUSE_MS = 600_000;
 /**
- * An assumed limit is raised only after the load has used it up in this many measurements. So a short burst of catch-up reads never hits
- * the volume's real limit.
+ * While the volume's real limit is unknown, the broker assumes that of gp3. It raises that assumption only after the load has reached it in
+ * this many measurements (about 10 s), so a short burst of reads by lagging consumers does not make the volume throttle.
  */
 const PATIENT_REVIEWS = 40;
 const HISTORY_MS = 10_000;
@@ -52,7 +52,7 @@ export class VolumeLimit {
   #pauseMs = FIRST_PAUSE_MS;
   #riseFromMs = 0;
   #patientReviews = PATIENT_REVIEWS;
-  /** The rates that the load used in recent measurements, oldest first. */
+  /** The IOPS or throughput that the broker used on the volume in each measurement of the last 10 s, oldest first. */
   #history: readonly { readonly atMs: number; readonly used: number }[] = [];
 
   constructor({ stated, assumed, lowest }: VolumeLimitOptions) {
@@ -82,7 +82,10 @@ export class VolumeLimit {
     this.#trial?.noteStall(lengthMs);
   }
 
-  /** Records that the volume has throttled at the rate `delivered`. That may start a trial of this rate as the limit, or confirm one. */
+  /**
+   * Records that the volume throttled while it delivered the given rate. The first time, the broker tests whether this rate is the volume's
+   * limit, by staying below it for a few seconds. Throttling that returns at the same rate right after the test confirms the limit.
+   */
   measure(nowMs: number, delivered: number, throttling: Throttling): void {
     const verdict = this.#trial?.judge(nowMs, delivered, throttling);
     if (this.stated !== undefined || verdict === "paced") return;
@@ -117,7 +120,7 @@ export class VolumeLimit {
     if (this.#measured !== undefined && this.#findSustained(nowMs) > FORGOTTEN_ABOVE * this.#measured) this.#measured = undefined;
   }
 
-  /** Returns the highest rate that the volume has recently sustained. The volume's limit cannot be lower than that. */
+  /** Returns the highest IOPS or throughput that the volume has kept up for about 1.5 s within the last 10 s. Its limit cannot be lower. */
   #findSustained(nowMs: number): number {
     const rates = this.#history.filter(({ atMs }) => nowMs - atMs <= HISTORY_MS).map(({ used }) => used);
     const runs = rates.slice(SUSTAINED_REVIEWS - 1).map((_, start) => Math.min(...rates.slice(start, start + SUSTAINED_REVIEWS)));

@@ -11,8 +11,8 @@ import type { VolumeLimit } from "./volume-limit.ts";
  */
 const LIMITED_MS = 30_000;
 /**
- * The broker's warning about a limiting volume ends this long after the last sign of it. That is short, because the warning describes the
- * present. It still outlasts the 4 s for which the broker slows down to test a limit.
+ * The warning that the volume's IOPS or throughput limits the broker stays active for this long after the limit was last hit. It ends soon,
+ * but outlasts the 4 s for which the broker slows down to test a limit.
  */
 const WARNED_MS = 5_000;
 

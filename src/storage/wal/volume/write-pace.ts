@@ -14,17 +14,25 @@
 import { GP3_BASELINE } from "./allowance.ts";
 
 const WINDOW_MS = 40;
-/** After this long without writes, the write rate returns to its usual value, because the next load may come from other clients. */
+/**
+ * After this long without writes, the allowed number of writes a second returns to its default. The rate was adapted to the previous
+ * clients, and the next load may come from others.
+ */
 const PAUSE_MS = 250;
 const COMPARED_WINDOWS = 3;
-/** A volume that takes more than the baseline throughput of gp3 is not a small volume, so only a known limit caps its write rate. */
+/**
+ * Writes are paced to protect volumes with few IOPS. A volume that delivers more than this throughput, the baseline of gp3, is taken to be
+ * faster. Its writes are then paced only by a configured or measured limit.
+ */
 const FAST_BYTES_PER_MS = GP3_BASELINE.bytes / 1000;
 const TRIAL_FACTOR = 1.5;
 /** A trial of another write rate counts as having an effect if the throughput changes by at least this factor. */
 const SIGNIFICANT = 1.15;
 /** A faster write rate is tried if commits spend this share of the time waiting without receiving further appends. */
 const IDLE_SHARE = 0.2;
-/** The shortest wait that a timer achieves in practice. A delayed commit may wait this long even if the write rate asks for less. */
+/**
+ * The shortest wait that a timer achieves in practice. A commit that is delayed by a timer may wait this long even if less was requested.
+ */
 const TIMER_MS = 1.25;
 const FIRST_RETRY_MS = 80;
 const LAST_RETRY_MS = 10_000;
@@ -51,8 +59,8 @@ export class WritePace {
    */
   #isFastVolume = false;
   /**
-   * Measures how long commits waited without receiving further appends. It sums that share of the time over consecutive windows, and a
-   * window below IDLE_SHARE resets it.
+   * Measures how much time was wasted by delaying commits that got no further appends. It is the sum of the wasted share of each
+   * consecutive measuring window. A window with less than IDLE_SHARE resets the sum to 0.
    */
   #idleShares = 0;
 
@@ -69,13 +77,14 @@ export class WritePace {
   }
 
   /**
-   * Records the write of a commit with `bytes` of entries, which waited `idleMs` after its last append. Returns whether the allowed write
-   * rate has changed.
+   * Records the write of a commit, to adapt the number of writes a second. `bytes` is the commit's size without padding, and `idleMs` how
+   * long it was delayed after its last append. Returns whether the allowed write rate has changed.
    */
   noteWrite(nowMs: number, bytes: number, idleMs: number): boolean {
     this.#writes += 1;
     this.#bytes += bytes;
-    // The wait is capped at what pacing can cause. Anything longer was a pause of the event loop.
+    // A commit's idle time counts only up to the longest delay that the write rate limit can cause. Anything longer was a pause of the
+    // event loop.
     this.#idleMs += Math.min(idleMs, Math.max(TIMER_MS, 1000 / this.perSecond));
     const elapsedMs = nowMs - this.#windowStartMs;
     if (elapsedMs < WINDOW_MS) return false;
@@ -83,7 +92,8 @@ export class WritePace {
     const isPause = elapsedMs >= PAUSE_MS;
     if (isPause) this.#returnToUsual(nowMs, 0);
     else if (this.#bytesPerMs.length > 0) this.#review(nowMs, elapsedMs);
-    // The first window after a pause begins with a burst, so its throughput is recorded as 0 and later windows are not compared with it.
+    // The first measuring window after an idle time begins with a burst of writes, which inflates its throughput. It is recorded as 0, so
+    // that later windows are not compared with it.
     const bytesPerMs = this.#bytesPerMs.length === 0 ? 0 : this.#bytes / elapsedMs;
     this.#bytesPerMs = isPause ? [] : [...this.#bytesPerMs, bytesPerMs].slice(-COMPARED_WINDOWS);
     this.#isFastVolume = this.#bytesPerMs.filter((rate) => rate > FAST_BYTES_PER_MS).length > COMPARED_WINDOWS / 2;
@@ -95,14 +105,14 @@ export class WritePace {
   }
 
   #review(nowMs: number, elapsedMs: number): void {
-    // The throughput is compared with the best of the recent windows. After a slow window the load catches up, which would otherwise look
-    // like a gain.
+    // The throughput of this measuring window is compared with the best of the last few. Clients catch up after a slow window, so a
+    // comparison with that window alone would show a false gain.
     const gain = this.#bytes / elapsedMs / Math.max(...this.#bytesPerMs);
     const idleShare = this.#idleMs / elapsedMs;
     this.#idleShares = idleShare >= IDLE_SHARE ? this.#idleShares + idleShare : 0;
     const waitsInVain = this.#idleShares >= COMPARED_WINDOWS * IDLE_SHARE;
-    // A second increase of the write rate cannot raise the throughput if commits no longer wait, or if the volume's limit already caps the
-    // rate.
+    // Allowing more writes a second cannot raise the throughput if no commit is being delayed any more, or if the volume's IOPS limit
+    // already caps the write rate.
     const cannotGain = this.#idleMs === 0 || this.#perSecond >= this.ceiling;
     switch (this.#phase) {
       case "usual":
