@@ -45,7 +45,7 @@ export function findPresent(
   log: { readonly image: ClusterImage },
   { nodeId, checkPresence }: { readonly nodeId: number; readonly checkPresence: CheckPresence },
 ): Promise<IsAbsent> | undefined {
-  /** Both maps go from a node id to the broker epoch, so that a broker that has restarted is checked again. */
+  /** The brokers that were pinged, and those that responded. Each node id maps to its epoch, so a restarted broker is pinged again. */
   const asked = new Map<number, number>();
   const present = new Map<number, number>();
   const mayReceiveAny = (broker: BrokerState): boolean =>

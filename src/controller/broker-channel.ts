@@ -110,7 +110,7 @@ export class BrokerChannel {
     });
   }
 
-  /** Rejects the changes of `ticket` with `reason`. No further attempt is made to write them. */
+  /** Withdraws the metadata changes that were submitted with this ticket. Their promises reject, and they are not sent again. */
   withdraw(ticket: Ticket, reason: Trouble): void {
     for (const queued of this.#queue) if (queued.ticket === ticket) queued.reject(reason);
     this.#queue = this.#queue.filter((queued) => queued.ticket !== ticket);

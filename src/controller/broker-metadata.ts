@@ -185,8 +185,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Records that the WAL was scanned up to `sealedLsn`, and continues under `walEpoch`. Call it before the first append. Rejects with a
-   * Trouble.
+   * Records the position at which the scan at start-up found the WAL's end, and the new WAL epoch under which writing continues. Call it
+   * before the first append. Rejects with a Trouble.
    */
   async recordWalOpened(walEpoch: number, sealedLsn: number): Promise<void> {
     await this.#change({ kind: "open-wal", walId: this.#deps.walId, walEpoch, sealedLsn });
@@ -381,8 +381,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Returns the key for a new object. The caller must commit the object or mark it for deletion. Until then, the metadata of this broker's
-   * later objects cannot leave memory (`key-ledger.ts`).
+   * Returns the key for a new object. The caller must commit the object or mark it for deletion. Until then, the metadata of all objects
+   * that this broker creates later must stay in memory, and cannot be moved to the bucket (`key-ledger.ts`).
    */
   makeObjectKey(request?: KeyRequest): string {
     return this.#deps.keys.make(request);
@@ -427,8 +427,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Loads the entries of a metadata page back into memory. `stream` is a partition that has an offset range in the page. Returns the reason
-   * if the controller rejects that.
+   * Loads the metadata of older objects back into memory from the object that lists them (a page). `stream` is any partition that has
+   * records in those objects. Returns the reason if the controller rejects that.
    */
   pageIn(objectKey: string, stream: StreamId, members: readonly PageMember[]): Promise<string | undefined> {
     return this.#ask({ kind: "page-in", objectKey, stream, members });
@@ -480,7 +480,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return outcome.kind === "refused" ? outcome.message : undefined;
   }
 
-  /** Submits the change of a broker's mark, unless the cluster format is too old. A controller of an older release would not know it. */
+  /**
+   * Submits a change that sets or removes a broker's mark, such as "leaving" or "slow". In an old cluster format it returns a rejection
+   * instead, because the controller may run an older release that does not know such changes.
+   */
   async #askToMark(change: Change, deadlineMs: number): Promise<string | undefined> {
     return allows(this.image, "balance") ? this.#ask(change, deadlineMs) : describeFormatNeed("balance", "A mark");
   }
@@ -515,9 +518,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Rejects at the deadline, and withdraws the changes of `ticket`. The caller may retry through another broker, and a change that was
-   * written late could undo what the caller has done since. Work without a ticket continues, and so does work with a deadline of 1 s or
-   * less.
+   * Rejects at the deadline, and withdraws the metadata changes that were submitted with the ticket. The caller may retry through another
+   * broker, and a change that was written late could undo what the caller has done since. Nothing is withdrawn if there is no ticket, or if
+   * the deadline is 1 s or less.
    */
   #withDeadline<T>(work: Promise<T>, deadlineMs: number, ticket?: Ticket): Promise<T> {
     return withDeadline(this.#deps.clock, deadlineMs, work, () => {

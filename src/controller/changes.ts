@@ -96,8 +96,9 @@ export interface HandedPartition extends StreamId {
 }
 
 /**
- * Who has requested the move of a partition. `nowMs` and `pinUntilMs` are wall times of the current leader.
- * "renewal" is no real move. The leader keeps the partitions under their next leader epoch. It needs cluster format 8.
+ * Who has requested the move of a partition. The times are by the wall clock of the current leader. After an operator's move, the balancer
+ * leaves the partition alone until `pinUntilMs`.
+ * "renewal" keeps the leader, and only raises the leader epoch. It needs cluster format 8.
  */
 export type MoveCause =
   | { readonly kind: "renewal" }
@@ -121,8 +122,8 @@ export interface PagedRun {
 }
 
 /**
- * A past broker epoch whose uncommitted objects were deleted. `walParts` names the writers of that epoch that had already stopped when the
- * deletion began, by the part of the WAL id that their object keys contain.
+ * A past broker epoch whose uncommitted objects were deleted. Each uploading process puts a part of its WAL id into its object keys.
+ * `walParts` has those parts for the processes of this epoch that had already stopped when the deletion began.
  */
 export interface SweptEpoch {
   readonly epoch: EndedEpoch;
@@ -130,8 +131,8 @@ export interface SweptEpoch {
 }
 
 /**
- * Reports the retention that a topic now uses. If it is shorter than the recorded one, the controller first makes the hidden clone `fork`,
- * so that the change can be undone. Without `fork`, the recorded retention can only grow.
+ * Reports the retention that a topic now uses. If it is shorter than the recorded one, the controller first clones the topic, so that `weir
+ * topic undelete` can bring its records back. `fork` has the clone's id and time. Without it, a shorter retention is not recorded.
  */
 export interface RetentionNote {
   readonly topicId: string;
@@ -142,10 +143,13 @@ export interface RetentionNote {
 /** The reconstructed contents of a metadata page (an object that lists older objects) that is missing or damaged. */
 export interface PageRepair {
   readonly objectKey: string;
-  /** A partition that has an offset range in the page. It is undefined if nothing refers to the page. */
+  /** Any partition that has records in the objects that the lost page lists. It is undefined if no partition uses them any more. */
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
-  /** Pages can list other pages. These are the pages above the damaged one, topmost first. They are loaded before the repair. */
+  /**
+   * A metadata page is an object that lists older objects, which may be pages too. These are the pages that lead to the damaged one,
+   * outermost first. They are loaded before the repair.
+   */
   readonly path: readonly { readonly objectKey: string; readonly members: readonly PageMember[] }[];
   readonly members: readonly PageMember[];
 }
@@ -156,7 +160,10 @@ export type Change =
   | { readonly kind: "delete-topic"; readonly topicId: string; readonly hiddenAtMs?: number | undefined }
   /** Finally deletes topics that were kept for `weir topic undelete`. The outcome is "done". */
   | { readonly kind: "remove-hidden"; readonly topicIds: readonly string[] }
-  /** Records the retention that topics now use, and keeps a hidden clone of a topic whose retention got shorter. The outcome is "done". */
+  /**
+   * Records the retention that topics now use. A topic whose retention got shorter is first cloned for `weir topic undelete`. The outcome
+   * is "done".
+   */
   | { readonly kind: "note-retentions"; readonly notes: readonly RetentionNote[] }
   | { readonly kind: "create-partitions"; readonly growth: TopicGrowth }
   | {
@@ -168,8 +175,9 @@ export type Change =
       readonly ranges: readonly CommitRange[];
     }
   /**
-   * Commits an object with rewritten data, which replaces offset ranges of other objects. The outcome is "ranges".
-   * A replacement is accepted if its offsets are still in the objects that were read. If none is accepted, the new object becomes garbage.
+   * Commits an object with rewritten data, which replaces offset ranges of other objects. The outcome says for each range whether it was
+   * accepted. A range is accepted if the metadata still has its offsets in the objects that the rewrite has read. If none is accepted, the
+   * new object is marked for deletion.
    */
   | {
       readonly kind: "replace-ranges";
@@ -182,22 +190,26 @@ export type Change =
       readonly cleaning?: RangeCompaction | undefined;
     }
   /**
-   * Replaces these offset ranges in the metadata by one page that lists them, in every clone of the topic that shares them.
-   * The outcome is "done". If the change is rejected with "page-refused", the page becomes garbage.
+   * Replaces the metadata of a partition's consecutive offset ranges by a reference to one object that lists them (a page). The same is
+   * done in every clone of the topic that shares them. The outcome is "done". After a rejection with "page-refused", that object is marked
+   * for deletion.
    */
   | ({ readonly kind: "page-out" } & WrittenPage & PagedRun)
-  /** Replaces the metadata of rewritten objects that wait for their deletion by one page that lists them. */
+  /** Replaces the in-memory metadata of rewritten objects that wait for their deletion by one object that lists them (a page). */
   | ({ readonly kind: "page-replaced"; readonly memberKeys: readonly string[] } & WrittenPage)
   /**
-   * Loads the entries of a page back into the metadata. `stream` is a partition that has an offset range in the page, or undefined if
-   * nothing refers to the page. The outcome is "done".
+   * Loads the metadata of older objects back into memory from the object that lists them (a page). `stream` is any partition that has
+   * records in those objects, or undefined if no partition uses them any more. The outcome is "done".
    */
   | { readonly kind: "page-in"; readonly objectKey: string; readonly stream: StreamId | undefined; readonly members: readonly PageMember[] }
   /** Reports that all of the sender's object keys numbered below `count` are committed or marked for deletion. The outcome is "done". */
   | { readonly kind: "settle"; readonly count: number }
   /** Removes the bookkeeping of past broker epochs, after the last deletion of their uncommitted objects. The outcome is "done". */
   | { readonly kind: "forget-epochs"; readonly swept: readonly SweptEpoch[] }
-  /** Lets go of the data that was kept to undo log compaction. Data that is already released is skipped. The outcome is "done". */
+  /**
+   * Releases the original data that was kept to undo log compaction, so that its objects can be deleted. Data that is already released is
+   * skipped. The outcome is "done".
+   */
   | { readonly kind: "release-uncleaned"; readonly releases: readonly UncleanedRelease[] }
   | { readonly kind: "write-off-object"; readonly objectKey: string; readonly walId: string }
   | { readonly kind: "remove-objects"; readonly objectKeys: readonly string[] }
@@ -257,8 +269,8 @@ export type Change =
   /** Records that the sender has deleted the objects of that WAL's obsolete replicas. The outcome is "done". */
   | { readonly kind: "note-sweep"; readonly walId: string; readonly note: SweepNote }
   /**
-   * Removes a fully uploaded WAL and its stopped broker from the metadata, after two passes have deleted the WAL's objects.
-   * The outcome is "done".
+   * Removes a fully uploaded WAL and its stopped broker from the metadata. The WAL's objects must have been deleted twice, because a late
+   * PUT can create one again. The outcome is "done".
    */
   | { readonly kind: "remove-wal"; readonly walId: string }
   /** Unregisters the sender, as its last change. It is rejected while a partition depends on the sender's WAL. The outcome is "done". */
@@ -296,7 +308,10 @@ export type Request =
    * which writes the metadata log entry itself.
    */
   | { readonly kind: "suspect"; readonly accusation: Accusation }
-  /** Replaces lost metadata pages. An unregistered process writes this entry itself. Each repair has its own outcome. */
+  /**
+   * Replaces lost metadata pages (objects that list older objects) by reconstructed lists. The sender is not a registered broker, and
+   * writes the log entry itself. Each repair has its own outcome.
+   */
   | { readonly kind: "repair-pages"; readonly repairs: readonly PageRepair[] }
   | {
       readonly kind: "changes";

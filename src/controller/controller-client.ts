@@ -90,12 +90,13 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
       try {
         await log.reach(slot + 1);
       } catch (error) {
-        // Throwing an object store error here would fail all later changes of this broker. The request goes to this broker's own
-        // controller, which waits out the outage.
+        // A temporary error of the object store is not thrown, because that would fail all later metadata changes of this broker. Instead
+        // this broker tries to write the request to the log itself, and retries until the outage ends.
         if (!(error instanceof Trouble) || !mayPass(error)) throw error;
         return undefined;
       }
-      // The log has no newer entry, so the other broker has not yet seen that it is the controller. This broker writes the entry itself.
+      // The log names the other broker as the controller and has no newer entry, but that broker does not know yet that it is the
+      // controller. So this broker writes the request to the log itself.
       if (log.image.slot === slot) return undefined;
     }
   };

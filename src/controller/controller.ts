@@ -263,8 +263,8 @@ export class Controller {
     this.#slotsLost.add(1);
     this.#lossesInARow++;
     await catchUp(this.#deps, this.#abort.signal);
-    // Losing a log entry always ends the leadership, even if the log names no other broker as the controller. The winner may be an earlier
-    // process with this broker's node id.
+    // If another process has written the next log entry first, this broker stops being the controller, even if the log still names its node
+    // id. That entry may come from an earlier process with the same node id.
     if (this.#controllerEpoch !== undefined) this.#stepDown();
     if (wasOverdue) this.#returnToAskers(({ mayReturn }) => mayReturn);
     await clock.sleep(drawPauseMs(BACKOFF, this.#lossesInARow, random), this.#abort.signal);

@@ -162,8 +162,8 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Creates a topic. With `isResync` it replaces a linked topic. The partition quota is then not checked, because a resync must not fail
-   * halfway.
+   * Creates a topic. `isResync` says that it replaces a topic that has diverged from its source in another cluster. The partition quota is
+   * then not checked, because the replacement must not fail halfway.
    */
   #createTopic(
     { topicId, topic, retention }: Extract<Change, { kind: "create-topic" }>,
@@ -172,7 +172,7 @@ export class Evaluation implements DraftEditor {
   ): ChangeOutcome {
     const { name, partitionCount, replicationFactor, configs, fork } = topic;
     const source = fork && this.draft.getTopic(fork.sourceTopicId);
-    // A topic's restore ends with a fork (clone) of the same name, which takes the place of the topic that was being restored.
+    // The last step of restoring a topic clones it under the same name. The clone replaces the topic that was being restored.
     const restored = isRestoring(source) ? source : undefined;
     if (restored !== undefined && restored.name !== name) return topicOutcome("invalid-fork", describeRestoring(restored.name));
     if (restored === undefined && this.draft.getTopicByName(name) !== undefined) return topicOutcome("exists");
@@ -250,7 +250,8 @@ export class Evaluation implements DraftEditor {
     for (const record of noteGrowth(topic, totalCount)) this.add(record);
     this.add({ type: "partitions-added", topicId, placements: this.#place(added, asker, getHomeZone(topic), owners, topicId) });
     raiseFirstLeaderEpochs(this, topicId, totalCount - added);
-    // The topic may have grown since the sender planned the assignments. They are dropped if their number no longer fits.
+    // The topic may have gained partitions since the sender chose the replica assignments. The assignments are ignored unless there is
+    // exactly one for each partition that is added now.
     const lists = assignments?.length === added ? assignments : [];
     for (const record of assignmentRecords(topicId, totalCount - added, lists)) this.add(record);
     return topicOutcome("done");
@@ -308,13 +309,14 @@ export class Evaluation implements DraftEditor {
     const used = refuseUsedKey(this, objectKey);
     if (used !== undefined) return used;
     const position = this.draft.getWal(walId)!.committed;
-    // During a failover, the WAL's committed position is not advanced. The next attempt may read another replica, which ends earlier.
+    // During a failover, the position up to which the WAL counts as uploaded is not advanced. If the failover is retried, it may read
+    // another replica of the WAL, which may end before that position.
     const walCommitted = this.draft.takeovers.remoteWals.get(walId)?.attempt === undefined ? change.walCommitted : position;
     if (walCommitted.lsn < position.lsn)
       return refused("commit-below-wal", `LSN ${walCommitted.lsn} of WAL ${walId} after ${position.lsn}`);
     const accepted: boolean[] = [];
     const records: CommittedRangeRecord[] = [];
-    /** An object may hold several ranges of one partition, so this map tracks each partition's end offset from range to range. */
+    /** Each partition's end offset after the batches accepted so far. One object may hold several offset ranges of a partition. */
     const ends = new Map<PartitionState, number>();
     for (const range of ranges) {
       const { topicId, partition: index } = range.stream;
@@ -338,9 +340,9 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Commits an object with rewritten data in place of older offset ranges. The leader and its epoch are not checked, because the data was
-   * already committed. Each partition is decided separately. So retention, a deleted topic or a competing rewrite rejects only the ranges
-   * that it affects.
+   * Commits an object with rewritten data, which replaces the same offset ranges in older objects. The leader and its epoch are not
+   * checked, because the data was already committed. Each partition is decided separately. So if retention, a topic's deletion or another
+   * rewrite has changed one partition meanwhile, the data of the others is still accepted.
    */
   #replaceRanges(change: Extract<Change, { kind: "replace-ranges" }>, { nodeId, walId }: BrokerState): ChangeOutcome {
     const { objectKey, sizeBytes, replacedAtMs, replacements, cleaning: compaction } = change;
@@ -372,20 +374,23 @@ export class Evaluation implements DraftEditor {
 
   #noteCompacted({ topicId, partition }: ReplacementRecord, { endOffset, forkLimit }: RangeCompaction): void {
     const { compactedEndOffset = 0 } = this.draft.getTopic(topicId)!.partitions[partition]!;
-    // The compacted end offset only grows, because a compaction by the partition's former leader may have got further meanwhile.
+    // The offset up to which the partition is compacted is never lowered. A compaction by a former leader may have got further meanwhile.
     if (endOffset !== undefined && endOffset > compactedEndOffset) this.add({ type: "partition-cleaned", topicId, partition, endOffset });
     const known = findForkLimit(this.draft.getTopic(topicId)!.partitions[partition]!);
     if (forkLimit > known) this.add({ type: "fork-limit", topicId, partition, offset: forkLimit });
   }
 
-  /** A compaction counts only if `cleanup.policy` is unchanged. An operator may just have found that the topic must not be compacted. */
+  /**
+   * Whether a compaction's result may be committed. It may not if `cleanup.policy` has changed since the compaction began, because an
+   * operator may just have turned compaction off to save the records.
+   */
   #mayCompact({ stream }: Replacement, compaction: RangeCompaction | undefined): boolean {
     return compaction === undefined || this.draft.getTopic(stream.topicId)?.configs.get("cleanup.policy") === compaction.policy;
   }
 
   /**
-   * Returns the record for a rewritten offset range, or undefined if the range has changed since it was read. If only the partition's
-   * checkpoint has been superseded, the range is accepted without its copy of the checkpoint.
+   * Returns the metadata record for a rewritten offset range, or undefined if the range has changed since the rewrite read it. The rewrite
+   * may also have copied the partition's producer state (its checkpoint). If a newer one exists by now, only that copy is ignored.
    */
   #judgeReplacement(replacement: Replacement): ReplacementRecord | undefined {
     const { stream, baseOffset, endOffset, maxTimestampMs, sizeBytes, objectKeys, checkpointKey } = replacement;
@@ -430,7 +435,8 @@ export class Evaluation implements DraftEditor {
     if (topic?.name === SCHEMAS_TOPIC && topic.partitionCount > 1) {
       if (isRegistryTopic({ name: topic.name, configs: new Map(sets.map(({ name, value }) => [name, value ?? ""])) })) return "conflict";
     }
-    // A change that conflicts with a tenant gets no detailed error here. The sender finds the cause in its own metadata when it retries.
+    // A config change that conflicts with a tenant is rejected as a plain "conflict". The sender then retries, and finds the exact cause in
+    // its own copy of the metadata.
     if (isTenantObstructed(this.draft, { resource, sets })) return "conflict";
     // The first ACL raises the cluster format, because an older release would ignore ACLs and serve every client.
     if (!isTopic && resource.type === OwnResourceType.ACL && !tryRaiseFormat(this, FORMAT_LEVELS.acls)) return "old-release";
@@ -455,7 +461,10 @@ export class Evaluation implements DraftEditor {
     return { kind: "done" };
   }
 
-  /** Removes deleted objects from the metadata. Keys that are not garbage are skipped. So are pages, whose lists must be loaded first. */
+  /**
+   * Removes objects that were deleted from the bucket from the metadata. It skips objects that are still referenced. It also skips objects
+   * that list older objects (pages), because their lists must be loaded first.
+   */
   #removeObjects(keys: readonly string[]): ChangeOutcome {
     const objectKeys = keys.filter((key) => {
       const state = this.draft.getObject(key);
@@ -561,7 +570,8 @@ export class Evaluation implements DraftEditor {
   #removeBroker(nodeId: number): ChangeOutcome {
     const broker = this.draft.getBroker(nodeId);
     if (broker === undefined) {
-      // A broker with a remote WAL replica is removed automatically, so only the record of its failure may be left to remove.
+      // A failed broker with a remote WAL replica is removed automatically after its failover. Only the record of its failure is then left
+      // for this request to remove.
       if (FAILURES.getText(this.draft, nodeId) === undefined) return refused("broker-unknown", `broker ${nodeId} is not registered`);
       FAILURES.remove(this, nodeId);
       return { kind: "done" };

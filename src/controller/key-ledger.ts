@@ -44,12 +44,18 @@ interface UnsettledKey {
 }
 
 const REVIEW_EVERY_MS = 60_000;
-/** A key that was given up is marked for deletion after this time. It is five times the deadline of a PUT, so none is still in flight. */
+/**
+ * The object of an abandoned upload is marked for deletion after this time. That is five times a PUT's deadline, so no PUT can still create
+ * it.
+ */
 const WRITE_OFF_AFTER_MS = 300_000;
 const WARN_AFTER_MS = 900_000;
-/** The broker adds its settled count to another request to the controller at most this often. */
+/**
+ * A broker reports up to which key its objects are all committed or marked for deletion. It adds that report to another request to the
+ * controller at most this often.
+ */
 const REPORT_EVERY_MS = 5_000;
-/** If there is no other request to add it to, the settled count is sent in a request of its own after this time. */
+/** If a broker sends no other request to the controller for this long, it reports its finished uploads in a request of their own. */
 const REPORT_ALONE_AFTER_MS = 30_000;
 
 export class KeyLedger {
@@ -58,7 +64,7 @@ export class KeyLedger {
   readonly #tasks: PeriodicTasks;
   readonly #loneReports: PeriodicTask;
   readonly #reviews: PeriodicTask;
-  /** The objects that are neither committed nor marked for deletion, by key, oldest first. */
+  /** This broker's new objects that are neither committed nor marked for deletion yet, by key, oldest first. */
   readonly #unsettled = new Map<string, UnsettledKey>();
   #warnedOf: string | undefined;
   #nextCount = 1;
@@ -69,13 +75,13 @@ export class KeyLedger {
     this.#deps = dependencies;
     this.#makeKey = makeObjectKeys(writer.brokerEpoch, writer.walId, random);
     this.#tasks = new PeriodicTasks(dependencies);
-    // A count that is only one key behind waits for the next change. Otherwise each upload of a quiet cluster would cost a second log
-    // entry.
+    // Finished uploads are reported in a request of their own only if more than one is unreported. Otherwise each upload of a quiet cluster
+    // would cost a second metadata log entry.
     this.#loneReports = this.#tasks.every(
       () => (this.#countUnreported() > 1 ? REPORT_ALONE_AFTER_MS : undefined),
       () => this.#report(),
     );
-    // Any metadata change may have raised the cluster format to one in which settled counts must be reported.
+    // Any metadata change may raise the cluster format to one in which brokers must report how far their uploads are finished.
     log.onImage(() => this.#loneReports.wake());
     this.#reviews = this.#tasks.every(
       () => (this.#unsettled.size > 0 ? REVIEW_EVERY_MS : undefined),
@@ -98,7 +104,10 @@ export class KeyLedger {
     return key;
   }
 
-  /** Schedules an unused key to be marked for deletion. It does nothing if the object is already committed or marked. */
+  /**
+   * Notes that this object will not be committed, so that it is marked for deletion later. It does nothing if the object is already
+   * committed or marked.
+   */
   giveUp(key: string): void {
     const unsettled = this.#unsettled.get(key);
     if (unsettled !== undefined) unsettled.givenUpMs ??= this.#deps.clock.monotonicMs();
@@ -138,8 +147,9 @@ export class KeyLedger {
   }
 
   /**
-   * Returns how far the settled count in the metadata log is behind this broker's own. It is 0 in a cluster format without such counts.
-   * The log's count begins at 0, but the first key has the number 1.
+   * Returns how many of this broker's object keys are finished (committed or marked for deletion, like all earlier keys) but not yet
+   * reported as such in the metadata log. It is 0 in a cluster format without such reports. The log's counter begins at 0, but the first
+   * key has the number 1.
    */
   #countUnreported(): number {
     const stored = getSettledCount(this.#deps.log.image, this.#deps.writer);

@@ -69,7 +69,7 @@ export class LogPoller {
   #nextTrySlot = 0;
   #isOver = false;
   #isCatchingUp = false;
-  /** The promise that callers of `readOn` wait for. The next poll that begins resolves it. */
+  /** The promise for callers that wait for fresh metadata. It resolves when the next poll of the metadata log has finished. */
   #nextPoll: PromiseWithResolvers<boolean> | undefined;
   /** The polls in flight, oldest first, each with the promise that its callers wait for. A successful poll resolves the older ones too. */
   readonly #openPolls: { readonly waiting: PromiseWithResolvers<boolean> | undefined }[] = [];
@@ -117,8 +117,8 @@ export class LogPoller {
   }
 
   /**
-   * Returns the promise for the next poll. With a remote WAL replica it gives up after 1.5 s. Such a broker may have been failed over, and
-   * must not keep clients waiting for as long as the bucket is unavailable.
+   * Returns a promise for the next poll of the metadata log. If this broker has a remote WAL replica, the wait ends after 1.5 s at the
+   * latest. Other brokers may have taken over its partitions, so it must not keep clients waiting for as long as the bucket is unavailable.
    */
   #awaitPoll(): PromiseWithResolvers<boolean> {
     const waiting = Promise.withResolvers<boolean>();
@@ -169,8 +169,9 @@ export class LogPoller {
     this.#openPolls.push(poll);
     this.#schedule(SLOW_POLL_MS);
     const pollsPerFloor = this.#isShared || this.#hasRemoteSide ? SHARED_POLLS_PER_FLOOR : 2;
-    // After a failed poll, the broker also checks for pruned entries. The entry that fenced it may have been pruned during the outage.
-    // Finding no next entry would then wrongly renew its lease.
+    // After a failed poll, the broker also checks whether old entries of the metadata log were deleted. During the outage, an entry that
+    // fences this broker may have been written and deleted again. The broker would then find no next entry, and wrongly conclude that it
+    // may still lead its partitions.
     const isFloorDue = ++this.#pollsSinceFloor >= pollsPerFloor || (this.#hasRemoteSide && this.#hasPollFailed);
     if (isFloorDue) this.#pollsSinceFloor = 0;
     const isRead = await this.#follow(async () => {
@@ -180,7 +181,8 @@ export class LogPoller {
     this.#hasPollFailed = !isRead;
     const index = this.#openPolls.indexOf(poll);
     for (const { waiting } of isRead ? this.#openPolls.slice(0, index + 1) : [poll]) waiting?.resolve(isRead);
-    // Normally only the newest poll restarts the timer, so that overlapping slow polls stay evenly spaced.
+    // Polls of the metadata log overlap if the store is slow. To keep them evenly spaced, only the end of the newest poll schedules the
+    // next one, unless the limit of polls in flight was reached.
     const isNextDue = index === this.#openPolls.length - 1 || this.#openPolls.length >= MAX_OPEN_POLLS;
     this.#openPolls.splice(index, 1);
     if (isNextDue) this.#schedule();

@@ -19,7 +19,10 @@ type NodeIdSource = Pick<ClusterImage, "formatLevel" | "wals">;
 
 /** Automatic node ids stop rising here. Node ids are int32, and the margin leaves room for ids that were reserved and never registered. */
 const LAST_RISING_ID = 2 ** 31 - 2 ** 20;
-/** A start that fails before it registers leaves its node id reserved. After this many reserved ids, one LIST skips the rest of them. */
+/**
+ * A start that fails before it registers leaves its node id reserved. A new broker tries the ids one by one. After it has found this many
+ * reserved, it uses one LIST request to skip the reserved ids that follow.
+ */
 const CLAIMS_BEFORE_LISTING = 16;
 
 /**
@@ -34,7 +37,8 @@ export async function claimNodeId(clusterStore: ObjectStore, log: MetadataLog, w
     if (log.image.getBroker(nodeId) !== undefined) continue;
     if (await claim(clusterStore, nodeKey(nodeId), walId)) {
       if (highest === undefined) return nodeId;
-      // The metadata is checked again. A removed broker's claim is deleted, so this id may have looked unused only in outdated metadata.
+      // The object that reserves a node id is deleted when its broker is removed. So the id may have been used before although it could be
+      // reserved, and the newest metadata must confirm that it is new.
       await log.readToEnd();
       if (log.image.getBroker(nodeId) === undefined && !wasNodeIdUsed(log.image, log.image.removedNodeId, nodeId)) return nodeId;
     } else if (highest !== undefined && ++lost % CLAIMS_BEFORE_LISTING === 0) {
@@ -49,7 +53,10 @@ export function wasNodeIdUsed(image: NodeIdSource, removedNodeId: number, nodeId
   return nodeId <= removedNodeId && findHighestNodeId(image, removedNodeId) !== undefined;
 }
 
-/** Yields the keys of the objects that reserve node ids which no broker will choose again. Rejects if the object store fails. */
+/**
+ * A broker reserves its automatic node id by creating an object. This yields the keys of such objects that can be deleted, because no
+ * broker will choose their ids again. Rejects if the object store fails.
+ */
 export async function* listDeadClaims(clusterStore: ObjectStore, image: ClusterImage): AsyncGenerator<string> {
   for await (const objects of listWholeFolder(clusterStore, NODE_PREFIX)) {
     for (const { key } of objects) {
@@ -70,7 +77,8 @@ function findHighestNodeId(image: NodeIdSource, removedNodeId: number): number |
 }
 
 async function claim(store: ObjectStore, key: string, walId: string): Promise<boolean> {
-  // An object that already exists counts as success if it names this WAL, because an earlier attempt or start has created it.
+  // The object that reserves the node id may exist already. If it contains this WAL's id, this broker has created it earlier and has the
+  // id.
   return new TextDecoder().decode(await createOrRead(store, key, new TextEncoder().encode(walId))) === walId;
 }
 

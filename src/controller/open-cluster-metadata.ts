@@ -66,9 +66,14 @@ export interface OpenClusterOptions {
   readonly garbageGraceMs?: number;
   /** How long an object stays after its data was rewritten into other objects. The default is 24 hours. */
   readonly replacedRetentionMs?: number;
-  /** The settings for `weir topic undelete`. Without them, this process keeps no deleted topics, and lets none expire. */
+  /**
+   * The settings for `weir topic undelete`. Without them, topics that this process deletes cannot be undeleted, and it never removes the
+   * deleted topics that are already kept.
+   */
   readonly undelete?: UndeleteOptions;
-  /** The time between two sweeps for leftover objects, from `sweep.interval.ms`. The default is an hour. */
+  /**
+   * The time between two rounds of deleting the objects that stopped brokers have left, from `sweep.interval.ms`. The default is an hour.
+   */
   readonly sweepIntervalMs?: number;
   /** Opens another bucket that holds WAL replicas. Without this function, the process deletes no obsolete WAL objects. */
   readonly openSideStore?: (store: string) => Promise<ObjectStore>;
@@ -151,7 +156,10 @@ export class OpenedCluster {
     return this.#log.image;
   }
 
-  /** The metadata log, for checking that the bucket has lost nothing. It stays valid after the registration. */
+  /**
+   * The metadata log, for checking that the bucket still has the entries that this broker saw earlier. It may also be used after this
+   * broker has registered.
+   */
   get log(): Pick<MetadataLog, "image" | "mark" | "findLoss"> {
     return this.#log;
   }

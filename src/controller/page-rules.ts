@@ -17,9 +17,9 @@ type PageReplaced = Extract<Change, { kind: "page-replaced" }>;
 const CHANGED = "the image no longer has the entries that it lists";
 
 /**
- * Rejects an object key that the metadata log has seen before, and returns undefined for a new key.
- * A key below its writer's settled count is rejected too. It may belong to a live object that only a page lists, and marking that key for
- * deletion would destroy the object.
+ * Rejects an object key that the metadata has already, and returns undefined for a new key.
+ * It also rejects a key whose broker has reported it as committed or marked for deletion, by a counter of finished keys. The metadata of
+ * such an object may have moved from memory to the bucket while the object is in use. Marking the key for deletion would then destroy data.
  */
 export function refuseUsedKey({ draft }: DraftEditor, objectKey: string): ChangeOutcome | undefined {
   if (draft.getObject(objectKey) !== undefined) return refused("object-known", `${objectKey} is in the log`);
@@ -43,7 +43,10 @@ export function pageOut(editor: DraftEditor, change: PageOut | PageReplaced, { n
 
 type Written = Pick<Extract<MetadataRecord, { type: "ranges-paged" }>, "objectKey" | "sizeBytes" | "nodeId" | "walId">;
 
-/** Returns the record that replaces these offset ranges by a page, or the reason why they cannot be replaced. */
+/**
+ * Returns the metadata record that replaces a partition's consecutive offset ranges by one object that lists them (a page), or the reason
+ * why they cannot be replaced.
+ */
 function judgeRanges({ draft }: DraftEditor, { stream, baseOffset, endOffset, hash }: PageOut, written: Written): MetadataRecord | string {
   const run = draft.getTopicOrHidden(stream.topicId)?.partitions[stream.partition]?.ranges.findExactly(baseOffset, endOffset);
   if (run === undefined) return CHANGED;
@@ -75,8 +78,9 @@ export function pageIn(editor: DraftEditor, { objectKey, stream, members }: Extr
 }
 
 /**
- * Replaces a lost page by a reconstructed list of its objects, which cannot be checked against the page's hash. The pages above it are
- * loaded first. Failures there are ignored, because an earlier repair in the same request may have loaded them already.
+ * Replaces a lost metadata page (an object that lists older objects) by a reconstructed list, which cannot be checked against the stored
+ * hash. If other pages list the lost one, they are loaded first. Failures to load them are ignored, because an earlier repair in the same
+ * request may have loaded them already.
  */
 export function repairPage(editor: DraftEditor, { objectKey, stream, baseOffset, path, members }: PageRepair): ChangeOutcome {
   const { draft } = editor;

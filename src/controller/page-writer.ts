@@ -13,8 +13,9 @@ import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
 const PUT_DEADLINE_MS = 60_000;
 
 /**
- * Writes metadata pages. Each method returns the reason if the controller rejects the page, and undefined on success.
- * The methods reject with a Trouble, or with the reason of `signal`.
+ * Writes metadata pages, which are objects that list older objects so that their metadata need not stay in memory. Each method returns the
+ * reason if the controller rejects the page, and undefined on success. A failure rejects with a Trouble, and an abort with the signal's
+ * reason.
  */
 export class PageWriter {
   readonly #store: ObjectStore;
@@ -32,7 +33,10 @@ export class PageWriter {
     return this.#write(members, signal, (page) => ({ kind: "page-out", ...page, ...run }));
   }
 
-  /** Writes a page that lists rewritten objects, which nothing refers to and which wait for their deletion. */
+  /**
+   * Uploads a list (a metadata page) of objects whose data was rewritten elsewhere and that wait for their deletion. Their metadata then
+   * need not stay in memory.
+   */
   writeReplaced(states: readonly ObjectState[], signal: AbortSignal): Promise<string | undefined> {
     const memberKeys = states.map(({ object }) => object.key);
     return this.#write(states.map(toReplacedMember), signal, (page) => ({ kind: "page-replaced", ...page, memberKeys }));

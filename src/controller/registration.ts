@@ -46,8 +46,8 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   if (draft.formatLevel === FIRST_FORMAT) {
     const others = [...draft.brokers()].filter((broker) => broker.nodeId !== nodeId);
     const old = findOldRelease(draft, others);
-    // An old release blocks this registration only if another broker has registered more recently. The newest broker may always restart, so
-    // that node ids from earlier times need not be upgraded first.
+    // Another broker that may run an old release blocks this registration, unless this node id was the last to register. That exception
+    // lets the cluster's current broker restart without upgrading brokers that were used before it.
     if (old !== undefined && others.some((other) => other.brokerEpoch > (current?.brokerEpoch ?? 0)))
       return { kind: "old-release", broker: old };
     if (old === undefined && others.length > 0) raiseFormat(evaluation, FORMAT_LEVELS.members);
@@ -76,8 +76,8 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   if (isOverwritten && !draft.hasPartitionsOf(current.walId)) forgetWal(evaluation, current.walId);
   if (allows(draft, "members")) {
     evaluation.add({ type: "broker-member", nodeId, brokerEpoch, member });
-    // A recovery process takes no partitions of other stopped brokers. If its failover failed, they would wait for a WAL that has none of
-    // their records.
+    // A process that recovers a failed broker's WAL does not take over the partitions of other stopped brokers. If the recovery failed,
+    // those partitions would stay offline until that WAL is recovered, although it has none of their records.
     if (takeover === undefined) adoptPartitions(evaluation, nodeId, walId);
   } else evaluation.add(MEMBER_NOTES.record(nodeId, { nodeId, brokerEpoch, member }));
   return { kind: "registered", brokerEpoch };
@@ -163,7 +163,10 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
   return true;
 }
 
-/** Raises the cluster format. Format 1 keeps the brokers' details in side notes, which are converted to proper records here. */
+/**
+ * Raises the cluster's metadata format. Format 1 has no record type for the details of a broker's process, and stores them as generic
+ * key-value entries. Those entries are converted to records here.
+ */
 function raiseFormat(evaluation: DraftEditor, level: number): void {
   const { draft } = evaluation;
   const hadPages = allows(draft, "pages");

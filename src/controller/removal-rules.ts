@@ -23,7 +23,7 @@ export interface RecordEditor {
 
 type Dependents = Pick<ClusterImage, "getWal" | "getBroker" | "hasPartitionsOf" | "wals">;
 
-/** Records that a WAL's obsolete objects were deleted. An outdated report changes nothing, because two brokers may make the same sweep. */
+/** Records that a WAL's obsolete objects were deleted. An outdated report is ignored. It can occur if two brokers do the same deletion. */
 export function noteSweep(editor: RecordEditor, walId: string, note: SweepNote): ChangeOutcome {
   const remoteWal = editor.draft.takeovers.remoteWals.get(walId);
   if (remoteWal === undefined || note.belowSide > getDeadSideLimit(remoteWal)) return { kind: "done" };
@@ -33,13 +33,17 @@ export function noteSweep(editor: RecordEditor, walId: string, note: SweepNote):
   return { kind: "done" };
 }
 
-/** Whether the metadata log has recorded both passes that delete the objects of a fully uploaded WAL. */
+/**
+ * Whether the metadata log has recorded that the objects of a fully uploaded WAL were deleted twice. The second deletion removes what a
+ * late PUT has created.
+ */
 export function isSweptTwice({ belowSide, firstAtMs }: SweepNote): boolean {
   return belowSide === ALL_SIDES && firstAtMs === undefined;
 }
 
 /**
- * Whether a fully uploaded WAL must stay in the metadata, because something depends on it or on the broker that would be removed with it.
+ * Whether a fully uploaded WAL must stay in the metadata. It must while partitions use it. It must also while its broker, which would be
+ * removed with it, is running, has partitions, or stores the replica of another WAL.
  */
 export function isStillNeeded(image: Dependents, remoteWals: Iterable<RemoteWal>, walId: string): boolean {
   if (image.hasPartitionsOf(walId)) return true;

@@ -18,8 +18,9 @@ import type { ChangeOutcome, SweptEpoch } from "./changes.ts";
 import type { RecordEditor } from "./removal-rules.ts";
 
 /**
- * Starts the settled count of every writer, once, when the cluster reaches the format that has metadata pages. A process that recovers a
- * WAL gets a count too, because it uploads objects although it has no listeners.
+ * Creates a counter for each process that uploads objects, once, when the cluster's format is raised to one that has such counters. All of
+ * the process's keys numbered below its counter (the settled count) are committed or marked for deletion. A process that only recovers a
+ * WAL gets a counter too, because it uploads objects.
  */
 export function beginCounts(editor: RecordEditor): void {
   const { draft } = editor;
@@ -36,8 +37,8 @@ export function raiseCount(editor: RecordEditor, writer: Writer, count: number):
 }
 
 /**
- * Forgets past broker epochs after the last deletion of their uncommitted objects. A writer that stopped only after that sweep began keeps
- * its settled count, so that it is swept later.
+ * Removes past broker epochs from the metadata, after the last deletion of their uncommitted objects. If a process of such an epoch stopped
+ * only after that deletion began, the process stays in the metadata, so that its uncommitted objects are deleted later.
  */
 export function forgetEpochs(editor: RecordEditor, swept: readonly SweptEpoch[]): ChangeOutcome {
   for (const { epoch, walParts } of swept) {

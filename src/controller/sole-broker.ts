@@ -23,7 +23,7 @@ export function findOccupation(image: ClusterImage, nodeId: number): Occupation 
   const [newest] = brokers;
   if (newest === undefined || newest.nodeId === nodeId) return undefined;
   if (isRunning(newest)) return { by: newest, topicNames: undefined };
-  // A node id that has partitions in this cluster may always return to them.
+  // A broker may always register again if the cluster has partitions under its node id.
   if (listTopics(image, nodeId).length > 0) return undefined;
   for (const by of brokers) {
     const topicNames = listTopics(image, by.nodeId);

@@ -72,8 +72,8 @@ export function findSignOff(image: ClusterImage, nodeId: number, attemptEpoch: n
 }
 
 /**
- * Takes a WAL with a remote replica out of use for good. Call it only when all its records are uploaded or given up.
- * A WAL without a remote replica is left as it is, because its broker continues it after a restart.
+ * Marks a WAL that has a remote replica as permanently out of use. Call it only when all its records are uploaded or accepted as lost. It
+ * does nothing for a WAL without a remote replica, because the broker writes to that WAL again after a restart.
  */
 export function retireWal(editor: RecordEditor, walId: string): void {
   if (isInUse(editor.draft.takeovers.remoteWals.get(walId))) editor.add({ type: "wal-retired", walId });

@@ -12,8 +12,8 @@ import type { ChangeOutcome, RetentionNote } from "./changes.ts";
 import type { DraftEditor } from "./registration.ts";
 
 /**
- * The most hidden clones that one topic keeps from before its retention was shortened. At the limit the second oldest is dropped.
- * The oldest stays, because it has the records that the first mistake has deleted.
+ * Whenever a topic's retention is shortened, a clone of the topic is kept for `weir topic undelete`. This is the most such clones of one
+ * topic. At the limit the second oldest is dropped. The oldest stays, because only it has the records that the first shortening deleted.
  */
 export const MAX_FORKS_PER_TOPIC = 4;
 
@@ -42,8 +42,8 @@ export function noteFirstRetention(editor: DraftEditor, topicId: string, retenti
 }
 
 /**
- * Records a topic's retention, and first makes a hidden clone of the topic if the retention got shorter. The leaders of several partitions
- * may report the same change, and only the first report makes a clone.
+ * Records a topic's retention. If the retention got shorter, it first clones the topic for `weir topic undelete`. The leaders of several
+ * partitions may report the same change, and only the first report makes a clone.
  */
 export function noteRetention(editor: DraftEditor, { topicId, retention, fork }: RetentionNote): void {
   const { draft } = editor;

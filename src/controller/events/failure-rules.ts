@@ -26,7 +26,10 @@ export function noteStart(writer: EventWriter, { nodeId, rack }: BrokerRegistrat
   else writer.add(nodeId, { kind: "joined", replaces: replaceLost(writer, nodeId, rack) });
 }
 
-/** Records a broker's failure and the start of its failover, when a recovery process registers under its node id. */
+/**
+ * Records that a broker has failed and that its failover has begun. It is called when the process that recovers the broker's WAL registers
+ * under the broker's node id.
+ */
 export function noteTakeoverBegun(writer: EventWriter, { nodeId, rack, witness, takeover }: BrokerRegistration, before: Before): void {
   const { broker, partitions, isWalEmpty } = before;
   const by = witness?.nodeId ?? takeover?.recoveringBroker?.nodeId;
@@ -49,7 +52,7 @@ export function noteTakeoverEnd(writer: EventWriter, actor: BrokerState, end: "h
   if (failure === undefined) return;
   let { takeover } = failure;
   if (end !== "failed" && takeover !== undefined && takeover.tookMs === undefined) {
-    // The two times may come from the clocks of different machines, so their difference could be negative.
+    // The failure and the end of the failover may be timed by different machines' clocks, so the duration could come out negative.
     const tookMs = Math.max(0, writer.clock.latestWallMs() - failure.atMs);
     const ended = { ...takeover, tookMs, isUnassigned: end === "unassigned" || undefined };
     writer.add(nodeId, { kind: "taken-over", ...ended });

@@ -16,7 +16,7 @@ import { type Before, noteStart, noteTakeoverBegun, noteTakeoverEnd } from "./fa
 /** Compares the metadata with its state before the request, and adds events. It is called after the request has been applied. */
 type Check = () => void;
 
-/** These marks on a broker cause no event, because brokers set them in every stop and in many starts. */
+/** Setting these status marks on a broker records no cluster event, because that happens at every shutdown and at many starts. */
 const EVERYDAY_MARKS: readonly string[] = ["leaving", "unproven"];
 
 /** Calls `decide`, which applies the request to the draft of the metadata, and then adds the events that the request has caused. */
@@ -53,7 +53,8 @@ function listChecks(writer: EventWriter, request: Request): readonly Check[] {
     case "changes": {
       const asker = draft.getBroker(request.nodeId);
       if (asker === undefined) return [];
-      // Only one check is kept for each subject, because two changes about the same thing would otherwise report it twice.
+      // A request may have two changes of one kind for the same broker or WAL. They share one check for events, so no event is recorded
+      // twice.
       const checks = new Map<string, Check>();
       for (const change of request.changes) {
         const check = watchChange(writer, change, asker);
@@ -89,8 +90,9 @@ function watchChange(writer: EventWriter, change: Change, asker: BrokerState): C
       );
     }
     case "hand-over":
-      // Only moves by an operator cause the event "drained". A broker that stops names no target for its partitions, and the balancer may
-      // empty any broker for a moment.
+      // The event "drained" is recorded only when an operator has moved a broker's last partition away. Moves without a target broker do
+      // not count, because they come from a broker that shuts down. The balancer's own moves do not count, because it may empty any broker
+      // for a moment.
       if (change.toNodeId === undefined || (change.cause !== undefined && !hasMark(draft, asker, "operator"))) return undefined;
       return whenChanged(
         () => draft.hasPartitionsOf(asker.walId),
@@ -127,7 +129,7 @@ function readBefore(draft: ImageDraft, nodeId: number): Before {
   return { broker, partitions: draft.countPartitionsOf(nodeId), isWalEmpty: broker !== undefined && isEmptyWalNoted(draft, broker) };
 }
 
-/** Calls `note` if the request has changed the broker's epoch. Both a registration and a clean stop do that. */
+/** Returns a check that runs the callback if the request has changed the broker's epoch. A registration and a clean stop both do that. */
 function whenRegistered(draft: ImageDraft, nodeId: number, note: (before: Before) => void): Check {
   const before = readBefore(draft, nodeId);
   return whenChanged(

@@ -13,7 +13,9 @@ import { type BucketChore, type OtherBuckets, tryPassOver } from "./removed-buck
 import { getPauseUntilFirst, type SweepDependencies } from "./sweep-times.ts";
 
 export interface TimedChore extends BucketChore {
-  /** Identifies the chore. When the chores are derived from new metadata, one with the same id keeps its due time. */
+  /**
+   * Identifies this pending deletion. When the deletions are planned anew after a metadata change, one with the same id keeps its due time.
+   */
   readonly id: string;
   dueMs: number;
 }
@@ -21,7 +23,7 @@ export interface TimedChore extends BucketChore {
 export abstract class BucketSweep<Chore extends TimedChore, Dependencies extends SweepDependencies & OtherBuckets> {
   protected readonly deps: Dependencies;
   protected readonly tasks: PeriodicTasks;
-  /** Names the objects that this sweep deletes, for log messages. */
+  /** Describes the kind of objects that this class deletes, for log messages. */
   protected abstract readonly what: string;
   #chores = new Map<string, Chore>();
 
@@ -59,7 +61,7 @@ export abstract class BucketSweep<Chore extends TimedChore, Dependencies extends
     for (const chore of chores) chore.dueMs = clock.monotonicMs() + Math.min(graceMs, sweepIntervalMs);
   }
 
-  /** Deletes the chores' objects from one bucket, and returns the chores that are finished there. */
+  /** Runs pending deletions of leftover objects in one bucket, and returns those deletions that are finished there. */
   protected async sweepBucket(place: string, chores: readonly Chore[]): Promise<readonly Chore[]> {
     const passed = await tryPassOver(place, chores, this.deps);
     if (passed !== undefined) return passed;

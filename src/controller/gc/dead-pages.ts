@@ -19,9 +19,12 @@ export interface DeadPagesDependencies extends Pick<SweepDependencies, "log" | "
 }
 
 export interface PagedIn {
-  /** The keys of the loaded pages and of the objects that they listed. All are now ordinary objects in the metadata. */
+  /**
+   * The keys of the lists of older objects (metadata pages) that were loaded, and of the objects on those lists. The metadata in memory now
+   * has each of them as an ordinary object.
+   */
   readonly keys: readonly string[];
-  /** The first error of the object store, if a page could not be read and must be loaded later. */
+  /** The first error of the object store while lists of older objects (metadata pages) were read. Such a list is read again later. */
   readonly trouble: Trouble | undefined;
 }
 
@@ -29,7 +32,7 @@ const READ_AGAIN_AFTER_MS = 600_000;
 
 export class DeadPages {
   readonly #deps: DeadPagesDependencies;
-  /** Maps the key of each missing or damaged page to the time of the last attempt to read it. */
+  /** Maps the key of each missing or damaged list of older objects (a metadata page) to the time of the last attempt to read it. */
   readonly #unreadable = new Map<string, number>();
 
   constructor(dependencies: DeadPagesDependencies) {
@@ -45,7 +48,10 @@ export class DeadPages {
     return this.#deps.clock.monotonicMs() - (this.#unreadable.get(key) ?? Number.NEGATIVE_INFINITY) < READ_AGAIN_AFTER_MS;
   }
 
-  /** Reads the pages in parallel, and loads their lists into the metadata with one request. Rejects if that request cannot be sent. */
+  /**
+   * Reads lists of older objects (metadata pages) from the bucket in parallel, and adds the listed objects to the metadata with one request
+   * to the controller. Rejects if that request cannot be sent.
+   */
   async pageIn(pages: readonly SegmentObject[]): Promise<PagedIn> {
     let trouble: Trouble | undefined;
     const tryRead = (page: SegmentObject) =>
@@ -64,7 +70,10 @@ export class DeadPages {
     return outcome.kind === "refused" ? [] : [objectKey, ...members.map(({ object }) => object.key)];
   }
 
-  /** Returns the objects that a page lists, or undefined if the page is missing or damaged. Rejects if the object store fails. */
+  /**
+   * Reads a list of older objects (a metadata page) from the bucket. Returns undefined if it is missing or damaged. Rejects if the object
+   * store fails.
+   */
   async #read({ key, page }: SegmentObject): Promise<readonly PageMember[] | undefined> {
     const { store, crc32c, log, logger, clock } = this.#deps;
     try {
@@ -75,7 +84,8 @@ export class DeadPages {
     } catch (error) {
       const { code, message } = keepTrouble(error);
       if (code !== PAGE_MISSING && code !== PAGE_DAMAGED) throw error;
-      // The page may be missing only because another controller has loaded and deleted it, so the newest metadata is checked first.
+      // Another controller may have just loaded and deleted this list of older objects (a page). So it counts as lost only if the newest
+      // metadata still has it.
       await log.readToEnd();
       if (!this.#isPage(key)) return undefined;
       const fields = { objectKey: key, code, count: page!.objectCount };

@@ -12,7 +12,10 @@ import type { DeadPages } from "./dead-pages.ts";
 import { MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
 import { REPLACED_PER_PAGE } from "./replaced-paging.ts";
 
-/** No more pages are loaded while this many objects wait for their deletion. That limits memory use if the store rejects deletions. */
+/**
+ * While this many objects wait for their deletion, no more are loaded from the lists of objects in the bucket (metadata pages). That limits
+ * memory use if the store rejects deletions.
+ */
 const MAX_DUE_OBJECTS = 10_000;
 const PAGES_AT_ONCE = 64;
 
@@ -24,20 +27,23 @@ export interface DueObjectsOptions {
 }
 
 export class DueObjects {
-  /** How many objects the pass has to delete, including all that the pages list. */
+  /** How many objects this garbage collection has to delete, including those that are known only from lists in the bucket (pages). */
   readonly objectCount: number;
-  /** The first error that occurred while a page was read. */
+  /** The first error that occurred while a list of older objects (a metadata page) was read from the bucket. */
   trouble: Trouble | undefined;
   readonly #options: DueObjectsOptions;
   readonly #keys: string[] = [];
-  /** The pages that are still to be loaded, as a stack. Those with the fewest levels of pages below them are on top. */
+  /**
+   * The stack of lists of older objects (metadata pages) that are still to be loaded. Lists can be nested, and those with the fewest levels
+   * inside them are on top.
+   */
   readonly #pages: SegmentObject[] = [];
   /** How many keys were handed out for deletion and are not yet confirmed as deleted. */
   #askedCount = 0;
 
   /**
-   * `keys` are unreferenced objects whose grace period has passed. The objects that a page lists need no grace period of their own, because
-   * no reader can have found them since the page lost its last reference.
+   * Takes the keys of objects that have been unreferenced for the whole grace period. If such an object lists older objects (a page), those
+   * can be deleted at once too. Readers could find them only through that list.
    */
   constructor(keys: Iterable<string>, options: DueObjectsOptions) {
     this.#options = options;
@@ -45,7 +51,10 @@ export class DueObjects {
     this.objectCount = this.#pages.reduce((sum, { page }) => sum + 1 + page!.objectCount, this.#keys.length);
   }
 
-  /** The keys of the pages that this pass has not loaded. The next pass continues with them. */
+  /**
+   * The keys of the unreferenced metadata pages (lists of older objects) that are not loaded yet. The next garbage collection continues
+   * with them.
+   */
   get pageKeys(): readonly string[] {
     return this.#pages.map(({ key }) => key);
   }
@@ -54,7 +63,10 @@ export class DueObjects {
     this.#askedCount -= count;
   }
 
-  /** Yields the keys for one delete request at a time. Rejects if a page's list cannot be sent to the controller. */
+  /**
+   * Yields the keys for one delete request at a time. Some are first read from objects that list other objects (metadata pages). Rejects if
+   * such a list cannot be sent to the controller.
+   */
   async *requests(): AsyncGenerator<readonly string[]> {
     for (let canPageIn = true; ; ) {
       while (canPageIn && this.#keys.length < MAX_KEYS_PER_REQUEST) canPageIn = await this.#pageIn();
@@ -75,7 +87,10 @@ export class DueObjects {
     this.#pages.sort((left, right) => depthOf(right) - depthOf(left));
   }
 
-  /** Loads the next few pages into the metadata. Returns false if this pass should load no more. */
+  /**
+   * Finds more objects to delete, by loading the next lists of older objects (metadata pages) from the bucket. Returns false if this
+   * garbage collection should load no more.
+   */
   async #pageIn(): Promise<boolean> {
     const { pages, findDue, mayPageIn } = this.#options;
     if (!mayPageIn()) return false;

@@ -55,7 +55,10 @@ export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "i
   readonly undeleteMs: number | undefined;
 }
 
-/** After this time a pass loads no more metadata pages, so that a large deleted topic does not hold up newer garbage. */
+/**
+ * After this time, a run of the garbage collector loads no more lists of older objects (metadata pages) from the bucket. So a large deleted
+ * topic does not hold up the deletion of newer garbage.
+ */
 const PAGE_IN_FOR_MS = 60_000;
 const PAGE_WRITES_AT_ONCE = 8;
 const MAX_PAGE_WRITES_PER_PASS = 256;
@@ -72,9 +75,12 @@ export class GarbageCollector {
   readonly #sweeps: { close(): void }[];
   readonly #pages: DeadPages;
   readonly #pace = new DeletionPace();
-  /** The garbage that the next pass deletes. It is noted when the previous pass begins, so its grace period runs during that pass. */
+  /**
+   * The unreferenced objects that the next garbage collection deletes. They are noted when the previous collection begins, so their grace
+   * period before deletion overlaps with that collection.
+   */
   #seen: Seen | undefined;
-  /** The metadata pages that were due for deletion, but that the last pass did not get to. */
+  /** The keys of unreferenced lists of older objects (metadata pages) that the last garbage collection did not get to. */
   #leftPageKeys: readonly string[] = [];
 
   constructor(dependencies: GarbageCollectorDependencies) {
@@ -115,7 +121,7 @@ export class GarbageCollector {
     return { garbage: this.#deps.log.image.parts.garbage, atMs: this.#deps.clock.monotonicMs() };
   }
 
-  /** Returns the time until the noted garbage has passed its grace period, or undefined if there is no garbage. */
+  /** Returns the time until the unreferenced objects that were last noted may be deleted, or undefined if there are none. */
   #planPass(): number | undefined {
     const { log, clock, graceMs } = this.#deps;
     this.#seen = log.image.garbage.size === 0 ? undefined : (this.#seen ?? this.#see());
@@ -127,7 +133,10 @@ export class GarbageCollector {
     return this.#deps.clock.earliestWallMs() - this.#deps.replacedRetentionMs;
   }
 
-  /** Counts the garbage objects that are still retained, or those that are not. A page counts as the number of objects that it lists. */
+  /**
+   * Counts unreferenced objects: either those that are kept for a time because their data was rewritten, or all others. An object that
+   * lists older objects (a page) counts as the number of objects on its list.
+   */
   #countGarbage(countsKept: boolean): number {
     const keptAfterMs = this.#getKeptAfterMs();
     let count = 0;
@@ -148,7 +157,7 @@ export class GarbageCollector {
     const { signal } = this.#tasks;
     const keptAfterMs = this.#getKeptAfterMs();
     const endMs = clock.monotonicMs() + PAGE_IN_FOR_MS;
-    // Most garbage is rewritten objects that are still retained. They are filtered out here, which saves a lookup for each.
+    // Most unreferenced objects were rewritten recently and may not be deleted yet. Leaving them out here saves a lookup for each.
     const keys = new Set(this.#leftPageKeys);
     for (const state of seen.values()) if (!isKept(state, keptAfterMs)) keys.add(state.object.key);
     const due = new DueObjects(keys, {
@@ -175,7 +184,10 @@ export class GarbageCollector {
     }
   }
 
-  /** Moves the metadata of rewritten objects from memory to pages in the bucket. If a page fails, the next pass tries its objects again. */
+  /**
+   * Moves the metadata of objects that were rewritten and wait for deletion out of memory, into lists in the bucket (pages). If a list
+   * cannot be written, the next garbage collection tries again.
+   */
   async #pageReplaced(): Promise<void> {
     const { log, clock, logger, pageWriter, replacedRetentionMs: retentionMs, isActiveController } = this.#deps;
     const width = this.#deps.pageWidth ?? REPLACED_PER_PAGE;

@@ -77,8 +77,8 @@ export class OrphanSweep {
       const planned = this.#planned.get(epoch);
       if (planned !== undefined && (planned.isLast || firstAtMs === undefined)) continue;
       const pauseMs = firstAtMs === undefined ? this.#getFirstPauseMs() : getSecondSweepPauseMs(firstAtMs, sweepIntervalMs, clock);
-      // The undefined epoch stands for a listing of all objects. One such sweep is enough, because epochs that end later are recorded
-      // singly.
+      // The epoch `undefined` means that the objects of all epochs are searched for uncommitted ones. That search runs only once, because
+      // each epoch that ends later is recorded and gets its own search.
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + pauseMs, isLast: epoch === undefined || firstAtMs !== undefined });
     }
     this.#sweeps.reschedule();
@@ -102,12 +102,13 @@ export class OrphanSweep {
     const swept = last.map((epoch) => ({ epoch, walParts: epoch === undefined ? [] : listUnsweptWriters(log.image, epoch) }));
     const isDone = (await this.#deleteOrphans(epochs)) && (await this.#note(swept, first));
     for (const [epoch, { isLast }] of due) {
-      // A change of the metadata may have removed or rescheduled this epoch's sweep while it ran.
+      // While this epoch's uncommitted objects were being deleted, a metadata change may have cancelled or rescheduled that task.
       if ((this.#planned.get(epoch)?.dueMs ?? Number.POSITIVE_INFINITY) > clock.monotonicMs()) continue;
       const afterMs = isDone ? sweepIntervalMs : Math.min(graceMs, sweepIntervalMs);
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + afterMs, isLast: isLast || isDone });
     }
-    // A new plan is forced. An epoch that was known only by its settled count may be gone, although the list of ended epochs is unchanged.
+    // This forces the deletions to be planned anew. Some epochs are planned only because the metadata has their counter of finished
+    // uploads. Such a counter may be gone now, although the list of ended epochs, whose changes normally trigger the planning, is the same.
     this.#token = undefined;
     this.#plan();
   }
@@ -129,7 +130,9 @@ export class OrphanSweep {
     return result.trouble === undefined && mayGoOn();
   }
 
-  /** Records the finished sweeps in the metadata log. Returns false if that may have failed. */
+  /**
+   * Records in the metadata log that the uncommitted objects of these broker epochs were deleted. Returns false if that may have failed.
+   */
   async #note(last: readonly SweptEpoch[], first: readonly EndedEpoch[]): Promise<boolean> {
     const { log, channel, clock } = this.#deps;
     const hasCounts = allows(log.image, "pages");
@@ -170,8 +173,8 @@ function mayHaveParcels(image: ClusterImage): boolean {
 }
 
 /**
- * Returns the key after which a listing continues. It skips the writer's keys that are known to be committed or given up, which may be
- * millions.
+ * Returns the StartAfter key for the next LIST request in the search for uncommitted objects. It skips a broker's keys that are known to be
+ * committed or marked for deletion, which may be millions.
  */
 function skipSettled(key: string, image: ClusterImage): string {
   const parsed = parseWriterKey(key);

@@ -16,7 +16,7 @@ export interface PacedDeletion {
   readonly signal: AbortSignal;
   /** How many delete requests are sent in a second. The default is 1. At higher rates, several requests are in flight at once. */
   readonly requestsPerSecond?: number;
-  /** Called after each request with the keys that it has deleted. */
+  /** Called after each delete request, with the keys of the objects that were deleted. */
   readonly onDeleted?: (keys: readonly string[]) => Promise<void>;
 }
 
@@ -34,8 +34,8 @@ const MAX_REQUESTS_AT_ONCE = 8;
 export const MAX_KEYS_PER_REQUEST = 1_000;
 
 /**
- * Sends one delete request for each list of keys in `pages`. If the store rejects single objects, the deletion continues. If a whole
- * request fails, the deletion stops.
+ * Sends one delete request for each list of keys. If the store rejects single objects, the deletion continues. If a whole request fails,
+ * the deletion stops.
  */
 export async function deletePaced(
   pages: Iterable<readonly string[]> | AsyncIterable<readonly string[]>,

@@ -16,7 +16,7 @@ import type { DeletionResult } from "./paced-deletion.ts";
 import type { OtherBuckets } from "./removed-buckets.ts";
 import { getFirstSweepPauseMs, getSecondSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
-/** The next deletion of the relay objects that one past broker epoch has left in one bucket. */
+/** A pending deletion of the temporary objects for relaying between zones that a stopped broker process has left in one bucket. */
 interface Chore extends TimedChore {
   readonly epoch: number;
   readonly store: string;
@@ -32,7 +32,8 @@ export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuc
     const { image } = log;
     const buckets = this.#readBuckets(image);
     if (buckets.size === 0) return [];
-    // This code runs for every metadata log entry, and `hasEnded` looks at all brokers. The set saves that call for the running ones.
+    // `running` has the epochs of the running brokers. It saves a scan of all brokers for each of them, in code that runs for every log
+    // entry.
     const running = new Set(image.brokers().flatMap(({ brokerEpoch, isFenced }) => (isFenced ? [] : brokerEpoch)));
     return [...buckets].flatMap(([epoch, store]) => {
       if (running.has(epoch) || !hasEnded(epoch, image)) return [];
@@ -61,11 +62,11 @@ export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuc
     this.deps.logger.info("objects.orphans-deleted", "leftover cross-zone relay objects of stopped brokers were deleted", { count });
   }
 
-  /** Records a finished sweep in the metadata log. If that fails, the metadata still shows the sweep as due, so it is repeated. */
+  /** Records in the metadata log that a stopped broker's relay objects were deleted. If that fails, the deletion is repeated later. */
   async #note({ epoch, isLast }: Chore): Promise<void> {
     const { log, clock, channel } = this.deps;
     const { image } = log;
-    // Another broker may have finished this epoch's last sweep meanwhile.
+    // Another broker may have finished deleting this epoch's relay objects meanwhile, and removed the epoch from the metadata.
     if (PARCEL_BUCKETS.get(image, epoch) === undefined) return;
     const sweptAtMs = isLast ? undefined : Math.round(clock.latestWallMs());
     const bucket = PARCEL_BUCKETS.change(image, String(epoch), [[epoch, isLast ? undefined : PARCEL_BUCKETS.get(image, epoch)]]);

@@ -16,24 +16,24 @@ export interface OtherBuckets {
   /** Opens a bucket other than the cluster's own, by the address that the metadata log or the settings have for it. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
   /**
-   * The other buckets in this broker's settings. They are always swept, because a broker may have begun a WAL replica in one of them
-   * without recording it in the metadata log.
+   * The buckets in this broker's settings, other than the cluster's own. They are always searched for leftover objects, because a broker
+   * may have begun a WAL replica in one of them without recording it in the metadata log.
    */
   readonly sideStores?: readonly string[] | undefined;
 }
 
 export interface BucketChore {
-  /** The key prefix below which the sweep deletes objects. */
+  /** The key prefix below which leftover objects are deleted. */
   readonly folder: string;
-  /** The wall time of the first of the two sweeps. It is undefined if this is the first sweep. */
+  /** Leftover objects are deleted in two rounds. This is the wall time of the first round, or undefined if that is still to come. */
   readonly firstAtMs: number | undefined;
 }
 
 const WAITED_INTERVALS = 24;
 
 /**
- * Returns undefined if the bucket must be swept, because it is in the settings or can be listed. Otherwise it returns the chores that count
- * as finished without this bucket.
+ * Decides whether the deletion of leftover objects skips a bucket. Returns undefined if it does not, because the bucket is in the settings
+ * or can be listed. Otherwise it returns those pending deletions that count as finished without this bucket.
  */
 export async function tryPassOver<Chore extends BucketChore>(
   place: string,

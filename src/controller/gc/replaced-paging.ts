@@ -17,7 +17,10 @@ export interface ReplacedPaging {
   readonly nowMs: number;
 }
 
-/** Yields groups of `width` objects, oldest first, each of which fills one page. Pages of equal depth are grouped into larger pages too. */
+/**
+ * Yields groups of rewritten objects, oldest first. Each group has `width` objects, whose metadata moves into one list in the bucket (a
+ * page). Such lists are objects too, and those with equally deep nesting are grouped in the same way.
+ */
 export function* chooseReplaced(kept: Iterable<ObjectState>, { width, retentionMs, nowMs }: ReplacedPaging): Generator<ObjectState[]> {
   const spanMs = RETENTION_SHARE * retentionMs;
   const lasting = Iterator.from(kept).filter(

@@ -38,7 +38,7 @@ interface Remains {
   /** Names the WAL replica in log messages. */
   readonly description: string;
   readonly wasReleased: boolean;
-  /** The batches to save, in WAL order for each partition. Only one group is in memory at a time. */
+  /** The record batches that a failover has missed, in WAL order for each partition. They come in groups, to limit memory use. */
   readonly groups: AsyncIterable<readonly LeftBatch[]>;
 }
 
@@ -58,8 +58,8 @@ export class Rescue {
   }
 
   /**
-   * Saves the records that a replica has beyond the end that its failover used, and returns whether there were any.
-   * The WAL must be out of use, so `image` shows it as retired or not at all. Rejects with a Trouble, and is safe to repeat.
+   * Saves the records of a WAL replica that lie beyond the position where the failover took the WAL to end. Returns whether there were any.
+   * The metadata must show the WAL as out of use for good, or no longer have it. Rejects with a Trouble, and is safe to repeat.
    */
   async run(side: ReadableSide, image: RescueImage): Promise<boolean> {
     const { walId } = side.header;
@@ -74,8 +74,8 @@ export class Rescue {
   }
 
   /**
-   * Saves the missed records from all replicas that a retired WAL has in `bucket`, which is scoped to the cluster's prefix.
-   * There is nothing to save if the failover knew where the WAL ended. Rejects with a Trouble, and is safe to repeat.
+   * Saves the records that a failover has missed, from all replicas of the failed WAL in this bucket. The store must be scoped to the
+   * cluster's prefix. There is nothing to save if the failover knew where the WAL ended. Rejects with a Trouble, and is safe to repeat.
    */
   async runInBucket(bucket: ObjectStore, walId: string, image: RescueImage): Promise<void> {
     const { store, crc32c } = this.#options;
@@ -97,7 +97,8 @@ export class Rescue {
         const device = await openUploadedReplica(replica, { ...this.#options, store });
         await this.run({ device, header: device.header }, image);
       } catch (error) {
-        // An incomplete copy is skipped. An interrupted earlier sweep has already saved its records, and has deleted some of its parts.
+        // An uploaded copy of a WAL replica is skipped if parts of it are missing. An interrupted earlier cleanup has then already saved
+        // its records and begun to delete it.
         if (!(error instanceof Trouble) || error.code !== "wal-not-reachable") throw error;
       }
     }
@@ -122,11 +123,12 @@ export class Rescue {
     for await (const group of groups) {
       for (const batches of Map.groupBy(group, ({ stream }) => streamKey(stream)).values()) {
         const { stream, baseOffset } = batches[0]!;
-        // Records of a deleted topic are saved too while the topic can still be undeleted.
+        // The records that a failover has missed are saved for a deleted topic too, as long as that topic can be undeleted.
         const topic = image.getTopicOrHidden(stream.topicId)?.name;
         if (topic === undefined) continue;
         const [key, file] = [rescuedKey(walId, topic, stream.partition, baseOffset), Buffer.concat(batches.map(({ bytes }) => bytes))];
-        // An existing file is overwritten only by a longer one, because another replica may have returned earlier with more records.
+        // An existing file of saved records is overwritten only by a longer one. It may come from another replica of the WAL that had more
+        // records.
         if (((await store.head(key))?.sizeBytes ?? 0) < file.length) await store.put(key, file);
         ranges.getOrInsert(`${topic}-${stream.partition}`, { first: baseOffset, last: 0 }).last = batches.at(-1)!.lastOffset;
         count += batches.length;

@@ -14,7 +14,8 @@ import { getFirstSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 export function sweepRescued(dependencies: SweepDependencies): { close(): void } {
   const { log, store, clock, logger, isInCharge, sweepIntervalMs } = dependencies;
   const tasks = new PeriodicTasks(dependencies);
-  // The first sweep comes early, because a broker may live for less than one interval. Later ones are skipped while the cluster is idle.
+  // The first check for saved records of deleted topics comes within seconds, because a broker may stop before a whole interval has passed.
+  // Later checks are skipped while the metadata is unchanged.
   let pauseMs = getFirstSweepPauseMs(sweepIntervalMs);
   let sweptSlot: number | undefined;
   tasks.every(
@@ -26,7 +27,8 @@ export function sweepRescued(dependencies: SweepDependencies): { close(): void }
       const result = await deletePaced(listDeadKeys(dependencies), { store, clock, signal, mayGoOn: isInCharge });
       if (signal.aborted) return;
       if (result.trouble === undefined) sweptSlot = slot;
-      // Only failed deletions are logged. A failed listing means an outage that other code reports, and most clusters have no such files.
+      // A failed DELETE is logged, but a failed LIST is not. Other code reports outages of the store, and in most clusters there is nothing
+      // to delete here.
       if (result.keptCount > 0) logDeletionTrouble(logger, result, "rescued records of deleted topics");
       if (result.deletedCount > 0)
         logger.info("wal.swept", "records that were saved below rescued/ after a failover were deleted, because their topics are deleted", {
@@ -39,7 +41,8 @@ export function sweepRescued(dependencies: SweepDependencies): { close(): void }
 
 async function* listDeadKeys({ log, store }: SweepDependencies): AsyncGenerator<readonly string[]> {
   for await (const objects of listWholeFolder(store, RESCUED_PREFIX)) {
-    // The metadata is read after the listing. Older metadata could lack a new topic, whose saved records would then be deleted.
+    // The metadata is read after the LIST request. Older metadata could lack a new topic. The records that were saved for that topic after
+    // a failover would then be deleted by mistake.
     await log.readToEnd();
     const topics = [...log.image.topics(), ...log.image.hiddenTopics()];
     const names = new Set(topics.flatMap(({ name, topicId }) => [name, ...(SOURCE_NAMES.get(log.image, topicId) ?? [])]));

@@ -15,34 +15,34 @@ export interface SweepDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly isInCharge: () => boolean;
-  /** The time between the first and the second sweep of the same leftover objects, from `sweep.interval.ms`. */
+  /** Leftover objects are deleted in two rounds, to catch late PUTs. This is the time between the rounds, from `sweep.interval.ms`. */
   readonly sweepIntervalMs: number;
-  /** The longest time from a failed sweep to the next attempt. */
+  /** The longest pause before a failed deletion of leftover objects is retried. */
   readonly graceMs: number;
   readonly onBug: (error: unknown) => void;
 }
 
 export const DEFAULT_SWEEP_INTERVAL_MS = 3_600_000;
 /**
- * The delay before leftover objects are first swept. It is short because a broker may live for only a minute, but it is long enough for a
- * failover to finish.
+ * The delay before the objects that a stopped broker has left are first deleted. It is short because the deleting broker may live for only
+ * a minute, but it is long enough for a failover to finish.
  */
 const FIRST_SWEEP_AFTER_MS = 5_000;
 
-/** Returns the time from the metadata change that makes objects obsolete to their first sweep. */
+/** Returns the time from the metadata change that makes objects obsolete to the first round of deleting them. */
 export function getFirstSweepPauseMs(intervalMs: number): number {
   return Math.min(FIRST_SWEEP_AFTER_MS, intervalMs);
 }
 
 /**
- * Returns the time until the second sweep, which is due one interval after the first. `firstAtMs` may come from a machine whose clock is
- * ahead, so the result is capped at one interval.
+ * Returns the time until the second round of deleting leftover objects, which is due one interval after the first. The first round's time
+ * may come from a machine whose clock is ahead, so the result is capped at one interval.
  */
 export function getSecondSweepPauseMs(firstAtMs: number, intervalMs: number, clock: Clock): number {
   return Math.min(intervalMs, Math.max(0, firstAtMs + intervalMs - clock.earliestWallMs()));
 }
 
-/** Returns the time until the earliest of these sweeps is due. The list must not be empty. */
+/** Returns the time until the earliest of these cleanup tasks is due. The list must not be empty. */
 export function getPauseUntilFirst(sweeps: Iterable<{ readonly dueMs: number }>, clock: Clock): number {
   const dueMs = Iterator.from(sweeps).reduce((first, sweep) => Math.min(first, sweep.dueMs), Number.POSITIVE_INFINITY);
   return Math.max(0, dueMs - clock.monotonicMs());

@@ -14,24 +14,25 @@ import type { SweepDependencies } from "./sweep-times.ts";
 export interface UncleanedExpiryDependencies extends Pick<SweepDependencies, "log" | "channel" | "clock" | "onBug"> {
   readonly metrics: Metrics;
   readonly isActiveController: () => boolean;
-  /** The pause between two checks for expired data from before a compaction. */
+  /** The pause between two checks whether the data that is kept to undo log compaction has expired. */
   readonly graceMs: number;
   readonly replacedRetentionMs: number;
 }
 
 /**
- * The most small offset ranges that a partition keeps to undo log compaction. A partition that is compacted before its small objects are
- * merged would otherwise keep one range for each upload. For 1,000 partitions that is 8.6 million a day, in every broker's memory.
- * Ranges whose records are older than the retention do not count. They were in memory before too, and the first compaction of an old topic
- * replaces all of them at once.
+ * To undo log compaction, a partition keeps the metadata of the replaced offset ranges. This limits how many of them may be under 1 MiB. A
+ * partition that is compacted before its small objects are merged would otherwise keep one for each upload. For 1,000 partitions that is
+ * 8.6 million a day, in every broker's memory.
+ * Ranges whose records are older than `replaced.object.retention.ms` do not count. They were in memory before the compaction too, and the
+ * first compaction of an old topic replaces all of them at once.
  */
 const MAX_SMALL_RANGES = 1_000;
 const SMALL_RANGE_BYTES = 1024 * 1024;
 const RELEASES_PER_CHANGE = 100;
 
 /**
- * Returns the newest compaction step whose replaced data can be released. Steps after `sinceMs` are kept, unless 1,000 small offset ranges
- * follow them.
+ * Returns the newest compaction of a partition whose original data need no longer be kept for undoing it. The data of a compaction after
+ * the time `sinceMs` is kept, unless later compactions keep 1,000 or more offset ranges of under 1 MiB.
  */
 export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number): UncleanedStep | undefined {
   const countSmall = ({ ranges }: UncleanedStep): number =>
@@ -49,7 +50,7 @@ export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number
 export class UncleanedExpiry {
   readonly #deps: UncleanedExpiryDependencies;
   readonly #tasks: PeriodicTasks;
-  /** True if the metadata has changed since the last pass began. */
+  /** True if the metadata has changed since the last check for expired data began. */
   #hasChanged = true;
   #keptBytes = 0;
 

@@ -66,7 +66,7 @@ export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBucket
       for (const chore of chores) if (!done.includes(chore)) failed.add(chore);
     }
     const changes = due.filter((chore) => !failed.has(chore)).flatMap((chore) => this.#report(chore));
-    // Errors are ignored. If a report is rejected or lost, the metadata still shows its sweep as due, so the sweep is repeated.
+    // Errors are ignored. If a finished deletion is not recorded in the metadata log, it stays due and is repeated.
     if (!this.tasks.isClosed) await Promise.all(changes.map((change) => channel.submit(change))).catch(ignoreTrouble);
     this.postpone(due);
     const removed = due.filter(({ remoteWal }) => log.image.getWal(remoteWal.walId) === undefined);

@@ -63,7 +63,7 @@ export function raiseFirstLeaderEpochs(editor: DraftEditor, topicId: string, fir
   }
 }
 
-/** Notes the loss of a WAL on the linked topics that had partitions in it. Call it before those partitions move to another WAL. */
+/** Flags the topics of cluster links that may have lost records with this WAL. Call it before the WAL's partitions move to another WAL. */
 export function noteLostWal(editor: RecordEditor, walId: string): void {
   const afterLoss = (entry: LinkedTopic): LinkedTopic => {
     const { followingAtMs: _, resync, ...kept } = entry;
@@ -105,15 +105,18 @@ export function forgetLinkedTopic(editor: DraftEditor, topicId: string, topic: s
   LINKED_TOPICS.remove(editor, topicId);
 }
 
-/** Restores the link state of a promoted or failed-over topic, if this new fork undeletes the topic under its old name. */
+/**
+ * When a deleted topic is undeleted under its old name, this restores the record that it was promoted or failed over from a cluster link.
+ */
 export function restoreLinkedTopic(editor: DraftEditor, topicId: string, topic: string, fork: TopicFork): void {
   for (const { name: link } of fork.hiddenSource === undefined ? [] : listLinks(editor.draft)) {
     const deleted = DELETED_ENTRIES.get(editor.draft, { link, topic });
     if (deleted?.topicId !== fork.sourceTopicId) continue;
-    // The link state is not restored if the undeleted topic ends before the offsets at which it was promoted or failed over. The records
-    // that were not uploaded are gone, and their offsets are used again.
+    // If the undeleted topic ends before the offsets at which it was promoted or failed over from its cluster link, it becomes an ordinary
+    // topic. The records up to those offsets were not uploaded before the deletion, and new records will get their offsets.
     if (deleted.entry.endOffsets?.some((offset, partition) => offset > (fork.endOffsets[partition] ?? 0))) return;
-    // With an initial leader epoch of 0, the undeleted topic's partitions are opened like those of any other fork.
+    // The initial leader epoch from the cluster link is reset to 0. The undeleted topic's partitions are then opened like those of any
+    // other cloned topic.
     editor.add(LINKED_TOPICS.record(topicId, { ...deleted.entry, firstTerm: 0 }));
     for (const table of [DELETED_AFTER_SWITCH, DELETED_ENTRIES]) table.remove(editor, { link, topic });
   }
@@ -153,8 +156,8 @@ function deleteLink(editor: RecordEditor, name: string): ChangeOutcome {
   for (const [topicId, entry] of topics) {
     const { partitions = [] } = draft.getTopic(topicId) ?? {};
     const isStartDue = partitions.some(({ logStartOffset }, partition) => logStartOffset < (entry.startOffsets?.[partition] ?? 0));
-    // The topic keeps its link state, because its partitions finish the failover or promotion only when they are next opened. The empty
-    // link name marks that the link is gone.
+    // The topic's cluster link is deleted, but the topic keeps its state from that link. Its partitions need the state to finish the
+    // failover or promotion when they are next opened. An empty link name says that the link is gone.
     if (entry.state === "failed-over" || isStartDue) editor.add(LINKED_TOPICS.record(topicId, { ...entry, link: "" }));
     else LINKED_TOPICS.remove(editor, topicId);
   }

@@ -57,8 +57,9 @@ export function cancelResync(editor: RecordEditor, { topicId, attemptId }: Extra
 }
 
 /**
- * Keeps the diverged topic under another name, and creates a new copy of the source under the old name. Every check that can reject the
- * change comes before the first record is added. The caller then raises the copy's leader epochs.
+ * Finishes the resync of a topic that has diverged from its source in another cluster. It keeps the diverged topic under another name, and
+ * creates a new copy of the source under the old name. A rejected resync changes no metadata. The caller must then raise the copy's leader
+ * epochs.
  */
 export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: TopicMaker): ChangeOutcome {
   const { draft } = editor;
@@ -74,7 +75,8 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const whole = { sourceTopicId: topicId, endOffsets };
   const forkError = findForkError(draft, whole, partitionCount);
   if (forkError !== undefined) return refused("link-topic-invalid", forkError);
-  // The resync forks the topic twice, and each fork raises the leader epochs by one. The copy must begin above that.
+  // A resync clones the diverged topic twice, and each cloning raises the leader epochs by one. The leader epochs of the new copy of the
+  // source must begin higher still.
   const firstTerm = partitions.reduce(
     (highest, { leaderEpoch }) => Math.max(highest, leaderEpoch + 3),
     edit.sourceEpoch + LEADER_EPOCH_DISTANCE,
@@ -98,8 +100,8 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const start = canFork ? { fork: { sourceTopicId: keptId, endOffsets: commonEnds } } : { partitionCount: edit.sourcePartitionCount };
   expectDone(topics.create(copyId, { ...alike, ...start }));
   if (edit.tableEnds !== undefined) giveTableToCopy(editor, topicId, copyId, edit.tableEnds);
-  // The Iceberg table still has rows from before the topic gained partitions. A copy that begins empty would not know of that growth, so it
-  // is recorded here.
+  // A resync replaces the topic by a new copy of its source. The topic's Iceberg table still has rows from before the partition count was
+  // last increased. A copy that begins empty has no record of that increase, so it gets the old topic's record.
   if (edit.tableEnds !== undefined && growth !== undefined && growth.partitionCount <= edit.sourcePartitionCount)
     editor.add(GROWTHS.record(copyId, growth));
   const { link } = entry;
@@ -114,16 +116,16 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
 }
 
 /**
- * Moves the topic's Iceberg table to the new copy. The table's committer later writes the copy's topic id into the table itself
- * (`table/commit/find-table.ts`).
+ * Assigns a topic's Iceberg table to the new copy that replaces the topic in a resync from its source cluster. This changes only the
+ * cluster's metadata. The copy's topic id is written into the table itself later (`table/commit/find-table.ts`).
  */
 function giveTableToCopy(editor: DraftEditor, topicId: string, copyId: string, endOffsets: readonly number[]): void {
   const { draft } = editor;
   const binding = TABLE_BINDINGS.getUncached(draft, topicId);
   if (binding === undefined) return;
   TABLE_BINDINGS.remove(editor, topicId);
-  // `weir table resume` may have accepted a loss of records up to some offset. That must not extend beyond `endOffsets`, because from there
-  // on the copy has different records.
+  // `weir table resume` may have accepted that the Iceberg table lacks records up to some offset. That offset is capped at the point from
+  // which the topic's new copy has different records, because the acceptance does not cover those.
   const acceptedEnds = binding.acceptedEnds?.map((end, partition) => Math.min(end, endOffsets[partition] ?? 0));
   editor.add(TABLE_BINDINGS.record(copyId, { ...binding, acceptedEnds, resynced: { topicId, endOffsets } }));
   const pointer = TABLE_POINTERS.getUncached(draft, binding.name);
@@ -131,8 +133,8 @@ function giveTableToCopy(editor: DraftEditor, topicId: string, copyId: string, e
 }
 
 /**
- * Returns a free name for the diverged topic, such as `__orders.before-resync`. The prefix hides it from consumers that subscribe to a
- * pattern such as `orders.*`. `protocol/links/` keeps cluster links from copying it.
+ * Returns a free name, such as `__orders.before-resync`, under which a topic is kept when a resync replaces it by a new copy of its source.
+ * The underscores hide it from consumers that subscribe to a pattern such as `orders.*`. Cluster links do not copy it.
  */
 function findKeptName(name: string, isTaken: (name: string) => boolean): string {
   for (let count = 1; ; count++) {

@@ -53,9 +53,15 @@ export class PartitionPlacer {
   readonly #loads: Loads | undefined;
   /** The load that this log entry has placed on each broker so far, by node id. */
   readonly #placedWork = new Map<number, number>();
-  /** Caches how a leaving broker's load is split among the others. The key is that broker's node id and the topic's home zone. */
+  /**
+   * Caches how much of a leaving broker's load each other broker should receive. The key is the leaving broker's node id and the zone that
+   * the topic is bound to.
+   */
   readonly #rooms = new Map<string, Room>();
-  /** Caches how a leaving broker's load is split for the topics that should stay in its zone. The key is that broker's node id. */
+  /**
+   * Caches how much of a leaving broker's load each other broker should receive, for the topics that should stay in the leaving broker's
+   * zone. The key is the leaving broker's node id.
+   */
   readonly #zoneRooms = new Map<number, { readonly room: Room; readonly isFull: boolean }>();
   #counts: Map<number, number> | undefined;
 
@@ -137,7 +143,8 @@ export class PartitionPlacer {
   }
 
   /**
-   * Narrows the brokers to the best candidates, by the topic's home zone and the brokers' marks. The result is empty if all are leaving.
+   * Returns the brokers that are best suited to lead a partition. It prefers the zone that the topic is bound to, and brokers that are not
+   * marked as slow or faulty, for example. The result is empty if all brokers are leaving the cluster.
    */
   #prefer(brokers: readonly BrokerState[], zone: string | undefined): readonly BrokerState[] {
     const home = zone === undefined ? [] : brokers.filter((broker) => broker.rack === zone && holdsZone(this.#draft, broker));
@@ -146,13 +153,16 @@ export class PartitionPlacer {
     if (unmarked.length > 0) return unmarked;
     const fit = staying.filter((broker) => !isFaulty(this.#draft, broker));
     if (fit.length > 0) return fit;
-    // All candidates are marked as faulty here. Among those whose advertised address merely does not work yet, the oldest is chosen,
-    // because its address is the most likely to work by now.
+    // Every candidate broker is marked as faulty here. Some may only have an advertised address that does not work yet. Of those, the one
+    // that registered first is chosen, because its address is the most likely to work by now.
     const unproven = staying.filter((broker) => !isProvenFaulty(this.#draft, broker));
     return unproven.length > 0 ? unproven.sort((left, right) => left.brokerEpoch - right.brokerEpoch).slice(0, 1) : staying;
   }
 
-  /** Narrows the brokers to the best candidates, but returns all if none qualifies. It is for partitions that must get a leader. */
+  /**
+   * Returns the brokers that are best suited to lead a partition, or all given brokers if none is suited. It is for partitions that must
+   * get a leader.
+   */
   #preferAny(brokers: readonly BrokerState[], zone: string | undefined): readonly BrokerState[] {
     const preferred = this.#prefer(brokers, zone);
     return preferred.length > 0 ? preferred : brokers;
@@ -189,7 +199,10 @@ export class PartitionPlacer {
     return [this.#fill(isLast && !isFull ? near : brokers, room, work)];
   }
 
-  /** Returns the brokers of the same zone (`near`) that do not have too many partitions yet. If all have, it returns all `brokers`. */
+  /**
+   * Returns the candidate brokers in the partition's current zone that do not lead too many partitions yet. If there is no such broker, it
+   * returns the candidates of all zones.
+   */
   #narrowByNumber(near: readonly BrokerState[], brokers: readonly BrokerState[]): readonly BrokerState[] {
     const counts = this.#count();
     const mean = [...counts.values()].reduce((sum, count) => sum + count, 1) / (brokers.length + 1);

@@ -4,7 +4,7 @@ import type { BrokerState } from "../../metadata/entities.ts";
 interface Zone {
   /** The brokers of this zone, as indexes into `brokers`. */
   readonly members: readonly number[];
-  /** True if this zone gets its first partition before any other zone gets a second one. */
+  /** True if this zone must get one of the topic's partitions before any other zone gets a second one. */
   readonly isOwedOne: boolean;
   partitionCount: number;
   turns: number;
