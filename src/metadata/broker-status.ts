@@ -52,7 +52,7 @@ export function listServing<Broker extends BrokerView>(image: { brokers(): Itera
   return [...image.brokers()].filter(isServing).sort((left, right) => left.nodeId - right.nodeId);
 }
 
-/** A process registers these values when it accepts no connections from other brokers. */
+/** A broker process registers this empty address and certificate fingerprint if it accepts no connections from other brokers. */
 export const NO_PEER_LISTENER = { peerHost: "", peerPort: 0, fingerprint: "" } as const;
 
 export interface PeerListener {

@@ -25,11 +25,11 @@ export class ByteWriter {
   #view: DataView;
   #length = 0;
   /**
-   * Caches short views of the buffer, indexed by their length. A commit hashes three short values for each partition, and creating a new
-   * view costs more than hashing it.
+   * Caches views of the buffer's first bytes, indexed by their length. Committing an upload hashes three short values for each partition,
+   * and creating a new view costs more than hashing it.
    */
   #shortViews: (Uint8Array | undefined)[] = [];
-  /** The last UUID is cached with its bytes, because consecutive entries often have the same topic id. */
+  /** The UUID that was written last is cached with its bytes, because the same topic id is often written many times in a row. */
   #lastUuid = "";
   #lastUuidBytes: Uint8Array = new Uint8Array(0);
 
@@ -175,7 +175,7 @@ export class ByteReader {
   #at: number;
   /** A Buffer over the same memory as `#bytes`. It is used to decode ASCII strings. */
   #buffer: Buffer | undefined;
-  /** The last UUID is cached with its position, because consecutive entries often have the same topic id. */
+  /** The UUID that was read last is cached with its position in the buffer, because the same topic id often occurs many times in a row. */
   #lastUuid = "";
   #lastUuidAt = -1;
 

@@ -18,7 +18,9 @@ export interface TopicView {
   /** The settings that were set explicitly on the topic. Defaults are not included. */
   readonly configs: ReadonlyMap<string, string>;
   readonly isInternal: boolean;
-  /** The retention under which the topic's records have been kept so far (`undelete/topic-retention.ts`). */
+  /**
+   * The retention settings under which the topic's records have been kept so far. They are recorded so that a shortening can be detected.
+   */
   readonly retention?: TopicRetention;
 }
 
@@ -31,7 +33,7 @@ export interface TopicRetention {
 
 /**
  * The retention that a partition leader applies to a topic. `isShortened` is true when the leader is about to delete records that the
- * topic's previously recorded retention would keep.
+ * retention last recorded in the metadata log would keep.
  */
 export interface RetentionUse {
   readonly topicId: string;
@@ -47,9 +49,12 @@ export interface HiddenState {
   readonly hiddenAtMs: number;
   /** The number of the metadata log entry that created the hidden copy. It orders such copies without relying on a clock. */
   readonly slot: number;
-  /** The total size of the record batches that the hidden copy keeps. */
+  /** The total size of the record batches in this copy of a topic, which is kept for undeletion. */
   readonly sizeBytes: number;
-  /** Retention judges each stored offset range by its newest timestamp. This field is the lowest of those timestamps. */
+  /**
+   * The timestamp that decides when retention would first delete records of this copy. Each stored offset range expires by its newest
+   * timestamp, and this is the lowest of those. It is undefined if no range has a timestamp.
+   */
   readonly oldestMs: number | undefined;
 }
 
@@ -105,14 +110,11 @@ export interface BrokerView {
   /** The broker's advertised listeners. */
   readonly listeners: readonly { readonly name: string; readonly host: string; readonly port: number; readonly securityProtocol: string }[];
   readonly isFenced: boolean;
-  /**
-   * The sequence number of the broker's last request in the metadata log, or 0. `broker-status.ts` derives the broker's status from this
-   * field, `listeners` and `isFenced`.
-   */
+  /** The sequence number of the broker's last request to the controller that the metadata log has recorded, or 0 if there is none. */
   readonly lastSequence: number;
 }
 
-/** The fields of `RemoteWal` that show whether recovery of a failed broker's WAL has begun (`attempt`) or finished (`retiredSlot`). */
+/** The state of a WAL with a remote replica, as far as it shows whether recovery after its broker's failure has begun or finished. */
 export interface RemoteWalView {
   readonly walId: string;
   readonly attempt: object | undefined;
@@ -166,7 +168,9 @@ export interface ImageView {
    * settings. The same Map object is returned until a setting changes.
    */
   getConfigs(resourceType: number, resourceName: string): ReadonlyMap<string, string>;
-  /** Returns a token for caches. The token stays the same object until a setting of any resource of this type changes. */
+  /**
+   * Returns an object that stays the same until a setting of any resource of this type changes. A cache compares it to see if it is stale.
+   */
   getConfigsToken(resourceType: number): object;
   /** Lists the names of the resources of this type that have settings. */
   configuredResources(resourceType: number): Iterable<string>;
@@ -197,20 +201,25 @@ export interface TopicFork {
   /** If true, the clone also gets the records that log compaction has removed, as far as they are still kept (`uncleaned.ts`). */
   readonly isUncleaned?: boolean;
   /**
-   * This field is set when the source is the hidden copy of a topic that is being undeleted. It says what becomes of that copy.
+   * This field is set when the clone undeletes a topic. It says what becomes of the copy that was kept for undeletion.
    * - "removed": The copy is removed.
    * - "kept": The copy stays, because the new topic's retention would delete records at once.
    * - "protected": The copy stays, because the client is not allowed to delete it.
    */
   readonly hiddenSource?: "removed" | "kept" | "protected";
-  /** If true, the undeleted topic takes over the deleted topic's Iceberg table. Otherwise a hidden copy that has a table is kept. */
+  /**
+   * If true, the undeleted topic takes over the deleted topic's Iceberg table. If false and there is such a table, the copy that was kept
+   * for undeletion is not removed.
+   */
   readonly takesTable?: boolean;
 }
 
 export interface TopicGrowth {
   readonly topicId: string;
   readonly totalCount: number;
-  /** The leaders of the new partitions, if the client has chosen them. The rules are those of `NewTopic.owners`. */
+  /**
+   * The leaders of the new partitions, if the client has chosen them. The controller replaces a broker that has left the cluster meanwhile.
+   */
   readonly owners?: readonly number[];
   readonly assignments?: readonly (readonly number[])[];
 }
@@ -255,15 +264,18 @@ export interface LogStart {
   readonly leaderEpoch: number;
   readonly offset: number;
   /**
-   * The stored ranges below this offset are dropped even if no checkpoint of producer state covers them, because the producer state in them
-   * has expired. The value is at most `offset`.
+   * The stored offset ranges below this offset are dropped even if no checkpoint of producer state covers them, because the producer state
+   * in them has expired. The value is at most the new log start offset.
    */
   readonly releaseBelow: number;
 }
 
 export interface ClusterMetadata {
   readonly image: ImageView;
-  /** Calls `listener` after each change of `image`, with the ids of the changed topics. After a reload from a snapshot, the set is "*". */
+  /**
+   * Calls `listener` after each change of the metadata, with the ids of the changed topics. After a reload from a snapshot, the set holds
+   * "*", which means all topics.
+   */
   onChange(listener: (topicIds: ReadonlySet<string>) => void): void;
 
   /**
@@ -282,7 +294,10 @@ export interface ClusterMetadata {
   createTopics(topics: readonly NewTopic[], deadlineMs: number): Promise<readonly TopicOutcome[]>;
   /** Deletes topics. A hidden copy of each is kept for undeletion, unless `isPurged` is set or the cluster keeps no such copies. */
   deleteTopics(topicIds: readonly string[], deadlineMs: number, isPurged?: boolean): Promise<readonly TopicOutcome[]>;
-  /** Removes hidden copies of topics, which can then no longer be undeleted. A copy that is already gone is skipped. */
+  /**
+   * Removes the copies of topics that were kept for undeletion, so those topics cannot be undeleted. A copy that is already gone is
+   * skipped.
+   */
   removeHidden(topicIds: readonly string[], deadlineMs: number): Promise<void>;
   /**
    * Records the retention that leaders apply to topics. If a topic's retention was shortened, a hidden copy first keeps its records for

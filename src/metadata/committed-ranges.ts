@@ -55,8 +55,8 @@ export class ImageCommittedRanges implements CommittedRangesPort {
   }
 
   /**
-   * Returns whether the object has more references than one offset range and one checkpoint would make. An object that the image does not
-   * have is listed in a metadata page. Such an object holds a single range, so it is not shared.
+   * Returns whether the object is used more often than by one offset range and one checkpoint of producer state. An old object that has
+   * left the in-memory metadata holds a single range, so the result for it is false.
    */
   isShared(objectKey: string): boolean {
     return (this.#log.image.getObject(objectKey)?.references ?? 0) > 2;

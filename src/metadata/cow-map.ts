@@ -16,7 +16,7 @@ const ENTRY_LENGTH = 3;
 /** A leaf of the trie. `owner` is the number of the edit that created the leaf. Only that edit may change it in place. */
 class Leaf {
   readonly owner: number;
-  /** The entries are stored in one flat array, in insertion order. An object for each entry would double the memory use. */
+  /** The leaf's hashes, keys and values share one flat array, in insertion order. An object for each entry would double the memory use. */
   entries: unknown[];
 
   constructor(owner: number, entries: unknown[]) {
@@ -34,7 +34,7 @@ class Leaf {
 
 class Branch {
   readonly owner: number;
-  /** The number of children is a power of two. */
+  /** The subtrees of this node of the hash trie. Their number is a power of two. */
   readonly children: (Node | undefined)[];
 
   constructor(owner: number, children: (Node | undefined)[]) {
@@ -59,7 +59,7 @@ export class CowMap<V> {
 
   readonly size: number;
   readonly #root: Branch;
-  /** Caches the root's non-empty children from the first iteration on. A map of topics often fills only a few of the 256. */
+  /** Caches the non-empty children of the hash trie's root, to speed up iteration. A map of topics often fills only a few of the 256. */
   #filled: readonly Node[] | undefined;
   /** The last lookup is cached, because callers look up the same topic once for each of its partitions. */
   #lastKey: string | undefined;
@@ -107,7 +107,7 @@ export class CowMap<V> {
 
 export class CowMapEdit<V> {
   readonly #number = ++editCount;
-  /** The leaves whose arrays this edit has grown in place. `done` copies those arrays to free their unused capacity. */
+  /** The trie leaves whose arrays this edit has appended to. Those arrays are copied when the edit ends, to free their unused capacity. */
   readonly #grown = new Set<Leaf>();
   #root: Branch;
   #size: number;
@@ -212,7 +212,7 @@ function lookUp(root: Branch, key: string): unknown {
   return at < 0 ? undefined : node!.entries[at + 2];
 }
 
-/** Yields one part of every entry below `nodes`. `field` is 1 for the keys and 2 for the values. */
+/** Yields the keys (`field` 1) or the values (`field` 2) of all map entries in these subtrees of the hash trie. */
 function* walk<Item>(nodes: readonly (Node | undefined)[], field: number): Generator<Item> {
   const waiting = nodes.toReversed();
   while (waiting.length > 0) {
@@ -222,12 +222,13 @@ function* walk<Item>(nodes: readonly (Node | undefined)[], field: number): Gener
   }
 }
 
-/** The hash of the last key is cached, because a change reads and writes one key several times in a row. */
+/** The hash of the last key is cached, because an update of the map often reads and writes one key several times in a row. */
 let hashedKey: string | undefined;
 let keyHash = 0;
 
 /**
- * Computes the key's FNV-1a hash, and folds the high bits into the low ones. The lowest byte decides in which snapshot chunk a topic is.
+ * Computes the key's FNV-1a hash, and folds the high bits into the low ones. For a topic id, the hash's lowest byte also decides which
+ * object of a metadata snapshot holds the topic.
  */
 function hashOf(key: string): number {
   if (key === hashedKey) return keyHash;

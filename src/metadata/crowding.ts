@@ -8,8 +8,8 @@
 import type { ClusterImage } from "./image.ts";
 
 /**
- * A cluster is crowded when it exceeds both limits. With fewer partitions, so many offset ranges only mean a long history, and old ranges
- * move out of memory anyway.
+ * A cluster counts as crowded, and creates fewer offset ranges, when it exceeds both limits. With fewer partitions, a million ranges only
+ * mean a long history, and old ranges move out of memory anyway.
  */
 const CROWDED_ABOVE = { partitions: 10_000, ranges: 1_000_000 };
 
@@ -19,9 +19,9 @@ export const CROWDED = {
   rangesPerSecond: 10_000,
   /** Uploaded objects are merged this many times in each `merge.interval.ms`. */
   mergesPerInterval: 12,
-  /** A full metadata page lists this many old objects. */
+  /** When the metadata of old objects moves from memory to lists in the bucket (pages), a full list has this many objects. */
   pageWidth: 8,
-  /** This many of a partition's oldest offset ranges stay in memory, and do not move to a metadata page. */
+  /** The metadata of this many of a partition's oldest offset ranges stays in memory, because retention deletes those ranges next. */
   keptCount: 2,
 };
 
@@ -31,8 +31,9 @@ export function isCrowded(image: ClusterImage): boolean {
 }
 
 /**
- * Returns how long a broker of a crowded cluster buffers records before their size triggers an upload, for each partition with new records.
- * With 10 brokers the result is 1 ms, so a broker with 5,000 active partitions waits 5 s. Other clusters get 0.
+ * Returns the time that a broker must wait, for each partition with new records, before the size of its buffered records may trigger an
+ * upload. With 10 brokers the result is 1 ms, so a broker with 5,000 active partitions waits 5 s. The result is 0 unless the cluster has
+ * over 10,000 partitions and over a million stored offset ranges.
  */
 export function getCutMsPerRange(image: ClusterImage): number {
   return isCrowded(image) ? (1000 * image.parts.partitionCounts.size) / CROWDED.rangesPerSecond : 0;

@@ -16,7 +16,10 @@ import { type RangeEntry, RangeRun, type SegmentObject } from "./range-run.ts";
 import { CONFIGS, HIDDEN, LISTENER, MEMBER, RETENTION, WAL_POSITION } from "./record-parts.ts";
 import { REMOTE_WAL, SUSPICION } from "./takeovers/takeover-state.ts";
 
-/** The current controller and its epoch. Before the first election, `nodeId` is -1 and the value is neither hashed nor stored. */
+/**
+ * The current controller and its epoch. Before the first election, `nodeId` is -1, and snapshots and the metadata's hash leave the value
+ * out.
+ */
 export type ControllerState = ValueOf<typeof ENTITY.controller>;
 export type CounterState = ValueOf<typeof ENTITY.counters>;
 export type BrokerState = ValueOf<typeof ENTITY.broker>;
@@ -40,14 +43,14 @@ export interface ObjectState {
 
 export interface PartitionState {
   readonly ownerNodeId: number;
-  /** The id of the WAL that holds the partition's records above `committedEndOffset`, which are not yet in segment objects. */
+  /** The id of the WAL that holds the partition's newest records, which are not yet uploaded to segment objects. */
   readonly ownerWalId: string;
   readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly committedEndOffset: number;
   readonly ranges: RangeRun;
   readonly checkpoint: { readonly object: SegmentObject; readonly endOffset: number } | undefined;
-  /** The offset up to which log compaction has run. Snapshots store the field as a separate entity. */
+  /** The offset up to which log compaction has run. Snapshots store the field separately from its partition. */
   readonly compactedEndOffset?: number;
   /**
    * A clone (fork) of the partition must not end below this offset, because it would lack records that log compaction has removed. The
@@ -55,17 +58,21 @@ export interface PartitionState {
    */
   readonly forkLimitOffset?: number;
   /**
-   * The steps that can undo log compaction, oldest first. The list is absent instead of empty. Each step is stored as a separate entity.
+   * The old offset ranges that log compaction has replaced, grouped by replacement and oldest first. They are kept so that compaction can
+   * be undone. The field is absent instead of empty. Snapshots store each group separately.
    */
   readonly uncleaned?: readonly UncleanedStep[];
 }
 
 /** Consecutive offset ranges that log compaction has replaced by one range. They are kept to undo the compaction (`uncleaned.ts`). */
 export interface UncleanedStep {
-  /** The number of the metadata log entry that replaced the ranges. */
+  /** The number of the metadata log entry in which log compaction replaced these offset ranges. */
   readonly slot: number;
   readonly replacedAtMs: number;
-  /** This field and `forkLimitOffset` have the values that the partition had before its ranges were replaced. */
+  /**
+   * The offset up to which the partition was compacted before these offset ranges were replaced. `forkLimitOffset`, the lowest offset at
+   * which a clone may end, also has its value from that time.
+   */
   readonly compactedEndOffset: number;
   readonly forkLimitOffset: number;
   readonly ranges: readonly RangeEntry[];
@@ -95,9 +102,9 @@ export type ForkSource = ValueOf<typeof FORK_SOURCE>;
 
 export interface TopicState extends TopicView {
   readonly partitions: readonly PartitionState[];
-  /** This field is set if the topic began as a clone of another topic. Snapshots store it as a separate entity. */
+  /** The topics that this topic was cloned from. The field is absent if the topic is not a clone. Snapshots store it separately. */
   readonly fork?: ForkState;
-  /** This field is set only on a hidden copy that is kept for undeletion. Snapshots store it as a separate entity. */
+  /** Says why and when this copy of a topic was kept for undeletion. Ordinary topics lack the field. Snapshots store it separately. */
   readonly hidden?: HiddenState;
 }
 
@@ -128,7 +135,10 @@ export interface OfPartition<Value> {
   readonly value: Value;
 }
 
-/** Declares an entity of one partition. Its encoding is the topic id, the partition index as a varint, and what `writeValue` writes. */
+/**
+ * Declares a kind of snapshot item that belongs to one partition. It is encoded as the topic id, the partition index as a varint, and the
+ * bytes from `writeValue`.
+ */
 function ofPartition<Value>(kind: number, writeValue: (writer: ByteWriter, value: Value) => void): Entity<OfPartition<Value>> {
   return {
     kind,
@@ -168,7 +178,10 @@ const TOPIC = struct({
   configs: CONFIGS,
 });
 
-/** The codecs of objects, partitions and ranges are written by hand for speed. A commit hashes all three for each of its partitions. */
+/**
+ * The codecs of objects, partitions and offset ranges are written by hand for speed. Committing an upload encodes and hashes all three for
+ * each of its partitions.
+ */
 const OBJECT: Layout<ObjectState> = {
   minBytes: 6,
   write(w, { object, references }) {
@@ -190,13 +203,16 @@ export const ENTITY = {
   counters: entity(2, struct({ nextProducerId: VARINT, nextObjectNumber: VARINT })),
   feature: entity(3, struct({ name: STRING, level: VARINT })),
   broker: entity(4, BROKER),
-  /** The state of a WAL. `sealedLsn` is the position at which the recovery scan found the WAL's end when the current WAL epoch began. */
+  /**
+   * The state of a WAL. `sealedLsn` is the log sequence number at which the WAL ended when it was last recovered, which began its current
+   * epoch.
+   */
   wal: entity(5, struct({ walId: STRING, nodeId: VARINT, walEpoch: VARINT, sealedLsn: VARINT, committed: WAL_POSITION })),
   object: entity(6, OBJECT),
   topic: entity(7, TOPIC),
   partition: ofPartition(8, writePartition),
   range: ofPartition(9, writeRangeEntry),
-  /** The settings of one resource other than a topic. A resource without settings has no entity. */
+  /** The settings of one resource other than a topic, such as a broker or a group. Nothing is stored for a resource without settings. */
   config: entity(10, struct({ resourceType: VARINT, resourceName: STRING, configs: CONFIGS })),
   member: entity(11, MEMBER),
   /** Stores the time at which merging or log compaction replaced the last used part of an object. */
@@ -226,7 +242,10 @@ export function hashEntity<Value>({ kind, write }: Entity<Value>, value: Value):
   return Bun.hash.xxHash64(scratch.view());
 }
 
-/** Returns the same hash as `hashEntity`, but takes the encoded value from the bytes that `reader` has read since `start`. */
+/**
+ * Returns the hash of one item of metadata, such as a partition, from the bytes that `reader` has read since `start`. The result equals
+ * that of `hashEntity`, but the item need not be encoded again.
+ */
 export function hashRead(kind: number, reader: ByteReader, start: number): bigint {
   scratch.clear();
   scratch.u8(kind);

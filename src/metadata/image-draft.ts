@@ -337,13 +337,15 @@ export class ImageDraft {
     this.#brokers.set({ ...broker, lastSequence: 0, lastOutcomes: new Uint8Array(0) });
     this.#wals.register(walId, nodeId);
     this.#takeovers.closeSuspicion(nodeId);
-    // A registration can take the broker's partitions online or offline, so their topics count as changed.
+    // A broker's registration can take its partitions online or offline, so their topics are reported as changed.
     for (const topic of this.#base.topicsById.values()) {
       if (topic.partitions.some((partition) => partition.ownerNodeId === nodeId)) this.#topics.changedIds.add(topic.topicId);
     }
   }
 
-  /** Marks a broker as having left. No partition may depend on its current WAL, but some may still depend on a former one. */
+  /**
+   * Marks a broker as having left the cluster. Its current WAL must not be assigned any partition, but a WAL that it used earlier may be.
+   */
   #endBroker(record: RecordBodies["broker-ended"]): void {
     this.#requireFormat();
     this.#brokers.end(record);
@@ -374,7 +376,7 @@ export class ImageDraft {
     this.#addPartitions(topicId, placements);
   }
 
-  /** Deletes a topic, or the hidden copy of one that was kept for undeletion. */
+  /** Deletes a topic, or a copy of one that was kept for undeletion. */
   #deleteTopic(topicId: string): void {
     const topic = this.#topics.require(topicId);
     topic.partitions.forEach((partition, index) => {
@@ -424,7 +426,8 @@ export class ImageDraft {
   #commitObject(record: RecordBodies["object-committed"]): void {
     const { objectKey, sizeBytes, nodeId, walId, walCommitted, ranges } = record;
     const object = this.#internObject(objectKey, sizeBytes, nodeId, walId);
-    // Many partitions have their previous checkpoint in the same object. The references are summed, so that each object is updated once.
+    // Many partitions have their previous checkpoint of producer state in the same object. The references that such an object loses are
+    // summed, so that its reference count is updated once.
     const released = new Map<SegmentObject, number>();
     let references = 0;
     for (const range of ranges) references += this.#commitRange(object, range, released);
@@ -434,8 +437,8 @@ export class ImageDraft {
   }
 
   /**
-   * Appends one uploaded offset range to its partition. Returns how many references `object` gains. If the range brings a new checkpoint,
-   * the object with the previous checkpoint is counted in `released`.
+   * Appends one uploaded offset range to its partition, and returns how many references `object` gains. If the range brings a new
+   * checkpoint of producer state, the reference that the previous checkpoint's object loses is added to `released`.
    */
   #commitRange(object: SegmentObject, record: CommittedRangeRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index, leaderEpoch, baseOffset, endOffset, maxTimestampMs, sizeBytes } = record;
@@ -467,7 +470,8 @@ export class ImageDraft {
     const { objectKey, sizeBytes, nodeId, walId, replacedAtMs, replacements } = record;
     assert(this.#objects.get(objectKey) === undefined, `object ${objectKey} takes the place of others and is known`);
     const object = this.#internObject(objectKey, sizeBytes, nodeId, walId);
-    // An old object holds ranges of many partitions. Its lost references are summed, so that the object is updated once.
+    // A replaced object holds offset ranges of many partitions. The references that it loses are summed, so that its reference count is
+    // updated once.
     const released = new Map<SegmentObject, number>();
     let references = 0;
     for (const replacement of replacements) references += this.#replaceRange(object, replacement, released);
@@ -476,7 +480,8 @@ export class ImageDraft {
   }
 
   /**
-   * Replaces ranges of one partition. Returns how many references the new object gains, and counts the old objects' losses in `released`.
+   * Replaces offset ranges of one partition by a range in the new `object`, and returns how many references that object gains. The
+   * references that the old objects lose are added up in `released`.
    */
   #replaceRange(object: SegmentObject, replacement: ReplacementRecord, released: Map<SegmentObject, number>): number {
     const { topicId, partition: index } = replacement;
@@ -489,7 +494,9 @@ export class ImageDraft {
     return (added === undefined ? 0 : 1) + (movedFrom === undefined ? 0 : 1);
   }
 
-  /** Asserts that the cluster format allows `feature`, and then applies `edit` to one partition. */
+  /**
+   * Replaces one partition's state by the result of `edit`. Asserts first that the cluster's metadata format is new enough for `feature`.
+   */
   #editPartition(
     feature: FormatFeature,
     { topicId, partition: index }: { readonly topicId: string; readonly partition: number },
@@ -500,8 +507,8 @@ export class ImageDraft {
   }
 
   /**
-   * Raises a partition's log start offset, and drops the stored ranges below it. Ranges above the newest checkpoint of producer state stay,
-   * because that state is rebuilt from them. They are dropped once a checkpoint covers them, or by the record "ranges-released".
+   * Raises a partition's log start offset, and drops the stored offset ranges below it. Ranges above the newest checkpoint of producer
+   * state stay, because that state is rebuilt from them. They are dropped once a checkpoint covers them, or once that state has expired.
    *
    * For example, the checkpoint is at offset 80 and the log start rises to 100. A range [60, 80) is dropped, but a range [80, 100) stays.
    */
@@ -519,8 +526,8 @@ export class ImageDraft {
   }
 
   /**
-   * Drops the partition's ranges that end at or below `offset`, and releases their objects. The object `counted` is an exception. For it,
-   * the method only returns the number of dropped ranges, and the caller updates the reference count.
+   * Drops the partition's offset ranges that end at or below `offset`, and lowers the reference counts of their objects. The count of the
+   * object `counted` is left to the caller. The result is the number of dropped ranges that were in that object.
    */
   #dropRanges(topicId: string, index: number, offset: number, counted?: SegmentObject): number {
     const partition = this.#topics.requirePartition(topicId, index);

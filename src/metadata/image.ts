@@ -63,7 +63,9 @@ export interface ImageParts {
   readonly changedPartitions: ReadonlyMap<string, ReadonlySet<number>>;
   /** The objects in the bucket, by key. Old objects that have moved to a metadata page (`pages/README.md`) are not included. */
   readonly objects: ObjectMap;
-  /** The subset of `objects` that nothing refers to. It is derived, and is not part of the hash. */
+  /**
+   * The objects in the bucket that no partition refers to any more. The map is derived from `objects`, so the image's hash leaves it out.
+   */
   readonly garbage: CowMap<ObjectState>;
   /**
    * Maps a WAL id to the number of partitions that depend on that WAL. A WAL without partitions has no entry. The map is derived, and is
@@ -202,7 +204,7 @@ export class ClusterImage implements ImageView {
     return this.parts.hiddenById.values() as Iterable<HiddenFork>;
   }
 
-  /** Yields all topics and all hidden copies of topics. Only these can refer to segment objects. */
+  /** Yields all topics, and all copies of topics that are kept for undeletion. Only these can refer to segment objects. */
   *topicsAndHidden(): Generator<TopicState> {
     yield* this.parts.topicsById.values();
     yield* this.parts.hiddenById.values();
@@ -283,8 +285,8 @@ export class ClusterImage implements ImageView {
   }
 
   /**
-   * Returns a segment object with its reference count. Returns undefined if the image does not have the key. The object was then never
-   * recorded, has been removed, or has moved to a metadata page.
+   * Returns a segment object with its reference count. Returns undefined if the object was never recorded, has been removed, or is so old
+   * that it is listed only in the bucket (in a metadata page).
    */
   getObject(key: string): ObjectState | undefined {
     return this.parts.objects.get(key);

@@ -6,7 +6,10 @@
 import type { ByteReader, ByteWriter } from "./byte-codec.ts";
 
 export interface Layout<Value> {
-  /** The size of the shortest encoded value. With it, a reader rejects a list length that the remaining bytes cannot hold. */
+  /**
+   * The fewest bytes that an encoded value can take. A reader uses this to reject a list that claims more items than the remaining bytes
+   * can hold.
+   */
   readonly minBytes: number;
   write(writer: ByteWriter, value: Value): void;
   /** Reads one value. Throws DamagedBytes if the bytes are invalid. */
@@ -21,7 +24,7 @@ export const U32: Layout<number> = { minBytes: 4, write: (w, value) => w.u32(val
 export const I64: Layout<number> = { minBytes: 8, write: (w, value) => w.i64(value), read: (r) => r.i64() };
 export const FLAG: Layout<boolean> = { minBytes: 1, write: (w, value) => w.boolean(value), read: (r) => r.boolean() };
 export const STRING: Layout<string> = { minBytes: 1, write: (w, value) => w.string(value), read: (r) => r.string() };
-/** This layout has the encoding of STRING. It is for strings with few distinct values, which then share one copy in memory. */
+/** Encodes an ordinary string, but lets equal decoded strings share one copy in memory. It is for fields with few distinct values. */
 export const SHARED_STRING: Layout<string> = { ...STRING, read: (r) => r.sharedString() };
 export const BYTES: Layout<Uint8Array> = { minBytes: 1, write: (w, value) => w.bytes(value), read: (r) => r.bytes() };
 export const UUID: Layout<string> = { minBytes: 16, write: (w, value) => w.uuid(value), read: (r) => r.uuid() };

@@ -16,7 +16,10 @@ export interface ObjectUse extends UsedPart {
   /** If true, log compaction has replaced the range. It is kept only to undo that compaction, and cannot move to another object. */
   readonly isUncleaned: boolean;
   readonly baseOffset: number;
-  /** The first offset that must be kept. It can be below `fromOffset`, because producer state may be rebuilt from deleted records. */
+  /**
+   * The first offset of this part of the object that must be kept. It can be below the log start offset, because producer state may have to
+   * be rebuilt from deleted records.
+   */
   readonly neededFrom: number;
   readonly maxTimestampMs: number;
 }

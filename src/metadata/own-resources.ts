@@ -10,7 +10,7 @@ export const OwnResourceType = {
   ACL: 201,
   /** Stores the credentials of each user, by user name (`security/credential-store.ts`). */
   USER: 202,
-  /** Stores quotas by user, client id or address (`security/quota-entity.ts`). */
+  /** Stores client quotas by user, client id or IP address (`security/quota-entity.ts`). */
   CLIENT_QUOTA: 203,
   /** Stores delegation tokens by token id (`security/token-store.ts`). */
   DELEGATION_TOKEN: 204,
@@ -26,11 +26,14 @@ export const OwnResourceType = {
   BROKER_MARK: 209,
   /** Stores which partitions the balancer must not move (`balance/pins.ts`). */
   PIN: 210,
-  /** Stores the schema registry's highest reserved id and its count of permanent deletions (`registry-notes.ts`). */
+  /** Stores the highest schema id that the schema registry has reserved, and how many permanent deletions of schemas it has made. */
   SCHEMA_REGISTRY: 211,
   /** Stores which boot ids belong to the same machine (`maps/reboots.ts`). */
   REBOOT: 214,
-  /** Stores the addresses of brokers that could not write to the bucket. Their successors start cordoned (`balance/quarantines.ts`). */
+  /**
+   * Stores the addresses of brokers that could not write to the bucket. A new broker at such an address starts cordoned, so that it is
+   * given no partitions.
+   */
   QUARANTINE: 215,
   /** Stores for each broker epoch up to which sequence number its objects are known not to be orphans (`maps/settled-counts.ts`). */
   SETTLED_COUNT: 216,

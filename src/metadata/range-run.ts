@@ -16,7 +16,10 @@ export interface SegmentObject {
   readonly sizeBytes: number;
   readonly nodeId: number;
   readonly walId: string;
-  /** This field is set only if the object is a metadata page, which lists other objects. Snapshots store it as a separate entity. */
+  /**
+   * The summary of the objects that this object lists. It is set only if the object is a list of other objects (a metadata page). Snapshots
+   * store the field separately.
+   */
   readonly page?: PageNote | undefined;
 }
 
@@ -25,9 +28,12 @@ export interface SegmentObject {
  * further pages, and the totals include their contents.
  */
 export interface PageNote {
-  /** The depth is 1 if the page lists only segment objects, 2 if it lists a page of depth 1, and so on. */
+  /**
+   * How deeply lists of objects (metadata pages) are nested. It is 1 if this page lists only segment objects, 2 if it lists a page of depth
+   * 1, and so on.
+   */
   readonly depth: number;
-  /** The hash of the page's list of objects. */
+  /** The hash of the list of objects that this metadata page holds. Readers verify the page against it. */
   readonly hash: string;
   readonly objectCount: number;
   readonly storedBytes: number;
@@ -90,7 +96,7 @@ class Columns {
     };
   }
 
-  /** Returns a copy of the ranges [from, to), whose arrays have no unused capacity. */
+  /** Returns a copy of the offset ranges at the indexes [from, to). The copy's arrays have no unused capacity. */
   slice(from: number, to: number): Columns {
     return new Columns(this.numbers.slice(from * NUMBERS_PER_RANGE, to * NUMBERS_PER_RANGE), this.objects.slice(from, to));
   }
@@ -117,7 +123,7 @@ export class RangeRun {
     return this.#to - this.#from;
   }
 
-  /** The number of ranges that the underlying arrays hold, including dropped ones that were not freed yet. */
+  /** The number of offset ranges that this list keeps in memory, including removed ones whose memory was not freed yet. */
   get heldCount(): number {
     return this.#columns.length;
   }
@@ -141,7 +147,8 @@ export class RangeRun {
     const last = this.#to - 1;
     if (this.count > 0 && this.#columns.endAt(last) > entry.baseOffset)
       throw new AssertionFailure(`range at ${entry.baseOffset} overlaps the one before`);
-    // The arrays are copied first if this is the shared EMPTY run, or if another version of this run has already appended to them.
+    // Versions of this list share their arrays. The arrays are copied first if this is the global empty list, or if another version has
+    // already appended to them.
     const isShared = this.#columns.length !== this.#to || this === RangeRun.EMPTY;
     const run: RangeRun = isShared ? this.#copy() : this;
     run.#columns.push(entry);
@@ -152,7 +159,7 @@ export class RangeRun {
     return new RangeRun(this.#columns.slice(this.#from, this.#to), 0, this.count);
   }
 
-  /** Returns a run with the same ranges, whose arrays have no unused capacity. */
+  /** Returns a copy of this list of offset ranges that holds no unused memory. */
   compact(): RangeRun {
     return this.count === 0 ? RangeRun.EMPTY : this.#copy();
   }
@@ -171,12 +178,12 @@ export class RangeRun {
     return from < to && this.get(from).baseOffset === baseOffset && this.get(to - 1).endOffset === endOffset;
   }
 
-  /** Returns a run in which `entry` replaces the ranges that cover exactly the same offsets. */
+  /** Returns a new list of offset ranges, in which the single range `entry` replaces those that together cover exactly the same offsets. */
   replace(entry: RangeEntry): RangeRun {
     return this.splice(entry.baseOffset, entry.endOffset, [entry]);
   }
 
-  /** Returns a run in which `entries` replace the ranges that cover exactly [baseOffset, endOffset). */
+  /** Returns a new list of offset ranges, in which `entries` replace the ranges that cover exactly [baseOffset, endOffset). */
   splice(baseOffset: number, endOffset: number, entries: readonly RangeEntry[]): RangeRun {
     const from = this.#firstEndingAbove(baseOffset);
     const to = this.#firstEndingAbove(endOffset);
@@ -187,7 +194,7 @@ export class RangeRun {
     return new RangeRun(columns, 0, columns.length);
   }
 
-  /** Returns a run without the ranges that lie entirely below `offset`. */
+  /** Returns this list of offset ranges without those that lie entirely below `offset`. */
   dropBelow(offset: number): RangeRun {
     const from = this.#from + this.#firstEndingAbove(offset);
     if (from === this.#to) return RangeRun.EMPTY;
@@ -196,7 +203,7 @@ export class RangeRun {
     return from > run.count ? run.#copy() : run;
   }
 
-  /** Returns a run with only the offsets below `offset`. A range that contains `offset` is cut there. */
+  /** Returns a new list of offset ranges with only the offsets below `offset`. A range that contains `offset` is truncated there. */
   below(offset: number): RangeRun {
     const to = this.#from + this.#firstEndingAbove(offset);
     const whole = to === this.#from ? RangeRun.EMPTY : new RangeRun(this.#columns, this.#from, to);

@@ -1,7 +1,10 @@
 /** The structures that several metadata records and snapshot entities share, with their binary encoding (`layout.ts`). */
 import { FLAG, I64, type Layout, optional, readList, STRING, struct, U32, UUID, VARINT, type ValueOf } from "./layout.ts";
 
-/** HIDDEN and RETENTION encode `HiddenState` and `TopicRetention`, whose fields `cluster-metadata.ts` explains. */
+/**
+ * The encodings of two parts of undeletion's state. HIDDEN says why and when a copy of a topic was kept, and RETENTION has a topic's
+ * retention settings.
+ */
 export const HIDDEN = struct({ cause: STRING, hiddenAtMs: I64, slot: VARINT, sizeBytes: VARINT, oldestMs: optional(I64) });
 export const RETENTION = struct({ policy: STRING, ms: STRING, bytes: STRING });
 
@@ -12,7 +15,7 @@ export type Listener = ValueOf<typeof LISTENER>;
 export const PLACEMENT = struct({ nodeId: VARINT, walId: STRING, count: VARINT });
 export type Placement = ValueOf<typeof PLACEMENT>;
 
-/** The stored form of a position in a WAL (`WalPosition` in `storage/`). */
+/** The stored form of a position in a WAL. It has a log sequence number, the checksum of the preceding WAL write and the WAL's epoch. */
 export const WAL_POSITION = struct({ lsn: VARINT, predecessorChecksum: U32, walEpoch: VARINT });
 export type StoredWalPosition = ValueOf<typeof WAL_POSITION>;
 
@@ -54,7 +57,7 @@ export const REPLACEMENT = struct({
   endOffset: VARINT,
   maxTimestampMs: I64,
   sizeBytes: VARINT,
-  /** If true, the partition's newest checkpoint of producer state also moves to the new object. */
+  /** If true, the partition's newest checkpoint of producer state also moves to the object that merging or log compaction has written. */
   hasCheckpoint: FLAG,
 });
 export type ReplacementRecord = ValueOf<typeof REPLACEMENT>;
@@ -63,7 +66,7 @@ export type ReplacementRecord = ValueOf<typeof REPLACEMENT>;
 const MEMBER_INFO = struct({
   /** The newest cluster format that the broker's release can read. */
   formatLevel: VARINT,
-  /** The boot id of the broker's machine. It is empty if it is unknown. */
+  /** The id that the kernel of the broker's machine has drawn at boot. It is empty if it is unknown. */
   machineId: STRING,
   /** The location of the broker's WAL, which is `file:/absolute/path`, `block:/dev/...` or `memory:`. */
   walPlace: STRING,

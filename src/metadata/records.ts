@@ -39,7 +39,7 @@ function record<Body extends Fields>(number: number, fields: Body) {
 const PARTITION = { topicId: UUID, partition: VARINT };
 const FORKED_TOPIC = { topicId: UUID, sourceTopicId: UUID, endOffsets: list(VARINT) };
 
-/** These records change the state of failovers between machines (`takeovers/takeover-state.ts`). */
+/** These metadata records track failovers, in which the WAL of a failed broker is recovered from its remote replica. */
 const TAKEOVER_RECORDS = {
   /** Names the current remote replica (side) of a WAL. It replaces the replica that was named before. */
   "side-listed": record(29, { walId: STRING, side: SIDE }),
@@ -63,15 +63,19 @@ const PAGE_RECORDS = {
    */
   "ranges-paged": record(35, { ...WRITTEN_PAGE, ...SHARED_PARTITION, baseOffset: VARINT, endOffset: VARINT }),
   /**
-   * Moves replaced objects, which nothing refers to any more, from the image to a new metadata page. Nothing refers to that page either.
+   * Moves objects that merging or log compaction has replaced, and that nothing refers to any more, from the in-memory metadata to a new
+   * list in the bucket (a metadata page). Nothing refers to that list either.
    */
   "replaced-paged": record(36, { ...WRITTEN_PAGE, memberKeys: list(STRING) }),
   /**
-   * Moves the objects that a metadata page lists back into the image. In each listed topic, their ranges replace the page's range. The page
-   * itself becomes an ordinary object without references.
+   * Moves a list of old objects from the bucket (a metadata page) back into the in-memory metadata. In each topic that the record names,
+   * their offset ranges replace the one range that pointed to the page. Nothing refers to the page afterwards.
    */
   "paged-in": record(37, { objectKey: STRING, ...SHARED_PARTITION, members: PAGE_LIST }),
-  /** Has the effect of "paged-in", for a metadata page that cannot be read. Its list of objects was rebuilt, and may lack some offsets. */
+  /**
+   * Replaces an unreadable list of old objects in the bucket (a metadata page) by a rebuilt list, whose objects return to the in-memory
+   * metadata. The rebuilt list may lack some offsets.
+   */
   "page-repaired": record(43, { objectKey: STRING, ...SHARED_PARTITION, baseOffset: VARINT, members: PAGE_LIST }),
 };
 
@@ -150,13 +154,18 @@ const RECORDS = {
    * Keeps the ranges that cover [baseOffset, endOffset), which are about to be replaced, so that compaction can be undone (`uncleaned.ts`).
    */
   "uncleaned-kept": record(26, { ...PARTITION, baseOffset: VARINT, endOffset: VARINT, replacedAtMs: I64 }),
-  /** Drops the ranges that were kept to undo log compaction, if they were replaced in log entry `lastSlot` or earlier. */
+  /**
+   * Drops the old offset ranges that were kept to undo log compaction, if they were replaced in metadata log entry `lastSlot` or earlier.
+   */
   "uncleaned-released": record(27, { ...PARTITION, lastSlot: VARINT }),
-  /** Clones a topic as "topic-forked" does, but undoes the source's log compaction as far as the replaced ranges are still kept. */
+  /** Creates a clone of a topic that also has the records that log compaction removed from the source, as far as those are still kept. */
   "topic-restored": record(28, FORKED_TOPIC),
   /** Deletes a topic, but keeps it under the same id as a hidden copy that can be undeleted. */
   "topic-hidden": record(40, { topicId: UUID, hidden: HIDDEN }),
-  /** Creates a hidden copy of a topic that still exists. The copy keeps all records that the topic has uploaded so far. */
+  /**
+   * Creates a copy of a topic that still exists, which clients do not see and which is kept for undeletion. The copy has all records that
+   * the topic has uploaded so far.
+   */
   "hidden-forked": record(41, { topicId: UUID, sourceTopicId: UUID, hidden: HIDDEN }),
   "retention-noted": record(42, { topicId: UUID, retention: RETENTION }),
   ...TAKEOVER_RECORDS,
@@ -178,7 +187,7 @@ export class UnknownRecord extends Error {
 }
 
 export function writeRecord(writer: ByteWriter, record: MetadataRecord): void {
-  // MetadataRecord guarantees that the body matches the type, but the compiler cannot infer that from the indexed access.
+  // The record's type guarantees that its fields fit this encoding, but the compiler cannot infer that from the lookup by type.
   const { number, layout }: { number: number; layout: Layout<unknown> } = RECORDS[record.type];
   const body = new ByteWriter();
   layout.write(body, record);

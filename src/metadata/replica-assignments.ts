@@ -33,7 +33,8 @@ export interface AssignmentEdit extends Assignment {
 }
 
 /**
- * The stored form of an assignment. If it has a `target`, then `replicas` applies during `leaderEpoch`, and `target` applies afterwards.
+ * The stored form of a partition's replica assignment. During a reassignment, the old list `replicas` applies as long as the partition's
+ * leader epoch is `leaderEpoch`, and the new list `target` applies afterwards.
  */
 type StoredAssignment = Assignment & { readonly leaderEpoch?: number };
 

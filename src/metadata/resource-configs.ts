@@ -16,8 +16,9 @@ export interface ChangedResource {
 }
 
 /**
- * Applies one `config` record to `current`, without modifying `base`, which belongs to the previous image. The resources of a type are
- * copied at their first change. Later changes in the same log entry modify that copy in place.
+ * Sets or removes one setting in `current`, the settings of the metadata image that is being built. `base` has the previous image's
+ * settings and must not be modified. So the settings of a resource type are copied at their first change, and later changes in the same log
+ * entry modify that copy in place.
  */
 export function changeResource(
   current: ResourceConfigs,

@@ -13,7 +13,7 @@
 import type { PartitionState, UncleanedStep } from "./entities.ts";
 import { type RangeEntry, RangeRun } from "./range-run.ts";
 
-/** Returns whether replacing the ranges from `baseOffset` on would touch offsets whose log compaction can still be undone. */
+/** Returns whether a partition's offsets from `baseOffset` on overlap any offsets whose log compaction can still be undone. */
 export function touchesUncleaned({ uncleaned = [] }: PartitionState, baseOffset: number): boolean {
   return uncleaned.some(({ ranges }) => baseOffset < ranges.at(-1)!.endOffset);
 }
@@ -39,7 +39,8 @@ export function undoSteps(partition: PartitionState): PartitionState {
   const { committedEndOffset } = partition;
   let ranges = RangeRun.EMPTY;
   for (let offset = partition.ranges.find(0)?.baseOffset ?? committedEndOffset; offset < committedEndOffset; ) {
-    // No range may begin at this offset if a lost metadata page was repaired with offsets missing. The next range is used then.
+    // Offsets may be missing here if a lost list of old objects (a metadata page) could only partly be rebuilt. The next offset range above
+    // the gap is used then.
     const range = byBase.get(offset) ?? byBase.get(Math.min(...byBase.keys().filter((base) => base > offset)));
     if (range === undefined) break;
     ranges = ranges.append(range);

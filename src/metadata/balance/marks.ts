@@ -94,7 +94,7 @@ export function markNote({ nodeId, brokerEpoch }: Registration, mark: Mark, unti
   return BROKER_MARKS.record([nodeId, mark], { brokerEpoch, untilMs });
 }
 
-/** Returns the records that remove all cordons (marks) of a broker, and its list of unreachable leaders, which is stored with them. */
+/** Returns the metadata records that uncordon a broker. They also remove the stored list of the leaders that the broker could not reach. */
 export function markRemovals(source: ResourceSource, nodeId: number): MetadataRecord[] {
   return BROKER_MARKS.listRemovals(source, (resource) => resource === String(nodeId));
 }

@@ -55,13 +55,19 @@ export class CompactionEdits {
     return withSteps(before, uncleaned.slice(released.length));
   }
 
-  /** Hashes the compaction progress that a cloned partition inherits. A clone does not inherit the ranges that could undo compaction. */
+  /**
+   * Adds the log compaction progress that a cloned partition inherits to the image's hash. A clone does not inherit the old offset ranges
+   * that could undo compaction.
+   */
   addForked(topicId: string, index: number, partition: PartitionState): void {
     assert(partition.uncleaned === undefined, `${topicId}-${index} begins with steps`);
     this.#rehash(topicId, index, undefined, partition);
   }
 
-  /** Removes a partition's compaction state when its topic is deleted, and releases the ranges that were kept for an undo. */
+  /**
+   * Removes a partition's log compaction state when its topic is deleted. Also releases the old offset ranges that were kept so that
+   * compaction could be undone.
+   */
   remove(topicId: string, index: number, partition: PartitionState): void {
     this.releaseSteps(partition, { topicId, partition: index, lastSlot: Number.POSITIVE_INFINITY });
     this.#rehash(topicId, index, partition, undefined);

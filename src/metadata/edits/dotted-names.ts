@@ -7,7 +7,7 @@ import type { TopicState } from "../entities.ts";
 
 type Indexed = Pick<TopicState, "name" | "partitionCount" | "hidden">;
 
-/** Neither index includes the hidden copies of deleted topics. */
+/** These indexes of topic names leave out the deleted topics that are kept for undeletion. */
 export interface DottedNames {
   /**
    * Maps a name whose dots are replaced by underscores to the sorted real names. For example, `a_b_c` may map to `a.b.c` and `a.b_c`. There

@@ -30,7 +30,10 @@ export function applyHiddenRecord(parts: HiddenEditParts, record: HiddenRecord, 
   else parts.topics.set({ ...parts.topics.require(record.topicId), retention: record.retention });
 }
 
-/** Turns a deleted topic into a hidden copy. It keeps its id and its offset ranges, so the references and hashes of those ranges stay. */
+/**
+ * Deletes a topic for clients, but keeps it for undeletion. The topic keeps its id and its offset ranges, so the reference counts of their
+ * objects do not change.
+ */
 function hideTopic({ topics, compaction, partitionCounts }: HiddenEditParts, { topicId, hidden }: RecordBodies["topic-hidden"]): void {
   const topic = topics.get(topicId);
   assert(topic !== undefined, "no topic to hide", topicId);
@@ -45,7 +48,8 @@ function hideTopic({ topics, compaction, partitionCounts }: HiddenEditParts, { t
 }
 
 /**
- * Creates a hidden copy of a live topic. The copy's settings have the retention that was recorded for the topic before it was shortened.
+ * Copies a live topic whose retention is being shortened, so that undeletion can bring its records back. The copy's settings have the
+ * earlier, longer retention.
  */
 function forkHidden(
   { topics, objects, compaction }: HiddenEditParts,
@@ -73,8 +77,9 @@ function forkHidden(
 }
 
 /**
- * Returns the partition as its hidden copy keeps it, which is only the uploaded records. The log start offset and the lowest offset for
- * clones may be above the uploaded end. Both are lowered to that end, so that the copy can always be cloned there.
+ * Returns a partition as it is kept for undeletion, with only its uploaded records. The log start offset, and the lowest offset at which a
+ * clone may end, can be above the last uploaded record. Both are lowered to the uploaded end, so that undeletion can always clone the
+ * partition there.
  */
 function toCommitted(partition: PartitionState): PartitionState {
   const { committedEndOffset, logStartOffset, forkLimitOffset } = partition;

@@ -36,7 +36,10 @@ export class PageEdits {
     for (const { object } of members) this.#objects.remove(object.key);
   }
 
-  /** Moves replaced objects from the image to a metadata page. The page is due for deletion as soon as its oldest object is. */
+  /**
+   * Moves objects that merging or log compaction has replaced from the in-memory metadata to a list in the bucket (a metadata page). That
+   * list is due for deletion as soon as its oldest object is.
+   */
   takeReplaced(page: SegmentObject, { memberKeys }: RecordBodies["replaced-paged"]): void {
     const members = memberKeys.map((key) => toReplacedMember(this.#objects.require(key)));
     assert(hashMembers(members) === page.page?.hash, `${page.key} does not list the objects that it takes`);
@@ -60,8 +63,8 @@ export class PageEdits {
       const { ranges, logStartOffset } = this.#topics.requirePartition(topicId, index);
       const range = ranges.find(baseOffset);
       assert(range?.object.key === objectKey, `${topicId}-${index} has no range in ${objectKey}`);
-      // Ranges below the log start are dropped only if the page is the partition's first range. A restored topic may have earlier ranges
-      // below its log start, and dropping ranges after those would leave a hole.
+      // Restored offset ranges below the log start are dropped only if no other range comes before them. A restored topic may have earlier
+      // ranges below its log start, and dropping the ranges after those would leave a hole.
       const isFirst = ranges.find(0)?.baseOffset === range.baseOffset;
       const keepFrom = isFirst ? Math.min(logStartOffset, findCheckpointEnd(this.#topics.require(topicId), index)) : 0;
       const kept = cutMembers(members, range.endOffset).filter(({ endOffset }) => endOffset > keepFrom);

@@ -7,9 +7,9 @@ import type { ReplacementRecord } from "../record-parts.ts";
 export interface ReplacedPartition {
   readonly partition: PartitionState;
   readonly removed: readonly RangeEntry[];
-  /** The new offset range. It is undefined if only the checkpoint has moved. */
+  /** The offset range in the new object. It is undefined if only the partition's checkpoint of producer state has moved to that object. */
   readonly added: RangeEntry | undefined;
-  /** The object that held the checkpoint before. It is undefined if the checkpoint has not moved. */
+  /** The object that held the partition's checkpoint of producer state before. It is undefined if the checkpoint has not moved. */
   readonly movedFrom: SegmentObject | undefined;
 }
 

@@ -11,8 +11,8 @@ import { type ForkState, findForkLimit, type PartitionState, type TopicState } f
 import type { SegmentObject } from "../range-run.ts";
 
 /**
- * Returns the clone of the partition `source` that ends at `endOffset`. `created` is the new topic's empty partition. The clone's leader
- * epoch is one above the source's, because the clone holds batches with the source's epochs.
+ * Returns a clone of the partition `source` that ends at `endOffset`. `created` is the empty partition of the new topic that the clone
+ * fills. The clone's leader epoch is one above the source's, because the clone holds batches with the source's epochs.
  */
 export function forkPartition(source: PartitionState, created: PartitionState, endOffset: number): PartitionState {
   const { logStartOffset, committedEndOffset, checkpoint, compactedEndOffset, forkLimitOffset } = source;
@@ -37,7 +37,9 @@ export function forkPartition(source: PartitionState, created: PartitionState, e
   };
 }
 
-/** Returns the origin of a new clone of this topic. It is the topic's own chain of sources, followed by the topic itself. */
+/**
+ * Returns the ancestry of a new clone of this topic. It lists the topics that this topic was cloned from, followed by this topic itself.
+ */
 export function forkFrom({ topicId, fork }: TopicState, endOffsets: readonly number[], nextObjectNumber: number): ForkState {
   return { sources: [...(fork?.sources ?? []), { topicId, objectNumber: nextObjectNumber, endOffsets }] };
 }
@@ -67,8 +69,8 @@ export function findCheckpointEnd(topic: TopicState, index: number): number {
 }
 
 /**
- * Returns the offset up to which a cloned partition is identical to the source partition for which `object` was written. Returns Infinity
- * if the object was written for the partition itself.
+ * A cloned partition shares objects with the partitions that it descends from. Returns the offset up to which the clone is identical to the
+ * partition that `object` was written for. Returns Infinity if the object was written for the clone itself.
  */
 export function findSharedEnd({ fork }: TopicState, index: number, object: SegmentObject): number {
   const behind = fork?.sources.filter(({ objectNumber }) => object.number < objectNumber) ?? [];

@@ -14,7 +14,7 @@ import { DottedNamesEdit } from "./dotted-names.ts";
 type TopicParts = Pick<ImageParts, "topicsById" | "topicIdsByName" | "dotted" | "hiddenById" | "rangeCount" | "changedPartitions">;
 
 export class TopicMap {
-  /** The ids of the topics that this draft has changed. Hidden copies of topics are not included. */
+  /** The ids of the topics that the log entry being applied has changed. Copies that are kept only for undeletion are not included. */
   readonly changedIds = new Set<string>();
   readonly dotted: DottedNamesEdit;
   readonly #hash: ImageHash;
@@ -72,7 +72,7 @@ export class TopicMap {
     yield* this.#hidden.values();
   }
 
-  /** Returns the topic or the hidden copy with this id, and asserts that it exists. */
+  /** Returns the topic with this id, which may be a copy that is kept for undeletion. Asserts that it exists. */
   require(topicId: string): TopicState {
     const topic = this.getOrHidden(topicId);
     assert(topic !== undefined, "no topic", topicId);
@@ -103,7 +103,7 @@ export class TopicMap {
     this.#put(topic);
   }
 
-  /** Turns a deleted topic into a hidden copy, which frees its name for a new topic. */
+  /** Deletes a topic for clients, but keeps it for undeletion. Its name becomes free for a new topic. */
   hide(topicId: string, hidden: HiddenState): void {
     const topic = this.require(topicId);
     this.set({ ...topic, hidden });
@@ -112,7 +112,7 @@ export class TopicMap {
     this.changedIds.add(topicId);
   }
 
-  /** Removes a topic or a hidden copy. The caller must release the objects that its partitions refer to. */
+  /** Removes a topic, or a copy of one that was kept for undeletion. The caller must release the objects that its partitions refer to. */
   remove(topic: TopicState): void {
     const { topicId, name, hidden, partitions } = topic;
     partitions.forEach((partition, index) => {

@@ -64,8 +64,8 @@ export interface Failure {
   readonly count: number;
   readonly firstAtMs: number;
   /**
-   * The broker epoch that this entry describes. A controller of an earlier release may register the broker again without updating the
-   * entry, which `checkFailure` detects.
+   * The broker epoch that this failure record describes. A controller of an earlier release may register the broker again without updating
+   * the record, and the two epochs then differ.
    */
   readonly brokerEpoch: number;
   readonly rack?: string | undefined;
@@ -119,7 +119,10 @@ export function listEventKeys(source: ResourceSource): EventKey[] {
   return keys.sort((left, right) => right.slot - left.slot || right.index - left.index);
 }
 
-/** Lists each broker's last failure in order of node id, without the correction that `checkFailure` makes. */
+/**
+ * Lists each broker's last failure in order of node id. A failure may be outdated if a controller of an earlier release has registered the
+ * broker again.
+ */
 export function listFailures(source: ResourceSource): (readonly [nodeId: number, failure: Failure])[] {
   const nodeIds = [...FAILURES.resources(source).filter((resource) => resource.startsWith(FAILURE_PREFIX))]
     .map((resource) => Number(resource.slice(FAILURE_PREFIX.length)))
@@ -131,8 +134,8 @@ export function listFailures(source: ResourceSource): (readonly [nodeId: number,
 }
 
 /**
- * Corrects a stored failure if a controller of an earlier release has registered the broker again without updating the entry. A broker that
- * is running counts as "back". For any other broker the outcome is unknown, and the result is undefined.
+ * Corrects the stored record of a broker's failure if a controller of an earlier release has registered the broker again without updating
+ * that record. If the broker is running, the status becomes "back". If not, the failure's outcome is unknown, and the result is undefined.
  */
 export function checkFailure(failure: Failure | undefined, broker: BrokerView | undefined): Failure | undefined {
   if (failure === undefined || failure.status === "back" || broker === undefined || broker.brokerEpoch === failure.brokerEpoch)

@@ -18,7 +18,10 @@ export function isEarlyProducerId(source: ConfigSource, producerId: number): boo
   return producerId >= 0 && producerId < (EARLY_PRODUCER_IDS.get(source, null) ?? 0);
 }
 
-/** Returns the id that replaces a producer id from before the first cluster link. Returns undefined for any other id. */
+/**
+ * Returns a substitute for a producer id that this cluster assigned before its first cluster link, because the link's source cluster may
+ * have assigned the same id. Returns undefined for any other id.
+ */
 export function findSubstituteId(source: ConfigSource, producerId: number): number | undefined {
   return isEarlyProducerId(source, producerId) ? PRODUCER_ID_FLOOR.get(source, null)! - 1 - producerId : undefined;
 }

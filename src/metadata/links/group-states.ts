@@ -15,8 +15,8 @@ export function isFollowed(state: GroupTopicState | undefined): boolean {
 
 export function getGroupState(source: ConfigSource, entry: LinkedGroup | undefined, topicId: string): GroupTopicState | undefined {
   if (entry?.topics !== undefined) return entry.topics[topicId];
-  // An entry of release 0.1.3 has one state for all topics of the link. If that state is "moved", the entry does not say in which topics,
-  // and only the group's offsets show it.
+  // Release 0.1.3 stores one state of a consumer group for all topics of the cluster link. If that state is "moved", only the group's
+  // offsets show in which topics it has moved to this cluster.
   if (entry?.state !== "copying" || LINKED_TOPICS.get(source, topicId)?.link !== entry.link) return undefined;
   return entry.mayRewind ? "resynced" : "copying";
 }
@@ -34,8 +34,8 @@ export function listGroupStates(source: ResourceSource, entry: LinkedGroup | und
 }
 
 /**
- * Returns a linked group's entry with these per-topic states, and derives the overall state from them. If there are none, the overall state
- * stays as it was.
+ * Returns the stored state of a consumer group that a cluster link copies, with `states` as its state in each topic. The group as a whole
+ * is "moved" if it has moved to this cluster in any topic. If `states` is empty, the state of the whole group stays as it was.
  */
 export function withGroupStates({ link, state, revision }: LinkedGroup, states: ReadonlyMap<string, GroupTopicState>): LinkedGroup {
   const all = new Set(states.values());

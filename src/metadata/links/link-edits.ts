@@ -6,9 +6,12 @@ export type LinkSettings = Pick<Link, "from" | "topics" | "excludes" | "forwards
 
 export interface LinkedTopicEdit {
   readonly topicId: string;
-  /** The revision of the topic's entry that the sender has read. The edit is rejected if the entry has another revision by now. */
+  /** The revision of the topic's link state that the sender has read. The edit is rejected if the topic has another revision by now. */
   readonly revision: number;
-  /** The fields to change. If they include `state`, the entry's revision increases and its `stop` field is replaced too. */
+  /**
+   * The fields of the linked topic to change. A change of `state` also increases the topic's revision, and replaces or clears the reason
+   * why copying has stopped (`stop`).
+   */
   readonly set: Partial<Pick<LinkedTopic, "followingAtMs" | "sourceEnds" | "stop" | "endOffsets" | "startOffsets">> & {
     readonly state?: LinkedState;
   };
@@ -23,31 +26,36 @@ export interface ResyncFinish extends Pick<LinkedTopic, "sourceTopicId"> {
   readonly topicId: string;
   readonly attemptId: string;
   readonly nowMs: number;
-  /** The end offset at which each partition's leader has stopped. All records below these offsets must be uploaded and committed. */
+  /** The offset at which each partition's leader has stopped accepting writes. All records below it must be uploaded and committed. */
   readonly endOffsets: readonly number[];
   readonly keptId: string;
   readonly copyId: string;
   /**
-   * The offsets up to which the topic and its source agree. The new copy begins as a clone of the topic up to there. If that is not
-   * possible, the copy begins empty, with the source's partition count.
+   * For each partition, the offset up to which the diverged topic still equals the topic in the source cluster. The topic that replaces it
+   * begins as a clone up to there. If this is null, the replacement begins empty, with the source's partition count.
    */
   readonly commonEnds: readonly number[] | null;
   readonly sourcePartitionCount: number;
   /**
-   * If this field is set, the new copy takes over the topic's Iceberg table, which resumes at these offsets at the latest. Otherwise the
-   * table stays with the deleted topic.
+   * If this field is set, the topic that replaces the diverged one takes over its Iceberg table. The table then resumes at these offsets at
+   * the latest. Otherwise the table stays with the diverged topic, which is deleted.
    */
   readonly tableEnds?: readonly number[];
   /** The highest leader epoch of the source topic. */
   readonly sourceEpoch: number;
-  /** From now on, the link copies these groups' offsets for the topic. It also does so for groups that already had a state in the topic. */
+  /**
+   * The consumer groups whose offsets the cluster link copies for the topic from now on. The link also copies the offsets of the groups
+   * that it already tracked for the topic.
+   */
   readonly groupIds: readonly string[];
 }
 
 export type ResyncEdit =
   /** Begins a resync with the source cluster, and stops writes to the topic. An unfinished earlier attempt is replaced. */
   | { readonly op: "begin-resync"; readonly link: string; readonly topicId: string; readonly attemptId: string; readonly nowMs: number }
-  /** Cancels a resync. The topic returns to the state that it had before. */
+  /**
+   * Cancels an unfinished attempt to make a diverged topic a copy of its source again (a resync). The topic returns to its earlier state.
+   */
   | { readonly op: "cancel-resync"; readonly topicId: string; readonly attemptId: string }
   | ResyncFinish;
 
@@ -59,14 +67,20 @@ export type LinkEdit =
    * Changes a link's settings. `copiedAgain` names topics to copy again, although a user deleted them after their promotion or failover.
    */
   | { readonly op: "update"; readonly name: string; readonly set: Partial<LinkSettings>; readonly copiedAgain?: readonly string[] }
-  /** Deletes a link, with the entries of its promoted topics and its groups. The request is rejected while a topic is still a copy. */
+  /**
+   * Deletes a cluster link, and what it has stored about its promoted topics and its consumer groups. The request is rejected while any
+   * topic of the link is still a read-only copy of its source.
+   */
   | { readonly op: "delete"; readonly name: string }
   /** Creates a topic that the link copies, in the state "copying". Its partitions begin with the leader epoch `firstTerm`. */
   | ({ readonly op: "add-topic"; readonly topicId: string; readonly topic: NewTopic; readonly nowMs: number } & Pick<
       LinkedTopic,
       "link" | "sourceTopicId" | "firstTerm"
     >)
-  /** Changes linked topics atomically. A change to "promoted" or "failed-over" also sets the link's `hasSwitched`. */
+  /**
+   * Atomically changes the state of several topics that cluster links copy. After a change to "promoted" or "failed-over", the topic's link
+   * stops copying changes of ACLs.
+   */
   | { readonly op: "change-topics"; readonly edits: readonly LinkedTopicEdit[]; readonly nowMs: number };
 
 /**

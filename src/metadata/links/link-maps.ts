@@ -28,12 +28,18 @@ export interface Link {
   readonly acls: AclMode;
   /** If set, all names that the link copies get this tenant's prefix. The topic patterns still match the names at the source. */
   readonly tenant?: string;
-  /** For a link without `tenant`, the tenants that it may change. They exist at the source too, or have adopted topics of the link. */
+  /**
+   * If the cluster link does not belong to a tenant, it may change the topics, groups and users of only these tenants. Each of them exists
+   * in the source cluster too, or has taken over topics of the link.
+   */
   readonly tenants?: readonly string[];
   readonly createdAtMs: number;
   /** This becomes true once the source's ACLs and quotas have been copied. The link copies no topic before that. */
   readonly hasCopiedRights: boolean;
-  /** This becomes true once a topic was promoted or failed over. From then on, `acls: "follow"` no longer copies changes of ACLs. */
+  /**
+   * This becomes true once any topic of the cluster link was promoted or failed over. From then on, the link no longer copies changes of
+   * the source's ACLs, even in the mode "follow".
+   */
   readonly hasSwitched: boolean;
 }
 
@@ -57,20 +63,23 @@ export interface LinkStop {
 export interface LinkedTopic {
   readonly link: string;
   readonly state: LinkedState;
-  /** The revision increases with each change of `state`. So a delayed request about an earlier promotion cannot end a later one. */
+  /**
+   * Counts the changes of `state`. A request to change the topic names the count that it has read, so a delayed request about an earlier
+   * promotion cannot end a later one.
+   */
   readonly revision: number;
   /** The wall time of the last change of `state`. */
   readonly changedAtMs: number;
   /** The topic's id in the source cluster, or null if that cluster has no topic ids. */
   readonly sourceTopicId: string | null;
   /**
-   * The leader epoch with which each partition began. It is `LEADER_EPOCH_DISTANCE` above the source's highest leader epoch at that time.
-   * The field keeps its name because the name is stored.
+   * The leader epoch with which each partition of the copied topic began. It is far (`LEADER_EPOCH_DISTANCE`) above the source topic's
+   * highest leader epoch at that time. The field cannot be renamed, because its name is stored in JSON.
    */
   readonly firstTerm: number; // The first leader epoch. The name is stored.
   /**
-   * A wall time at which all partitions were following the source. It is seldom updated, so the last such time may be later. The loss of a
-   * WAL removes the field.
+   * A wall time at which the cluster link was copying all partitions of the topic. It is seldom updated, so the last such time may be
+   * later. The field is removed when a WAL is lost.
    */
   readonly followingAtMs?: number;
   /**
@@ -79,8 +88,8 @@ export interface LinkedTopic {
    */
   readonly sourceEnds?: readonly number[];
   /**
-   * This flag is set if a WAL was abandoned while the topic had records that were produced to this cluster. Without the flag, a gap in the
-   * offsets comes from the source or from the failover.
+   * This flag is set if a WAL was given up as lost while the topic had records that clients produced to this cluster. A gap in the topic's
+   * offsets may then mean lost records. Without the flag, a gap was copied from the source cluster or made by the link's failover.
    */
   readonly hasLostWal?: true;
   /** In the state "stopped", this field says why the link has stopped copying the topic. */
@@ -93,15 +102,16 @@ export interface LinkedTopic {
    */
   readonly startOffsets?: readonly number[];
   /**
-   * This field is set in the state "stopped" while a resync blocks the topic's producers. If the resync is cancelled, the entry `before` is
-   * restored.
+   * This field is set, in the state "stopped", while producers are blocked because the topic is being made a copy of its source again (a
+   * resync). `before` is the topic's earlier link state, which is restored if the resync is cancelled.
    */
   readonly resync?: { readonly attemptId: string; readonly before: LinkedTopic | null };
 }
 
 /**
  * Says whether a cluster link copies a group's offsets for one topic ("copying"), or the group has moved to this cluster ("moved").
- * "resynced" is like "copying", for a topic that a resync has replaced. Older members may then still commit offsets of the former topic.
+ * "resynced" is like "copying", for a diverged topic that was replaced by a new copy of its source. Consumers that joined the group before
+ * that may still commit offsets of the former topic.
  */
 export type GroupTopicState = "copying" | "resynced" | "moved";
 
@@ -109,18 +119,24 @@ export type GroupTopicState = "copying" | "resynced" | "moved";
 export interface LinkedGroup {
   readonly link: string;
   /**
-   * The overall state is "moved" if the group has moved to this cluster in at least one topic. A group without topics, such as that of
-   * Kafka Connect's workers, has no other state than this one.
+   * The state of the consumer group as a whole. It is "moved" if the group has moved to this cluster in at least one topic. A group without
+   * topics, such as that of Kafka Connect's workers, has only this state.
    */
   readonly state: "copying" | "moved";
-  /** The group's state in each topic, by topic id. Release 0.1.3 does not read this field, and drops it when it writes the entry. */
+  /**
+   * Whether the consumer group's offsets are still copied, for each topic id. Release 0.1.3 does not read this field, and drops it when it
+   * rewrites the group's state.
+   */
   readonly topics?: Readonly<Record<string, GroupTopicState>>;
   /**
-   * The revision increases with each resync, and each time that the group returns to the source. Offsets that were read from the source
-   * under an older revision are rejected. An absent revision counts as 0.
+   * Increases each time that a topic of the group is replaced by a new copy of its source, and each time that the group returns to the
+   * source cluster. Offsets that were read from the source under an older revision are rejected. An absent revision counts as 0.
    */
   readonly revision?: number;
-  /** This flag is set if the group's state is "resynced" in at least one topic, so its offsets may move backwards. */
+  /**
+   * This flag is set if a topic of the consumer group was replaced by a new copy of its source (a resync). The group's committed offsets
+   * may then move backwards.
+   */
   readonly mayRewind?: true;
   /** The wall time since which the source cluster no longer lists the group. */
   readonly goneAtMs?: number;
@@ -132,7 +148,10 @@ export interface LinkedGroup {
  */
 export const LEADER_EPOCH_DISTANCE = 2 ** 20;
 
-/** The source's end offsets are stored rounded down to a multiple of this step. A failover skips about four times as many offsets. */
+/**
+ * A cluster link stores the source's end offsets rounded down to a multiple of this number. After a failover, new offsets begin about four
+ * times this number higher.
+ */
 export const SOURCE_END_STEP = 2 ** 30;
 
 function jsonCodec<Value>(): Codec<Value> {
@@ -166,8 +185,8 @@ export function toDeletedResource(link: string): string {
 }
 
 /**
- * The topics that a user has deleted after their promotion or failover. The link does not copy them again. They are stored under
- * `LINK/deleted`, which cannot clash with a link, because link names have no slash.
+ * The topics that a user has deleted after their promotion or failover, so that their cluster link does not copy them again. They are
+ * stored under the resource name `LINK/deleted`. No link can have that name, because link names have no slash.
  */
 export const DELETED_AFTER_SWITCH = new MetadataMap<{ readonly link: string; readonly topic: string }, true>({
   type: OwnResourceType.LINK,
@@ -210,8 +229,8 @@ export function findCopy(source: ConfigSource, topicId: string): LinkedTopic | u
 }
 
 /**
- * Returns whether all records of the topic were copied from the source. A resync also stops ordinary topics, which have records of their
- * own. So during a resync, the state before it decides.
+ * Returns whether all records of the topic were copied by its cluster link, and none was produced here. While a topic is stopped to become
+ * a copy again (a resync), it may still have its own records, so its state before the resync decides.
  */
 export function hasOnlyCopies(entry: LinkedTopic | undefined): boolean {
   return isCopy(entry?.resync === undefined ? entry : (entry.resync.before ?? undefined));

@@ -27,15 +27,21 @@ export function isInScope(source: ConfigSource, link: LinkScope, name: string): 
   return tenant === undefined ? link.tenant === undefined : isOwnTenant(link, tenant);
 }
 
-/** Lists the tenants that the link must not change. Deleted tenants are left out, because no ACL or quota can affect them. */
+/**
+ * Lists the tenants whose ACLs and quotas a cluster link must not change. Deleted tenants are left out, because no ACL or quota can affect
+ * them.
+ */
 export function listOtherTenants(source: ResourceSource, link: LinkScope): string[] {
   return listLiveTenants(source).flatMap(({ name }) => (isOwnTenant(link, name) ? [] : name));
 }
 
-/** Caches the results of `listTopicPrefixes` by link name. The outer key is a token that changes whenever a linked topic changes. */
+/**
+ * Caches the possible tenant names among each cluster link's topics, by link name. The outer key is an object that is replaced whenever a
+ * linked topic changes.
+ */
 const TOPIC_PREFIXES = new WeakMap<object, Map<string, ReadonlySet<string | undefined>>>();
 
-/** Returns the parts before the first dot of the names of the link's topics. A tenant with such a name has topics of the link. */
+/** Returns the possible tenant names among the topics of a cluster link, such as `shop` for the topic `shop.orders`. */
 export function listTopicPrefixes(image: ImageView, link: string): ReadonlySet<string | undefined> {
   const readPrefix = (topicId: string) => tryReadTenantName(image.getTopicById(topicId)?.name ?? "");
   const byLink = TOPIC_PREFIXES.getOrInsertComputed(LINKED_TOPICS.getToken(image), () => new Map());

@@ -44,7 +44,7 @@ export function tryReadAskedId(store: ObjectStore, crc32c: Crc32c): Promise<Aske
   });
 }
 
-/** Records `asked` as the configured `cluster.id`, unless one is recorded already. Returns the recorded id. Rejects with a Trouble. */
+/** Stores the configured `cluster.id` in the bucket, unless one is stored already. Returns the stored id. Rejects with a Trouble. */
 export async function recordAskedId(store: ObjectStore, asked: AskedId, crc32c: Crc32c): Promise<AskedId> {
   const writer = beginChecked(MAGIC, VERSION);
   writer.varint(Number(asked.isFromFounding));

@@ -33,7 +33,7 @@ export interface FindClusterIdOptions {
 }
 
 export interface ClusterIdOptions extends FindClusterIdOptions {
-  /** The result of an earlier call of `findClusterId`, which saves a request. */
+  /** The cluster id, if the caller has already looked it up in the bucket. Passing it saves one request. */
   readonly found?: FoundClusterId | undefined;
   /** The configured `cluster.id`. If it is the real id of a cluster whose `weir.cluster` object is lost, that object is created again. */
   readonly askedId?: string | undefined;
@@ -67,7 +67,8 @@ export async function readOrCreateClusterId(options: ClusterIdOptions): Promise<
   for (let attempt = 1; ; attempt++) {
     found ??= await findClusterId(options);
     const remains = found.exists ? [] : await listClusterRemains(store);
-    // The listed objects may belong to a cluster that another broker has founded just now, so `weir.cluster` is read again.
+    // The objects found under the prefix may belong to a cluster that another broker has created just now. So `weir.cluster`, which names
+    // the cluster, is read again.
     if (remains.length > 0) found = await findClusterId(options);
     if (found.exists) {
       refuseForeign(found.clusterId, options);
@@ -86,7 +87,10 @@ export async function readOrCreateClusterId(options: ClusterIdOptions): Promise<
   }
 }
 
-/** Returns the error for a prefix that has a cluster's objects but no `weir.cluster`. `remains` has at least one such cluster's id. */
+/**
+ * Returns the error for a bucket prefix that has a cluster's objects, but lacks the object `weir.cluster` that names the cluster. `remains`
+ * has the ids of the clusters whose objects were found, and must not be empty.
+ */
 export function remainsTrouble(store: ObjectStore, remains: readonly string[]): Trouble {
   return mistake(
     "cluster-object-missing",

@@ -7,12 +7,15 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { BACKUP_KEY, RESTORE_KEY } from "./keys.ts";
 
 const OF_A_CLUSTER = /^([\w-]{21}[AQgw])\/(?:meta\/(?:log|floor|snapshot)\/\d{16}|data\/\d+-)/;
-/** The search reads at most this many pages of a listing, because the prefix may also hold any number of unrelated objects. */
+/**
+ * The search for a cluster's leftover objects sends at most this many LIST requests, because the prefix may also hold any number of
+ * unrelated objects.
+ */
 const MAX_PAGES = 50;
 
 /**
- * Returns the ids of the clusters that have left objects under the prefix. An empty prefix costs one LIST request, and the search skips
- * over large folders. Rejects with the Trouble "restore-unfinished" or "store-is-backup", or with the object store's.
+ * Returns the ids of the clusters that have left objects under the object store's prefix. An empty prefix costs one LIST request, and large
+ * folders are not listed in full. Rejects if the prefix holds a backup or an unfinished restore, or if the object store fails.
  */
 export async function listClusterRemains(store: ObjectStore): Promise<readonly string[]> {
   const ids = new Set<string>();
@@ -31,8 +34,8 @@ export async function listClusterRemains(store: ObjectStore): Promise<readonly s
 }
 
 /**
- * Returns the key after which the listing continues, which normally skips the rest of `key`'s folder. A folder that may belong to a cluster
- * is not skipped yet, because the keys that prove it may be on the next page.
+ * Returns the key after which a listing of the bucket continues, which normally skips the rest of `key`'s folder. A folder that may belong
+ * to a cluster is not skipped yet, because the keys that prove it may come in the next LIST response.
  */
 function skipFolder(key: string, ids: ReadonlySet<string>): string {
   const folder = key.slice(0, Math.max(0, key.indexOf("/")));

@@ -44,7 +44,9 @@ export class Floor {
     this.#crc32c = crc32c;
   }
 
-  /** The number of the newest `meta/floor/` object that this broker knows, or 0 if it knows none. */
+  /**
+   * The sequence number of the newest `meta/floor/` object that this broker knows, or 0. These objects say which log entries are obsolete.
+   */
   get step(): number {
     return this.#step;
   }
@@ -54,7 +56,10 @@ export class Floor {
     return this.#value;
   }
 
-  /** Adopts the floor that a snapshot has recorded, so that `read` continues from that step. An older step is ignored. */
+  /**
+   * Adopts the number of the first valid log entry (`value`) that a snapshot has recorded. `step` is the number of the `meta/floor/` object
+   * that stated it, so only later objects need to be read. Nothing changes if that object or a later one is already known.
+   */
   startFrom(step: number, value: number): void {
     if (step <= this.#step) return;
     assert(value >= this.#value, `floor ${value} of step ${step} after ${this.#value}`);
@@ -62,14 +67,17 @@ export class Floor {
     this.#value = value;
   }
 
-  /** Reads any new `meta/floor/` objects, and returns the number of the first valid log entry. Rejects with a Trouble. */
+  /**
+   * Returns the number of the first metadata log entry that is not obsolete, as the bucket's `meta/floor/` objects state it now. Rejects
+   * with a Trouble.
+   */
   async read(options?: StoreCallOptions): Promise<number> {
     for (let failures = 0; ; ) {
       const step = this.#step + 1;
       const key = floorKey(step);
       const bytes = await this.#store.get(key, undefined, options);
       if (bytes === undefined) return this.#value;
-      // A concurrent call has already read this step.
+      // A concurrent call has already read this `meta/floor/` object.
       if (step <= this.#step) continue;
       try {
         this.startFrom(step, this.#decode(bytes, key, step));
@@ -79,14 +87,15 @@ export class Floor {
     }
   }
 
-  /** Declares the log entries below `value` obsolete. Resolves once the bucket has a floor of at least `value`. */
+  /** Declares the metadata log entries below number `value` obsolete. Resolves once the bucket records that limit or a higher one. */
   async raise(value: number, options?: StoreCallOptions): Promise<void> {
     while ((await this.read(options)) < value) {
       const step = this.#step + 1;
       const writer = beginChecked(MAGIC, VERSION);
       writer.i64(step);
       writer.i64(value);
-      // The outcome does not matter, because another broker may create this step first. The next read shows which floor the step has.
+      // It does not matter whether this PUT or another broker's creates the object. The loop reads the object, and writes the next one if
+      // the stored limit is still too low.
       await this.#store.createOnce(floorKey(step), sealChecked(writer, this.#crc32c), options);
     }
   }

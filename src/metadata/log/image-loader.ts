@@ -42,7 +42,7 @@ interface LoadedTopic {
 
 interface LoadedObject {
   state: ObjectState;
-  /** The number of references to the object that the loader has found so far. */
+  /** The number of references to the object that have been found so far while the snapshot is loaded. */
   counted: number;
 }
 
@@ -155,7 +155,8 @@ export class ImageLoader {
         const { objectNumber, note } = ENTITY.page.read(reader);
         const loaded = this.#object(objectNumber);
         const { number, key, sizeBytes, nodeId, walId } = loaded.state.object;
-        // All properties are spelled out. If `page` were added to a spread copy, the engine would allocate extra memory for it.
+        // The object is rebuilt with every property named. Spreading the old object and adding `page` would make the JavaScript engine
+        // allocate extra memory.
         loaded.state = { ...loaded.state, object: { number, key, sizeBytes, nodeId, walId, page: note } };
         return;
       }

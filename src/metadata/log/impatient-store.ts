@@ -12,7 +12,7 @@ import type { ObjectInfo, ObjectStore, PutResult, StoreCallOptions } from "../..
 
 /** A stalled request is first repeated after 500 ms. The pause before each further repetition grows up to 2 s. */
 const REPEAT = { firstPauseMs: 500, maxPauseMs: 2_000 };
-/** A large PUT may take longer before it counts as stalled. It gets one more millisecond for every 4,096 bytes. */
+/** A large PUT may take longer before it counts as stalled and is sent again. It gets one more millisecond for every 4,096 bytes. */
 const BYTES_PER_MS = 4_096;
 
 export class ImpatientStore {

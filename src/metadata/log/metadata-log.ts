@@ -53,7 +53,7 @@ export interface Proposal {
   readonly nodeId: number;
 }
 
-/** A position of the metadata log that a broker has seen. `findLoss` later checks that the bucket has not lost it. */
+/** A position of the metadata log that a broker has seen. The broker later checks that the bucket has not lost that part of the log. */
 export interface LogMark {
   readonly slot: number;
   readonly floorStep: number;
@@ -77,7 +77,7 @@ export class MetadataLog {
   #bytesSinceSnapshot = 0;
   #newest: SlotCopy | undefined;
   readonly #reads: ReadTurns;
-  /** The pending calls of `reach`. Each one resolves as soon as the image includes its log entry, whichever read or write brings it. */
+  /** The callers that wait for a certain metadata log entry. Each is resolved as soon as that entry is applied, by any read or write. */
   readonly #waiters = new Set<{ readonly slot: number; readonly resolve: () => void }>();
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -125,8 +125,8 @@ export class MetadataLog {
 
   /**
    * Checks whether the bucket has lost a part of the metadata log that this broker saw earlier. Returns the key of a missing object that no
-   * broker can have deleted, or undefined if there is none. For example, a missing entry 40 is a loss while the floor is 31. Once the floor
-   * is 41, the entry was deleted on purpose.
+   * broker can have deleted, or undefined if there is none. For example, a missing entry 40 is a loss if only the entries below 31 were
+   * declared obsolete. If those below 41 were, it was deleted on purpose.
    */
   async findLoss({ slot, floorStep }: LogMark): Promise<string | undefined> {
     if ((await this.#store.head(slotKey(slot))) !== undefined) return undefined;
@@ -182,8 +182,9 @@ export class MetadataLog {
   }
 
   /**
-   * Polls the log when the object store is slow. It uses GET instead of HEAD, which saves a round trip. A proposal of this broker can delay
-   * applying the last entry by several more round trips. So `onEnd` receives a preview of the image before that entry is applied.
+   * Polls the metadata log when the object store is slow. It uses GET instead of HEAD, which saves a round trip. If this broker is writing
+   * a log entry itself, applying the newest fetched entry can take several more round trips. So `onEnd` first receives a preview of the
+   * resulting metadata.
    */
   pollSlowStore(onEnd: (preview: ImageDraft) => void): Promise<void> {
     return this.#readToEnd(SLOW_POLL_WINDOW, onEnd);
@@ -217,7 +218,8 @@ export class MetadataLog {
   }
 
   /**
-   * Looks for a newer snapshot that another broker has written. If there is one, `bytesSinceSnapshot` starts again. Rejects with a Trouble.
+   * Looks for a newer snapshot that another broker has written. If there is one, the count of log bytes since the last snapshot starts
+   * again. Rejects with a Trouble.
    */
   async findSnapshot(): Promise<void> {
     const { newestSlot } = this.snapshots;
@@ -242,10 +244,11 @@ export class MetadataLog {
       const first = this.#image.slot + 1;
       const keys = Array.from({ length: window }, (_, index) => slotKey(first + index));
       const found = await Promise.all(keys.map((key) => this.#store.get(key)));
-      // If a poll has found nothing to apply, it need not check for obsolete entries. `pollFloor` does that separately.
+      // A poll that has found no new log entry skips the request that checks for obsolete entries. A separate poll (`pollFloor`) makes that
+      // check.
       if (onEnd !== undefined && found[this.#image.slot + 1 - first] === undefined && found.includes(undefined)) return;
-      // The floor, below which entries are obsolete, must be read after the entries. Only that order proves that they were still valid when
-      // they were fetched.
+      // The number below which log entries are obsolete must be read after the entries themselves. Only that order proves that they were
+      // still valid when they were fetched.
       const floor = await this.#floor.read();
       if (floor > first) {
         await this.#inTurn(async () => {
@@ -258,7 +261,8 @@ export class MetadataLog {
         try {
           if (count < window && first + count - 1 === this.#image.slot + 1) onEnd?.(this.#makeDraft(found[count - 1]!, keys[count - 1]!));
           await this.#inTurn(async () => {
-            // Some of these entries may have been applied meanwhile, by a proposal, by `accept` or by another read. Those are skipped.
+            // Some of the fetched log entries may have been applied meanwhile, because this broker wrote them, was sent them or read them
+            // in another call. Those are skipped.
             for (let index = this.#image.slot + 1 - first; index < count; index++) this.#applyBatch(found[index]!, keys[index]!);
           });
         } catch (error) {
@@ -270,7 +274,10 @@ export class MetadataLog {
     }
   }
 
-  /** Catches up to an entry that is known to exist. It waits for a running proposal first, because that is often the same entry. */
+  /**
+   * Catches up to a metadata log entry that is known to exist. If this broker is writing an entry, it waits for that write first, because
+   * it is often the same entry.
+   */
   async #readFrom(slot: number): Promise<void> {
     await this.#turn;
     if (this.#image.slot < slot) await this.readToEnd(FIRST_READ_WINDOW);

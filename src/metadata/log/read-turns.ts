@@ -8,7 +8,7 @@ const SLOW_READ_MS = 500;
 
 export class ReadTurns {
   readonly #clock: Pick<Clock, "schedule">;
-  /** This promise resolves when the newest read has finished or has run for 500 ms. The next read waits for it. */
+  /** Resolves when the newest read of the metadata log has finished or has run for 500 ms. The next read waits for this promise. */
   #free: Promise<void> = Promise.resolve();
 
   constructor(clock: Pick<Clock, "schedule">) {

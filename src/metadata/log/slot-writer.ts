@@ -33,10 +33,10 @@ export interface SlotWriterDependencies {
 
 /**
  * The outcome of writing a metadata log entry. "won" means that the entry is certainly in the log. "lost" means that another broker has
- * written that entry number, or that the number is already obsolete (below the floor).
+ * written that entry number, or that the number was already declared obsolete.
  *
- * In the obsolete case, an earlier attempt whose response was lost may have been applied before the floor rose. The broker's `lastSequence`
- * in the next image shows whether it was.
+ * If the number is obsolete, an earlier PUT of the same entry, whose response was lost, may still have taken effect before that. The
+ * broker's `lastSequence` in the newest metadata shows whether it has.
  */
 export type SlotOutcome = "won" | "lost";
 

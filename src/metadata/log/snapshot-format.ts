@@ -40,7 +40,10 @@ const VERSION = 1;
  * A snapshot groups objects into chunks by their number. So the chunks of old objects rarely change, and later snapshots can reuse them.
  */
 const OBJECTS_PER_CHUNK = 16_384;
-/** A snapshot groups topics into chunks by the hash of their id. Each chunk should have up to about this many ranges and partitions. */
+/**
+ * A metadata snapshot is split into objects (chunks), and the hash of a topic's id selects its chunk. Each chunk should hold up to about
+ * this many partitions and offset ranges together.
+ */
 const ENTITIES_PER_TOPIC_CHUNK = 16_384;
 const MAX_TOPIC_CHUNKS = 256;
 /** When a snapshot chunk of topics reaches this size, another chunk begins, even within a topic. A topic may have 100,000 partitions. */
@@ -48,7 +51,7 @@ const TOPIC_CHUNK_BYTES = 2 * 1024 * 1024;
 /** The snapshot encoder yields after about this many entities, so that it does not block the event loop. */
 const STEP_ENTITIES = 128;
 
-/** The encoder yields a finished chunk, or undefined when it only pauses to let other work run. */
+/** The snapshot encoder yields the bytes of each finished snapshot object, or undefined when it only pauses to let other work run. */
 type Steps = Generator<Uint8Array | undefined>;
 
 export function chunkHash(bytes: Uint8Array): bigint {

@@ -43,7 +43,9 @@ export interface SnapshotsDependencies {
   readonly crc32c: Crc32c;
 }
 
-/** The manifests and chunks that a listing of `meta/snapshot/` has found. */
+/**
+ * The objects of metadata snapshots that a listing of `meta/snapshot/` has found. A snapshot has chunks, and a manifest that lists them.
+ */
 interface Listing {
   /** The log entry numbers of the snapshots that have a manifest, in ascending order. */
   readonly manifestSlots: readonly number[];
@@ -87,7 +89,7 @@ export class Snapshots {
     }
   }
 
-  /** Looks for a newer snapshot that another broker has written, and updates `newestSlot`. Rejects with a Trouble. */
+  /** Looks in the bucket for a newer metadata snapshot that another broker has written, and remembers it. Rejects with a Trouble. */
   async findNewest(): Promise<void> {
     await this.#findNewestOf(await this.#list());
   }
@@ -124,7 +126,8 @@ export class Snapshots {
       chunks,
     };
     const { outcome } = await store.createOnce(manifestKey(image.slot), encodeManifest(manifest, crc32c));
-    // If another broker has written the manifest for this log entry first, its list of chunks may differ, so it is read.
+    // If another broker has written a snapshot of the same log entry first, it may consist of other objects. So its manifest, which lists
+    // them, is read.
     this.#learn(outcome === "created" ? manifest : await this.#readManifest(image.slot));
   }
 
@@ -164,7 +167,7 @@ export class Snapshots {
         failure ??= error;
       }
     }
-    // The snapshots may have been pruned while they were read. The caller lists them again, and then finds a newer one.
+    // Another broker may have deleted these snapshots as obsolete while they were read. The caller lists them again, and finds a newer one.
     if (isLastAttempt) throw failure;
     return undefined;
   }

@@ -10,8 +10,9 @@ function declareNote<Value>(name: string, codec: Codec<Value>): MetadataMap<numb
 }
 
 /**
- * In cluster format 1, which has no `broker-member` record, a broker stores the details of its process here. A note with the broker's
- * current epoch proves that the process can read format 2. When the format is raised, the notes become `broker-member` records.
+ * In the oldest metadata format (1), a broker stores the details of its process, such as its address, in this map. An entry with the
+ * broker's current epoch also proves that the process can read format 2. When the cluster moves to format 2, the entries become
+ * `broker-member` records.
  */
 export const MEMBER_NOTES = declareNote<MemberState>("member", {
   format(state) {

@@ -21,10 +21,15 @@ const CONTROLLER = "controller";
 const EVERY = "every";
 const SWEPT_AT = "swept:";
 
-/** The scope of one search for uncommitted objects. It is one ended broker epoch, or undefined for all ended epochs. */
+/**
+ * Selects the brokers whose uncommitted objects are searched for in the bucket. It is one ended broker epoch, or undefined for all of them.
+ */
 export type EndedEpoch = number | undefined;
 
-/** The ended broker epochs whose uncommitted objects must still be deleted. `firstAtMs` is the time of the first pass, if it was stored. */
+/**
+ * The ended broker epochs whose uncommitted objects must still be deleted. The controller searches the bucket twice for them, and
+ * `firstAtMs` is the wall time of the first search, if it was stored.
+ */
 export const ENDED_EPOCHS = new MetadataMap<EndedEpoch, { readonly firstAtMs?: number }>({
   ...PLACE,
   name: (epoch) => String(epoch ?? EVERY),
@@ -41,8 +46,9 @@ export function endedEpochNote(epoch: EndedEpoch): MetadataRecord {
 }
 
 /**
- * Returns the records that a controller election adds. If the previous controller (`epochBefore`) did not store its own epoch, it ran an
- * earlier release. The records then request a search for the uncommitted objects of all ended broker epochs.
+ * Returns the metadata records that a controller election adds, which store the new controller epoch. If the previous controller did not
+ * store its epoch (`epochBefore`), it ran an earlier release, which does not list the broker epochs that end. The records then request a
+ * search for the uncommitted objects of all ended broker epochs.
  */
 export function electionNotes(source: ConfigSource, epochBefore: number, epoch: number): readonly MetadataRecord[] {
   const election = ELECTED_EPOCH.record(CONTROLLER, epoch);
@@ -60,8 +66,9 @@ export function isAwaitingSweep(epoch: number, source: ConfigSource): boolean {
 }
 
 /**
- * Returns the change that records the progress of deleting uncommitted objects. The epochs in `forgotten` are finished and are removed.
- * Those in `swept` get the time of their first pass. Epochs that are not listed in the metadata log are skipped.
+ * Returns the change that records progress in deleting the uncommitted objects of ended broker epochs. The bucket is searched twice for
+ * each epoch. Those in `swept` have had their first search, whose time is stored. Those in `forgotten` are finished, and are removed.
+ * Epochs that are not stored as ended are skipped.
  */
 export function noteEpochSweeps(source: ConfigSource, forgotten: readonly EndedEpoch[], swept: readonly EndedEpoch[], nowMs: number) {
   const edits = [...forgotten.map((epoch) => [epoch, undefined] as const), ...swept.map((epoch) => [epoch, { firstAtMs: nowMs }] as const)];

@@ -19,7 +19,10 @@ export interface ResourceSource extends ConfigSource {
   configuredResources(resourceType: number): Iterable<string>;
 }
 
-/** A source that also has tokens for detecting changes. A finished metadata image has them, but a draft does not. */
+/**
+ * A source of stored settings that can also tell caches whether the settings have changed. A finished metadata image can, but the draft of
+ * the next image cannot.
+ */
 export interface MapSource extends ResourceSource {
   getConfigsToken(resourceType: number): object;
 }
@@ -79,7 +82,7 @@ export class MetadataMap<Key, Value> {
     return this.getTexts(source, this.layout.resource(key)).get(this.layout.name(key));
   }
 
-  /** Returns the stored texts of a resource by name. The result is the same Map object until one of them changes. */
+  /** Returns the unparsed values of a resource's entries, by entry name. The result is the same Map object until one of them changes. */
   getTexts(source: ConfigSource, resource: string): ReadonlyMap<string, string> {
     return source.getConfigs(this.layout.type, resource) ?? NO_TEXTS;
   }
@@ -93,7 +96,7 @@ export class MetadataMap<Key, Value> {
     return this.#record(this.layout.resource(key), this.layout.name(key), this.#format(value));
   }
 
-  /** Adds a record to `editor` that removes the entry. Nothing is added if the entry does not exist. */
+  /** Adds a metadata record that removes `key` from the map to the log entry that is being built. Nothing is added if the key is absent. */
   remove(editor: { readonly draft: ConfigSource; add(record: MetadataRecord): void }, key: Key): void {
     if (this.getText(editor.draft, key) !== undefined) editor.add(this.record(key, undefined));
   }
@@ -106,8 +109,8 @@ export class MetadataMap<Key, Value> {
   }
 
   /**
-   * Returns an atomic compare-and-set for entries of one resource. The controller rejects it as a conflict if any edited entry is no longer
-   * as it is in `source`. That also applies to an edit that leaves its entry's value unchanged.
+   * Returns a request that edits several entries of one resource as an atomic compare-and-set. The controller rejects it as a conflict if
+   * any of those entries no longer has the value that it has in `source`. That also applies to an edit that leaves its value unchanged.
    */
   change(source: ConfigSource, resource: string, edits: readonly MapEdit<Key, Value>[]): ConfigChange {
     const texts = this.getTexts(source, resource);
@@ -127,12 +130,18 @@ export class MetadataMap<Key, Value> {
     });
   }
 
-  /** Returns a token for caches. The token stays the same object until an entry of this map's resource type changes. */
+  /**
+   * Returns an object that stays the same until this map, or another map of the same resource type, changes. A cache compares it to see if
+   * it is stale.
+   */
   getToken(source: MapSource): object {
     return source.getConfigsToken(this.layout.type);
   }
 
-  /** Returns a memoized version of `compute`. It computes again only after an entry of this map's resource type has changed. */
+  /**
+   * Returns a memoized version of `compute`. The result is computed again only after a change to this map, or to another map that is stored
+   * under the same resource type.
+   */
   derive<Result>(compute: (source: MapSource, before: Result | undefined) => Result): (source: MapSource) => Result {
     let last: { readonly token: object; readonly result: Result } | undefined;
     return (source) => {

@@ -18,8 +18,9 @@ import type { MetadataRecord } from "../records.ts";
 import { type ConfigSource, MetadataMap } from "./metadata-map.ts";
 
 /**
- * The settled counts of one broker epoch. A map key is the part of a broker's WAL id that appears in its object keys. A broker that is not
- * listed ended before the cluster stored such counts, and has the count 0.
+ * For each broker of one broker epoch, the sequence number below which all its uploads were committed or recorded for deletion. A key is
+ * the part of the broker's WAL id that appears in its object keys. A broker that is not listed ended before the cluster stored such
+ * numbers, and its number is 0.
  */
 export type WriterCounts = ReadonlyMap<string, number>;
 
@@ -30,11 +31,17 @@ export interface WriterSource extends ConfigSource {
   brokers(): Iterable<BrokerState>;
 }
 
-/** A broker gets this count after the last search for its orphaned objects, until the other brokers of its epoch are done too. */
+/**
+ * This value says that none of a broker's uploads is left uncommitted. A broker gets it after the last search for such objects, and keeps
+ * it until the other brokers with the same broker epoch are done too.
+ */
 export const ALL_SETTLED = Number.MAX_SAFE_INTEGER;
 const RESOURCE = "";
 
-/** Maps a broker epoch to the sequence numbers below which the objects of its brokers are known not to be orphans. */
+/**
+ * Maps a broker epoch to one number for each broker of that epoch. Brokers number their uploads, and every upload below that number was
+ * either committed or recorded for deletion.
+ */
 export const SETTLED_COUNTS = new MetadataMap<number, WriterCounts>({
   type: OwnResourceType.SETTLED_COUNT,
   resource: () => RESOURCE,
@@ -51,7 +58,8 @@ export function settledCountRecord(source: ConfigSource, { brokerEpoch, walId }:
 }
 
 /**
- * Returns the sequence number below which no object of this key's writer is an orphan. Returns undefined if its epoch has no such count.
+ * Returns the sequence number below which all uploads of the broker that wrote `key` were committed or recorded for deletion. Returns
+ * undefined if no such number is stored for the key's broker epoch.
  */
 export function findSettledCount(source: ConfigSource, key: string): number | undefined {
   const epoch = writerEpochOf(key);
@@ -60,14 +68,16 @@ export function findSettledCount(source: ConfigSource, key: string): number | un
 }
 
 /**
- * Returns whether the object's sequence number is below its writer's settled count, so that its fate was already decided. The image may no
- * longer have such a key, so the controller must not commit it or record it for deletion again.
+ * Returns whether the metadata log says that the uploading broker's objects, up to and including this one, were all committed or recorded
+ * for deletion. The controller must not do either again, even if the in-memory metadata no longer has the key.
  */
 export function isBelowSettled(source: ConfigSource, key: string): boolean {
   return (parseWriterKey(key)?.count ?? 0) < (findSettledCount(source, key) ?? 0);
 }
 
-/** Returns whether the search for orphaned objects will never delete this key. The result is meaningful only from cluster format 11 on. */
+/**
+ * Returns whether the cleanup of uncommitted uploads will never delete this key. The result is meaningful only from cluster format 11 on.
+ */
 export function isSettled(source: ConfigSource, key: string): boolean {
   return findSettledCount(source, key) === undefined || isBelowSettled(source, key);
 }
@@ -80,7 +90,10 @@ export function listUnsweptWriters(source: WriterSource, epoch: number): readonl
   return counts.filter(([walPart, count]) => count !== ALL_SETTLED && !isRunning(walPart)).map(([walPart]) => walPart);
 }
 
-/** Lists the broker epochs whose settled counts still await a search for orphans, even if `ended-epochs.ts` does not list them. */
+/**
+ * Lists the broker epochs that still track their brokers' uploads, although one of those brokers has ended or none is listed. The bucket
+ * must be searched for uncommitted objects of these epochs, even if no log entry has requested that.
+ */
 export function listUnsweptEpochs(source: WriterSource): readonly number[] {
   const epochs = Array.from(SETTLED_COUNTS.getTexts(source, RESOURCE).keys(), Number);
   return epochs.filter((epoch) => SETTLED_COUNTS.get(source, epoch)!.size === 0 || listUnsweptWriters(source, epoch).length > 0);

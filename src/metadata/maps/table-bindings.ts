@@ -15,14 +15,15 @@ export interface TableBinding {
   readonly catalog: string;
   readonly boundAtMs: number;
   /**
-   * When the table was bound to the topic, the partitions from this index on had not deleted any record. So the table must have their
-   * records from offset 0.
+   * When the Iceberg table was set up for the topic, the partitions with this index or a higher one had not deleted any record. So the
+   * table must have their records from offset 0.
    */
   readonly wholeFrom: number;
-  /** When the table was bound to the topic, the partitions from this index on had never been compacted. */
+  /** When the Iceberg table was set up for the topic, the partitions with this index or a higher one had never been compacted. */
   readonly uncompactedFrom: number;
   /**
-   * The schema registry's count of permanent deletions when the table was created. The field is absent if that count was 0 or is unknown.
+   * How many permanent deletions of schemas the registry had made when the Iceberg table was created. The field is absent if that count was
+   * 0 or is unknown.
    */
   readonly schemaPurges?: number;
   /** The end offset of each partition when `weir table resume` last ran. */
@@ -30,8 +31,8 @@ export interface TableBinding {
   /** If true, the table was created for a deleted topic, and this topic inherited it by undeletion (`../undelete/kept-tables.ts`). */
   readonly isInherited?: boolean;
   /**
-   * This field is set if a cluster link's resync has replaced the topic `topicId` by this one. The table resumes at `endOffsets` at the
-   * latest, and waits until the new topic has reached those offsets.
+   * This field is set if a cluster link has replaced the diverged topic `topicId` by this new copy of its source. The Iceberg table resumes
+   * at `endOffsets` at the latest, and waits until the new topic has reached those offsets.
    */
   readonly resynced?: { readonly topicId: string; readonly endOffsets: readonly number[] };
 }

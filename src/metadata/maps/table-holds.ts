@@ -7,7 +7,10 @@ import { OwnResourceType } from "../own-resources.ts";
 import { MetadataMap } from "./metadata-map.ts";
 import { BY_PARTITION } from "./partition-key.ts";
 
-/** Says that the records between the previous mark and `endOffset` became due for removal at `sinceMs`, or slightly later. */
+/**
+ * Says when some of a partition's records, which are kept because an Iceberg table lacks them, became due for removal. That was at
+ * `sinceMs` or slightly later. The records reach from the `endOffset` of the previous pair in the list to that of this pair.
+ */
 export type HoldMark = readonly [endOffset: number, sinceMs: number];
 
 export type HoldKey = readonly [topicId: string, partition: number, removal: string];

@@ -14,8 +14,8 @@ export interface TablePointer {
   /** The path of the table's current Iceberg metadata file, relative to `location`. */
   readonly metadataFile: string;
   /**
-   * The location of the cluster that created the table. It is absent if `table.store` was inside that location
-   * (`table/catalog/table-home.ts`).
+   * The bucket and endpoint of the cluster that created the table, so that a copy of that cluster does not change the table. The field is
+   * absent if `table.store` was inside that cluster's `object.store`.
    */
   readonly home?: string | undefined;
 }

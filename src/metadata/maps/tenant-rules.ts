@@ -18,8 +18,8 @@ export interface Obstacle {
   /** Describes the obstacle for an error message, such as `the topic "shop.orders"`. */
   readonly what: string;
   /**
-   * If true, the new tenant may adopt the obstacle. A principal cannot be adopted, because it would lose its permissions and see other
-   * names.
+   * If true, the new tenant may take over this existing topic or group. An existing principal can never be taken over, because it would
+   * lose its permissions and see other names.
    */
   readonly isAdoptable: boolean;
 }
@@ -53,8 +53,8 @@ export function findObstacle(source: RuleSource, { name, adopts }: Tenant): Obst
 }
 
 /**
- * Yields every principal that the metadata names. It reads the stored formats of `security/credential-store.ts`, `security/acl-store.ts`
- * and `security/token-store.ts`.
+ * Yields every principal that has a stored password, ACL or delegation token, or that administers another tenant. Each comes with a phrase
+ * for an error message.
  */
 function* listPrincipals(source: RuleSource, tenant: string): Generator<readonly [what: string, principal: string]> {
   const { USER, ACL, DELEGATION_TOKEN } = OwnResourceType;
@@ -71,7 +71,7 @@ function* listPrincipals(source: RuleSource, tenant: string): Generator<readonly
 
 function* listNames(source: RuleSource): Generator<readonly [what: string, name: string]> {
   for (const { name } of source.topics()) yield ["the topic", name];
-  // Deleted topics count too, because a user of the new tenant could undelete them.
+  // A deleted topic with the tenant's prefix also blocks the tenant's creation, because a user of the new tenant could undelete it.
   for (const { name } of source.hiddenTopics()) yield ["the deleted topic", name];
   for (const groupId of source.configuredResources(GROUP_SETTINGS)) yield ["the group", groupId];
 }

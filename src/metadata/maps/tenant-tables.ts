@@ -21,7 +21,7 @@ export function findForeignTableName(source: ConfigSource, topic: string, table:
   return { cause: `Tables that begin with ${owner}_ are reserved for a tenant`, remedy: `Set ${TABLE_NAME_SETTING} to another name` };
 }
 
-/** Finds a table that blocks the creation of a tenant. The table's name has the tenant's prefix, but its topic's name does not. */
+/** Finds an Iceberg table that blocks the creation of a tenant. The table's name has the tenant's prefix, but its topic's name does not. */
 export function findTableInTheWay(
   image: ConfigSource & Pick<ImageView, "topics">,
   tenant: string,

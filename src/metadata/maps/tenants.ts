@@ -29,8 +29,8 @@ export interface Tenant {
   /** If true, the tenant was allowed to take over existing topics and groups with its prefix when it was created. */
   readonly adopts?: boolean;
   /**
-   * Patterns for the identity provider's groups that belong to the tenant. `clients` has such patterns for OAuth clients
-   * (`security/tenants/assigned-names.ts`).
+   * Patterns for the names of the identity provider's user groups that belong to the tenant. The next field has such patterns for OAuth
+   * clients.
    */
   readonly groups?: readonly string[];
   readonly clients?: readonly string[];

@@ -42,15 +42,19 @@ export const GROWTHS = declare<Growth>(
   (value) => isObject(value) && typeof value.partitionCount === "number" && isListOf("number", value.endOffsets),
 );
 
-/** Returns the record that stores an increase of the partition count, unless the topic is empty. Pass the topic as it was before. */
+/**
+ * Returns the metadata record that remembers an increase of a topic's partition count, or none if nothing was ever uploaded for the topic.
+ * Pass the topic as it was before the increase.
+ */
 export function noteGrowth({ topicId, partitions }: TopicState, partitionCount: number): MetadataRecord[] {
   const endOffsets = partitions.map(({ committedEndOffset }) => committedEndOffset);
   return endOffsets.some((offset) => offset > 0) ? [GROWTHS.record(topicId, { partitionCount, endOffsets })] : [];
 }
 
 /**
- * Returns the records that give a new clone the history of `source`. A hidden copy that is kept for undeletion has no history entries, so
- * the entries of the source's own sources are used too.
+ * Returns the metadata records that pass a topic's history to its new clone. The history is the names of the topics that it was cloned
+ * from, and its last increase in partitions. A copy that is kept for undeletion has no history of its own, so the history of the topics
+ * that it was made from is used too.
  */
 export function inheritHistory(image: ConfigSource, source: TopicState, topicId: string): MetadataRecord[] {
   const ids = [source.topicId, ...(source.fork?.sources.map((each) => each.topicId).reverse() ?? [])];

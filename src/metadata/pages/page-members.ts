@@ -32,14 +32,17 @@ export interface PageMember extends RangeEntry {
   readonly replacedAtMs?: number | undefined;
 }
 
-/** The encoding of a page's list. The cast is safe, because an absent optional property is encoded like an undefined one. */
+/**
+ * The encoding of a list of old objects that is kept in the bucket instead of in memory (a metadata page). The cast is safe, because an
+ * absent optional property is encoded like an undefined one.
+ */
 export const PAGE_LIST = list(PAGE_MEMBER) as Layout<readonly PageMember[]>;
 
 export function toReplacedMember(state: { readonly object: SegmentObject; readonly replacedAtMs?: number }): PageMember {
   return { baseOffset: 0, endOffset: 0, maxTimestampMs: -1, sizeBytes: 0, object: state.object, replacedAtMs: state.replacedAtMs };
 }
 
-/** Returns the xxHash64 of a page's encoded list, as 16 hex digits. */
+/** Returns the xxHash64 of an encoded list of objects and their offset ranges, as 16 hex digits. */
 export function hashMembers(members: readonly PageMember[]): string {
   const writer = new ByteWriter(4_096);
   PAGE_LIST.write(writer, members);
@@ -57,12 +60,18 @@ export function describePage(members: readonly PageMember[]): PageNote {
   return { depth, hash: hashMembers(members), objectCount, storedBytes, hasYielded };
 }
 
-/** Returns how many levels of metadata pages an object stands for. The result is 0 for an ordinary segment object. */
+/**
+ * Returns the nesting depth of an object. It is 0 for an object with records, 1 for a list of such objects (a metadata page), 2 for a list
+ * that includes such a list, and so on.
+ */
 export function depthOf({ page }: SegmentObject): number {
   return page?.depth ?? 0;
 }
 
-/** Returns the single offset range that replaces consecutive ranges when they move to the metadata page `object`. */
+/**
+ * Returns one offset range that spans these consecutive ranges. It replaces them in memory when they move to `object`, a list in the bucket
+ * (a metadata page).
+ */
 export function spanMembers(members: readonly RangeEntry[], object: SegmentObject): RangeEntry {
   return {
     baseOffset: members[0]!.baseOffset,
@@ -73,7 +82,10 @@ export function spanMembers(members: readonly RangeEntry[], object: SegmentObjec
   };
 }
 
-/** Returns a page's ranges up to `endOffset`. A cloned topic may end within a page, and the later records belong only to its source. */
+/**
+ * Returns the offset ranges of these objects, truncated at `endOffset`. A cloned topic may end in the middle of them, and the later records
+ * belong only to the topic that it was cloned from.
+ */
 export function cutMembers(members: readonly PageMember[], endOffset: number): readonly RangeEntry[] {
   return members.filter(({ baseOffset }) => baseOffset < endOffset).map((member) => cutRange(member, endOffset));
 }

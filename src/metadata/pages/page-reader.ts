@@ -15,12 +15,15 @@ export { PAGE_MISSING, pageMissing } from "../../storage/stream/paged-ranges.ts"
 
 export const PAGE_DAMAGED = "page-damaged";
 
-/** The cache holds about 2,000 metadata pages. */
+/** The cache holds about 2,000 lists of old objects (metadata pages). */
 const CACHE_BYTES = 16 * 1024 * 1024;
 const MEMBER_BYTES = 256;
-/** A page that looks damaged is read up to this many times, because its bytes may only have been corrupted in transit. */
+/** A list of old objects (a metadata page) that looks damaged is read up to this many times. It may only have been corrupted in transit. */
 const READ_ATTEMPTS = 3;
-/** Readers of the same page share one GET for this long. A slower GET may be hanging, so later readers send their own. */
+/**
+ * Concurrent readers of the same list of old objects (a metadata page) share one GET for this long. A slower GET may be hanging, so later
+ * readers send their own.
+ */
 const SHARED_FOR_MS = 2_000;
 
 type Outcome = "read" | "missing" | "damaged" | "failed";
@@ -38,7 +41,7 @@ export class PageReader {
   readonly #clock: Clock | undefined;
   readonly #reads: Readonly<Record<Outcome, Counter>> | undefined;
 
-  /** `broker` provides the clock and the metrics. A command that reads pages only once can omit it. */
+  /** Metrics are reported only if `broker` is given. A short-lived CLI command can omit it. */
   constructor(store: ObjectStore, crc32c: Crc32c, broker?: { readonly clock: Clock; readonly metrics: Metrics }) {
     this.#store = store;
     this.#crc32c = crc32c;
@@ -60,8 +63,9 @@ export class PageReader {
   }
 
   /**
-   * Returns the objects that a metadata page lists. `hash` is the hash that the image has for that list. The result is undefined if the
-   * bucket lacks the page, which a caller must never treat as an empty page. Rejects with the object store's Trouble, or "page-damaged".
+   * Returns the old objects that a list in the bucket (a metadata page) names, after checking the list against the expected `hash`. The
+   * result is undefined if the bucket lacks the page, which a caller must never treat as an empty list. Rejects with the object store's
+   * Trouble, or "page-damaged".
    */
   async read(key: string, hash: string): Promise<readonly PageMember[] | undefined> {
     const cached = this.#cache.get(key);
@@ -85,7 +89,10 @@ export class PageReader {
   }
 }
 
-/** Reads and verifies a metadata page as `PageReader.read` does, but without a cache. */
+/**
+ * Reads a list of old objects (a metadata page) from the bucket without a cache, and checks it against `hash`. Returns undefined if the
+ * bucket does not have it.
+ */
 export async function readPage(store: ObjectStore, crc32c: Crc32c, key: string, hash: string): Promise<readonly PageMember[] | undefined> {
   for (let attempt = 1; ; attempt++) {
     const bytes = await store.get(key);

@@ -9,7 +9,10 @@ import { isSettled } from "../maps/settled-counts.ts";
 import type { RangeEntry } from "../range-run.ts";
 import { hashMembers } from "./page-members.ts";
 
-/** The queries that the rules for pages need. Both a metadata image and the draft of the next image provide them. */
+/**
+ * The lookups that decide whether old objects may move from memory to a list in the bucket (a metadata page). Both a metadata image and the
+ * draft of the next image provide them.
+ */
 export interface PageSource extends ConfigSource {
   getObject(key: string): ObjectState | undefined;
   getTopicOrHidden(topicId: string): TopicState | undefined;
@@ -17,8 +20,8 @@ export interface PageSource extends ConfigSource {
 }
 
 /**
- * Says whether offset ranges may move to a metadata page. If they may, `users` lists all topics that share them, including the topic that
- * was asked about. Otherwise `refusal` gives the reason.
+ * Says whether offset ranges may move from memory to a list in the bucket (a metadata page). If they may, `users` lists all topics that
+ * share them, including the topic that was asked about. Otherwise `refusal` gives the reason.
  */
 export type RunVerdict = { readonly users: readonly TopicState[] } | { readonly refusal: string };
 
@@ -37,13 +40,19 @@ export function judgeRun(source: PageSource, stream: StreamId, run: readonly Ran
   return unsettled === undefined ? { users } : { refusal: unsettled };
 }
 
-/** Returns a reason if the search for orphans could still delete one of these objects once it has left the image (rule P5). */
+/**
+ * Returns an error message if one of these objects must stay in the in-memory metadata, because the cleanup of uncommitted uploads would
+ * otherwise take it for uncommitted and delete it (rule P5 in `README.md`).
+ */
 export function findUnsettled(source: ConfigSource, states: readonly ObjectState[]): string | undefined {
   const found = states.find(({ object }) => !isSettled(source, object.key));
   return found && `${found.object.key} is not below the settled count of its writer`;
 }
 
-/** Lists the topics, including hidden copies, whose partition refers to a metadata page. `baseOffset` is the page's first offset. */
+/**
+ * Lists the topics that use a list of old objects in the bucket (a metadata page), including copies that are kept for undeletion.
+ * `baseOffset` is the first offset that the page covers.
+ */
 export function findPageUsers(source: PageSource, stream: StreamId, page: ObjectState, baseOffset: number): readonly TopicState[] {
   const namesPage = ({ partitions }: TopicState): boolean =>
     partitions[stream.partition]?.ranges.find(baseOffset)?.object.key === page.object.key;

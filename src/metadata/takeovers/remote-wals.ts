@@ -19,8 +19,8 @@ export function listHeldBy(remoteWals: Iterable<RemoteWal>, nodeId: number): rea
 }
 
 /**
- * Returns whether an attempt to recover a WAL has given up. An attempt registers in the failed broker's name, and registers again as
- * stopped if it fails. So the broker's epoch then differs from the attempt's.
+ * Returns whether an attempt to recover a failed broker's WAL has given up. The recovering process registers in that broker's name, and
+ * registers again as stopped if it fails. That second registration gives the broker another epoch than the one that the attempt recorded.
  */
 export function isGivenUp({ brokerEpoch }: TakeoverAttempt, broker: Pick<BrokerState, "brokerEpoch"> | undefined): boolean {
   return broker?.brokerEpoch !== brokerEpoch;

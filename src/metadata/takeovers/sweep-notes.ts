@@ -13,11 +13,11 @@ import type { RemoteWal } from "./takeover-state.ts";
 export interface SweepNote {
   /** The objects of the WAL's replicas with a lower number than this have been deleted. */
   readonly belowSide: number;
-  /** The wall time of the first pass of the deletion. It is undefined once the second pass has run too. */
+  /** Obsolete WAL replicas are deleted in two passes. This is the wall time of the first, or undefined once the second has run too. */
   readonly firstAtMs: number | undefined;
 }
 
-/** This value of `belowSide` covers all replicas of a WAL. It is used for a WAL that is retired, and so needs none of them. */
+/** A number above that of every WAL replica. It is used to delete all replicas of a WAL that nobody reads or writes any more. */
 export const ALL_SIDES = Number.MAX_SAFE_INTEGER;
 
 const NOTHING_TO_SWEEP: SweepNote = { belowSide: 1, firstAtMs: undefined };

@@ -12,7 +12,9 @@ import type { RecordBodies, TakeoverRecord } from "../records.ts";
 import type { RemoteWal, Suspicion, TakeoverState } from "./takeover-state.ts";
 
 export class TakeoverMap {
-  /** Each change replaces this value. Most log entries change nothing here, and then the new image shares it with the previous one. */
+  /**
+   * The state of all failovers, which is replaced and never modified. Most log entries do not change it, so consecutive images share it.
+   */
   state: TakeoverState;
   readonly #hash: ImageHash;
   readonly #slot: number;

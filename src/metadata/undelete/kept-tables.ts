@@ -90,12 +90,13 @@ export function passTableOn(
   if (kept !== undefined) {
     const holder = TABLE_POINTERS.getUncached(source, name);
     if (TABLE_POINTERS.getText(source, name) !== undefined && (holder === undefined || isLiving(holder.topicId))) return "name-taken";
-    // The name belongs to another deleted topic's table, which the controller has not dropped yet. That table is renamed out of the way.
+    // The wanted name belongs to the Iceberg table of another deleted topic, which the controller has not dropped yet. That table is
+    // renamed out of the way.
     if (holder !== undefined) records.push(TABLE_POINTERS.record(toKeptName(name, holder.location.slice(-36)), holder));
     records.push(...move(kept, name, { ...TABLE_POINTERS.getUncached(source, kept)!, topicId: topic.topicId }));
   }
   if (binding === undefined) return records;
-  // `acceptedEnds` is not inherited, because the operator's `weir table resume` referred to the records of the deleted topic.
+  // The offsets at which an operator last ran `weir table resume` are not inherited, because they referred to the deleted topic's records.
   const inherited = { ...binding, acceptedEnds: undefined, name: kept === undefined ? binding.name : name, isInherited: true };
   return [...records, TABLE_BINDINGS.record(deletedId, undefined), TABLE_BINDINGS.record(topic.topicId, inherited)];
 }

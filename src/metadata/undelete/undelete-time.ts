@@ -8,9 +8,10 @@ import type { Config } from "../../config/config.ts";
 export { getUndeleteMs };
 
 /**
- * Returns how long after a deletion Weir may wait before it rewrites objects that hold both deleted and live records. The wait is
- * `deleted.records.removal.ms`, less the time to find those objects and the time for which they stay after the rewrite. A rewritten object
- * stays for `replaced.object.retention.ms`, or while a hidden copy of a topic keeps it for undeletion.
+ * Returns how long after a deletion Weir may wait before it rewrites objects that hold both deleted and live records. Deleted records must
+ * be gone within `deleted.records.removal.ms`. From that limit, the function subtracts the time to find those objects, and the time for
+ * which the old objects stay after the rewrite. They stay for `replaced.object.retention.ms` or for as long as a topic can be undeleted,
+ * whichever is longer.
  */
 export function getRemovalWaitMs(config: Config): number {
   const heldMs = Math.max(config.getNumber("replaced.object.retention.ms"), getUndeleteMs(config));
