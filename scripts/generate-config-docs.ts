@@ -4,7 +4,6 @@ import { KAFKA_GROUP_SETTINGS } from "../src/config/kafka-group-settings.ts";
 import { deriveMemoryDefaults, deriveSizeLimits } from "../src/config/limits.ts";
 import type { Setting } from "../src/config/setting.ts";
 import { SETTINGS } from "../src/config/settings.ts";
-import { TOPIC_MEANINGS } from "../src/config/topic-meanings.ts";
 import { getSynonymName, TOPIC_SETTINGS } from "../src/config/topic-settings.ts";
 import { describeExpected } from "../src/config/values.ts";
 import { WEIR_GROUP_SETTINGS } from "../src/config/weir-settings.ts";
@@ -88,12 +87,12 @@ const HEADER = ["Key", "Default", "Value", "What it does here"];
 function topicRows(isActing: boolean): readonly (readonly string[])[] {
   return [...TOPIC_SETTINGS]
     .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .filter(({ name }) => TOPIC_MEANINGS[name]?.acts === isActing)
-    .map(({ name, defaultValue, synonyms }) => [
+    .filter(({ meaning }) => meaning.acts === isActing)
+    .map(({ name, defaultValue, synonyms, meaning }) => [
       code(name),
       showDefault(defaultValue),
       synonyms.map((synonym) => code(getSynonymName(synonym))).join(", "),
-      TOPIC_MEANINGS[name]?.note ?? "",
+      meaning.note,
     ]);
 }
 

@@ -1,17 +1,52 @@
-/** The type that declares one topic setting. `topic-settings.ts` lists them. */
+/** The type that declares one topic setting. `README.md` has the recipe for a new one. */
 import type { SettingCheck, TopicSettingType } from "./checks/setting-checks.ts";
 import type { SettingName } from "./settings.ts";
 
 export type TopicSynonym = SettingName | { readonly name: SettingName; readonly unit: "hours" | "minutes" | "ms" };
 
+/** What Weir does with a setting. A test compares `acts` with the settings that the code reads. */
+export interface TopicMeaning {
+  readonly acts: boolean;
+  readonly note: string;
+}
+
+export const acts = (note: string): TopicMeaning => ({ acts: true, note });
+export const noEffect = (note: string): TopicMeaning => ({ acts: false, note });
+
 export interface TopicSetting {
   readonly name: string;
   readonly type: TopicSettingType;
+  /** The value if neither the topic nor a synonym is set. A boolean or a number with "" has no default, and is read as undefined. */
   readonly defaultValue: string;
-  /** It is described only where it is set. */
-  readonly isInternal?: true;
-  readonly check?: SettingCheck;
   /** Broker settings that give the default, the strongest first. */
   readonly synonyms: readonly TopicSynonym[];
+  /**
+   * The cluster format from which a topic may have the setting, as a key of `FORMAT_LEVELS` in `metadata/cluster-format.ts`. The compiler
+   * checks the key in that file. "any" is only for the settings that the first release knew.
+   */
+  readonly format: string;
+  /** Whether a client may set it on `__consumer_offsets`, `__transaction_state` and `__share_group_state`. */
+  readonly isForInternalTopics: boolean;
+  /** docs/configuration.md and the console show this text. */
+  readonly meaning: TopicMeaning;
+  /** DescribeConfigs returns this text. */
   readonly doc: string;
+
+  /** The only valid values of a string, or of each element of a list. They are also the type that the getters return. */
+  readonly values?: readonly string[];
+  /** Turns the other spellings of a string into the one that is validated and read, such as "UPSERT" into "upsert". */
+  readonly normalise?: (text: string) => string;
+  /** Replaces Kafka's message for a string that is not in `values`. */
+  readonly complaint?: string;
+  /** Any other limit of the value. */
+  readonly check?: SettingCheck;
+
+  /** DescribeConfigs lists the setting only for topics that set it. This is Kafka's word, and has nothing to do with internal topics. */
+  readonly isInternal?: true;
+  /** The value is a name and cannot be a secret, so a bug report shows it. Other free text is hidden there. */
+  readonly isName?: true;
+  /** The setting chooses the brokers that serve the topic. On a tenant's topic, a change of it needs an ACL on the cluster. */
+  readonly isPlacement?: true;
+  /** The setting decides which records a topic accepts or keeps. `weir link verify` compares it even if both topics inherit it. */
+  readonly isAlwaysCompared?: true;
 }

@@ -8,6 +8,8 @@
  * A new cluster begins at the newest level. In an older cluster, the level rises when a second node id registers, when the first ACL is
  * created, or when an operator raises it. Until then, a cluster with one broker can go back to an earlier release.
  */
+
+import { TOPIC_SETTINGS } from "../config/topic-settings.ts";
 import { isPlainS3 } from "../objectstore/kinds/plain-s3.ts";
 import { UnknownRecord } from "./records.ts";
 
@@ -51,8 +53,8 @@ export const FORMAT_LEVELS = {
    */
   zoneParcels: 12,
   /**
-   * This level allows cluster links. An older release would let producers write to mirrored topics. It would also not expect a storage
-   * entry that covers the offset gap before its batch.
+   * This format level allows cluster links. An older release would let producers write to mirrored topics. It would also not expect a
+   * stored batch to account for a gap in the offsets before it.
    */
   links: 13,
   /** This level allows Iceberg tables. An older release would not maintain them, and would delete records that a table still lacks. */
@@ -91,7 +93,10 @@ export const FORMAT_LEVELS = {
 export type FormatFeature = keyof typeof FORMAT_LEVELS;
 export const NEWEST_FORMAT = Math.max(...Object.values(FORMAT_LEVELS));
 
-/** Anything that has a format level. A metadata image has the cluster's level, and a broker has the newest level that its release reads. */
+/**
+ * Anything that has a version of the metadata format. A metadata image has the version that the cluster uses, and a broker has the newest
+ * version that its release can read.
+ */
 export interface FormatSource {
   readonly formatLevel: number;
 }
@@ -101,8 +106,8 @@ export function allows({ formatLevel }: FormatSource, feature: FormatFeature): b
 }
 
 /**
- * Returns whether the cluster format lets the metadata log name this bucket. `store` has the syntax of `object.store`, and "" means the
- * cluster's own bucket.
+ * Returns whether the cluster's metadata format is new enough for this kind of bucket. Anything but plain S3 needs a newer format. `store`
+ * has the syntax of `object.store`, and "" means the cluster's own bucket.
  */
 export function allowsBucket(source: FormatSource, store: string): boolean {
   return store === "" || isPlainS3(store) || allows(source, "clouds");
@@ -130,24 +135,16 @@ export function refuseNewerFormat(level: number): void {
   if (level > NEWEST_FORMAT) throw new UnknownRecord(`cluster format ${level}; this release reads up to ${NEWEST_FORMAT}`);
 }
 
-const TOPIC_SETTING_FEATURES: Readonly<Record<string, FormatFeature>> = {
-  "weir.zone": "zones",
-  "weir.zone.relay": "zones",
-  "weir.balance": "balance",
-  "weir.schema.registry": "registry",
-  "weir.schema.check": "schemaCheck",
-  ...Object.fromEntries(["", ".name", ".interval.ms", ".history.ms", ".retention.ms"].map((end) => [`weir.table${end}`, "tables"])),
-  ...Object.fromEntries(["key.schema", "key.message", "value.schema", "value.message"].map((end) => [`weir.table.${end}`, "tableSchemas"])),
-  "confluent.key.schema.validation": "registry",
-  "confluent.key.subject.name.strategy": "registry",
-  "confluent.value.schema.validation": "registry",
-  "confluent.value.subject.name.strategy": "registry",
-};
-
-/** A broker of an earlier release would not obey such a setting, and would refuse every further change of the topic's settings. */
+/**
+ * Returns an error message if a topic setting needs a newer metadata format than the cluster has. A broker of an earlier release would not
+ * obey such a setting, and would refuse every further change of the topic's settings.
+ */
 export function findTopicFormatError(source: FormatSource, configs: ReadonlyMap<string, string>): string | undefined {
-  const found = Object.entries(TOPIC_SETTING_FEATURES).find(([name, feature]) => configs.has(name) && !allows(source, feature));
-  return found && describeFormatNeed(found[1], found[0]);
+  for (const { name, format } of TOPIC_SETTINGS) {
+    // The compiler fails here if the `format` of a topic setting is not a key of FORMAT_LEVELS.
+    if (format !== "any" && configs.has(name) && !allows(source, format)) return describeFormatNeed(format, name);
+  }
+  return undefined;
 }
 
 /** Returns whether a feature is Weir's own, such as `weir.format`, and not one of Kafka's. */

@@ -1,4 +1,6 @@
 /** What the metadata log knows of the schema registry. The schemas themselves are in the topic `_schemas`. */
+
+import { getTopicValue } from "../config/topic-settings.ts";
 import type { TopicView } from "./cluster-metadata.ts";
 import { type ConfigSource, MetadataMap, NUMBER } from "./maps/metadata-map.ts";
 import { OwnResourceType } from "./own-resources.ts";
@@ -16,7 +18,7 @@ export const REGISTRY_SETTING = "weir.schema.registry";
 
 /** Returns whether the topic is the `_schemas` of Weir's built-in registry. It is false for a `_schemas` that another registry writes. */
 export function isRegistryTopic({ name, configs }: Pick<TopicView, "name" | "configs">): boolean {
-  return name === SCHEMAS_TOPIC && configs.get(REGISTRY_SETTING)?.trim().toLowerCase() === "true";
+  return name === SCHEMAS_TOPIC && getTopicValue(configs, REGISTRY_SETTING) === true;
 }
 
 /**

@@ -1,13 +1,8 @@
 /** A topic's configs as appends and reads need them, parsed once for each change of the topic or of the broker's configs. */
 import type { Config } from "../config/config.ts";
-import {
-  findSubjectStrategy,
-  getEffectiveTopicSetting,
-  RECORD_PARTS,
-  SCHEMA_CHECK_SETTING,
-  type SubjectStrategy,
-} from "../config/topic-settings.ts";
-import { RELAY_MODES, type RelayMode } from "../config/weir-settings.ts";
+import { getTopicValue, type TopicSettingName, type TopicValues } from "../config/topic-settings.ts";
+import type { RelayMode } from "../config/weir-settings.ts";
+import { RECORD_PARTS, type SubjectStrategy } from "../config/weir-topic-settings.ts";
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 import type { BatchRules } from "./batch/batch-validation.ts";
 
@@ -48,6 +43,8 @@ export interface CompactionRules {
   readonly segmentMs: number;
 }
 
+type GetValue = <Name extends TopicSettingName>(name: Name) => TopicValues[Name];
+
 const TARGET_CODECS: ReadonlyMap<string, number> = new Map([
   ["uncompressed", 0],
   ["gzip", 1],
@@ -57,20 +54,20 @@ const TARGET_CODECS: ReadonlyMap<string, number> = new Map([
 ]);
 
 /** What `compression.type` says batches are stored in (BrokerCompressionType.targetCompression), and the level of that codec. */
-function parseTarget(get: (name: string) => string): Pick<BatchRules, "targetCodec" | "compressionLevel"> {
+function parseTarget(get: GetValue): Pick<BatchRules, "targetCodec" | "compressionLevel"> {
   const type = get("compression.type");
   const hasLevel = type === "gzip" || type === "lz4" || type === "zstd";
-  return { targetCodec: TARGET_CODECS.get(type), compressionLevel: hasLevel ? Number(get(`compression.${type}.level`)) : undefined };
+  return { targetCodec: TARGET_CODECS.get(type), compressionLevel: hasLevel ? get(`compression.${type}.level`) : undefined };
 }
 
-function parseSchemaDemands(topicName: string, get: (name: string) => string): Pick<TopicRules, "schemas" | "valueCheck"> {
+function parseSchemaDemands(topicName: string, get: GetValue): Pick<TopicRules, "schemas" | "valueCheck"> {
   const toDemand = (part: SchemaDemand["part"]): SchemaDemand => {
-    const strategy = findSubjectStrategy(get(`confluent.${part}.subject.name.strategy`)) ?? "TopicNameStrategy";
+    const strategy = get(`confluent.${part}.subject.name.strategy`);
     return { topicName, part, strategy, scope: `${topicName} ${part} ${strategy}` };
   };
-  const demands = RECORD_PARTS.map(toDemand).filter(({ part }) => get(`confluent.${part}.schema.validation`).toLowerCase() === "true");
-  const mode = get(SCHEMA_CHECK_SETTING);
-  if (mode === "refuse" || mode === "warn") return { schemas: demands, valueCheck: { ...toDemand("value"), mode } };
+  const demands = RECORD_PARTS.map(toDemand).filter(({ part }) => get(`confluent.${part}.schema.validation`));
+  const mode = get("weir.schema.check");
+  if (mode !== "off") return { schemas: demands, valueCheck: { ...toDemand("value"), mode } };
   return { schemas: demands.length === 0 ? undefined : demands, valueCheck: undefined };
 }
 
@@ -97,31 +94,28 @@ export class TopicRulesCache {
   }
 
   #parse({ name: topicName, configs, isInternal }: TopicView): TopicRules {
-    const get = (name: string) => getEffectiveTopicSetting(this.#config, configs, name);
-    const policies = get("cleanup.policy")
-      .split(",")
-      .map((policy) => policy.trim());
-    const relay = isInternal ? "none" : get("weir.zone.relay").trim();
+    const get: GetValue = (name) => getTopicValue(configs, name, this.#config);
+    const policies = get("cleanup.policy");
     return {
-      relay: RELAY_MODES.find((mode) => mode === relay) ?? "none",
+      relay: isInternal ? "none" : get("weir.zone.relay"),
       ...parseSchemaDemands(topicName, get),
       // The records of share groups are differences. Retention would remove the snapshots that they apply to.
       isDeleted: policies.includes("delete") && topicName !== "__share_group_state",
-      retentionMs: Number(get("retention.ms")),
-      retentionBytes: Number(get("retention.bytes")),
+      retentionMs: get("retention.ms"),
+      retentionBytes: get("retention.bytes"),
       compaction: {
-        minLagMs: Number(get("min.compaction.lag.ms")),
-        maxLagMs: Number(get("max.compaction.lag.ms")),
-        deleteRetentionMs: Number(get("delete.retention.ms")),
-        minDirtyRatio: Number(get("min.cleanable.dirty.ratio")),
-        segmentMs: Number(get("segment.ms")),
+        minLagMs: get("min.compaction.lag.ms"),
+        maxLagMs: get("max.compaction.lag.ms"),
+        deleteRetentionMs: get("delete.retention.ms"),
+        minDirtyRatio: get("min.cleanable.dirty.ratio"),
+        segmentMs: get("segment.ms"),
       },
-      maxMessageBytes: Math.min(Number(get("max.message.bytes")), this.#config.sizeLimits.largestBatchBytes),
+      maxMessageBytes: Math.min(get("max.message.bytes"), this.#config.sizeLimits.largestBatchBytes),
       isLogAppendTime: get("message.timestamp.type") === "LogAppendTime",
-      timestampBeforeMaxMs: Number(get("message.timestamp.before.max.ms")),
-      timestampAfterMaxMs: Number(get("message.timestamp.after.max.ms")),
+      timestampBeforeMaxMs: get("message.timestamp.before.max.ms"),
+      timestampAfterMaxMs: get("message.timestamp.after.max.ms"),
       isCompacted: policies.includes("compact"),
-      maxDecompressedRecordBytes: Number(get("max.decompressed.message.bytes")),
+      maxDecompressedRecordBytes: get("max.decompressed.message.bytes"),
       ...parseTarget(get),
     };
   }

@@ -6,6 +6,7 @@
 
 import type { SettingName } from "../../config/settings.ts";
 import { fromStoredNames } from "../../config/sources/stored-names.ts";
+import { getTopicValue } from "../../config/topic-settings.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
@@ -114,7 +115,7 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
     const setting = MIN_ISR_SETTINGS.get(topic.name);
     if (setting === undefined || stored !== config.get(setting)) return topic.configs;
     const listed = new Replicas(metadata.image, this.services.admin).describe(topic, 0).replicaNodes.length;
-    return new Map(topic.configs).set(MIN_ISR, String(Math.min(Number(stored), Math.max(1, listed))));
+    return new Map(topic.configs).set(MIN_ISR, String(Math.min(getTopicValue(topic.configs, MIN_ISR, config), Math.max(1, listed))));
   }
 
   #listBroker(name: string): ConfigFields[] | ApiError {

@@ -6,6 +6,7 @@
  */
 import { SETTINGS } from "../../config/settings.ts";
 import { getTopicSetting } from "../../config/topic-settings.ts";
+import { splitList } from "../../config/values.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import {
   type AlterableConfig,
@@ -59,7 +60,7 @@ export class IncrementalAlterConfigsHandler extends BaseHandler<IncrementalAlter
         const isAppend = configOperation === Operation.APPEND;
         const error = findListError(type, name, isAppend);
         if (error !== undefined) return error;
-        const items = splitItems(settings.get(name) ?? getListDefault(this.services, type, name));
+        const items = splitList(settings.get(name) ?? getListDefault(this.services, type, name));
         const named = (value ?? "").split(",");
         const edited = isAppend
           ? [...items, ...named.filter((item) => !items.includes(item))]
@@ -70,8 +71,6 @@ export class IncrementalAlterConfigsHandler extends BaseHandler<IncrementalAlter
     return settings;
   }
 }
-
-const splitItems = (text: string): string[] => (text.trim() === "" ? [] : text.trim().split(/\s*,\s*/));
 
 /** Only lists are appended to; brokers and the others have words of their own for it. */
 function findListError(type: number, name: string, isAppend: boolean): ApiError | undefined {

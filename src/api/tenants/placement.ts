@@ -1,4 +1,6 @@
 /** Requires a cluster ACL to choose the brokers or the zone relaying of a tenant's partitions, because that affects other tenants. */
+
+import { getTopicSetting } from "../../config/topic-settings.ts";
 import { findTenantOfName } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiError } from "../answers.ts";
@@ -6,7 +8,7 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowedOnCluster, PLACE_FOR_TENANT } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-export const PLACEMENT_SETTING = /^weir\.(?:zone|balance$)/;
+export const isPlacementSetting = (name: string): boolean => getTopicSetting(name)?.isPlacement === true;
 
 interface TopicChange {
   readonly name: string;
@@ -16,7 +18,7 @@ interface TopicChange {
 }
 
 export function findPlacementRefusal(services: ApiServices, context: RequestContext, change: TopicChange): ApiError | undefined {
-  const what = change.assignments?.length ? "assign replicas" : change.configs?.find(({ name }) => PLACEMENT_SETTING.test(name))?.name;
+  const what = change.assignments?.length ? "assign replicas" : change.configs?.find(({ name }) => isPlacementSetting(name))?.name;
   if (what === undefined || findTenantOfName(services.metadata.image, change.name) === undefined) return undefined;
   if (isAllowedOnCluster(services, context, PLACE_FOR_TENANT)) return undefined;
   const action = change.assignments?.length ? what : `change ${what}`;

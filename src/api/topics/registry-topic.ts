@@ -6,6 +6,7 @@
  * partitions again, as another broker may adopt the topic meanwhile.
  */
 
+import { parseTopicValue } from "../../config/topic-settings.ts";
 import type { ClusterMetadata, ConfigChange, TopicView } from "../../metadata/cluster-metadata.ts";
 import { type CopyOperation, findCopyRefusal } from "../../metadata/links/copy-refusals.ts";
 import { findCopy, LINKS } from "../../metadata/links/link-maps.ts";
@@ -55,7 +56,8 @@ export function findRegistryTopicError(
   if (was && !configs.has(REGISTRY_SETTING)) return findPolicyError({ name, configs: current }, "unset-owner");
   if (was !== willBe && !mayAdopt()) return NOT_ALLOWED;
   if (!willBe) return undefined;
-  const isCompacted = (configs.get(POLICY) ?? "").split(",").every((policy) => policy.trim() === "compact");
+  const policies = parseTopicValue(POLICY, configs.get(POLICY)) ?? [];
+  const isCompacted = policies.includes("compact") && !policies.includes("delete");
   if (was) return isCompacted ? undefined : findPolicyError(wanted, "change-policy");
   if (partitionCount !== 1) {
     const remedy = "Import its schemas into a topic with one partition instead.";

@@ -1,4 +1,6 @@
 /** Validates topic names, with the messages of Kafka's org.apache.kafka.common.internals.Topic. */
+import { TOPIC_SETTINGS } from "../../config/topic-settings.ts";
+
 const MAX_NAME_LENGTH = 249;
 const LEGAL_NAME = /^[a-zA-Z0-9._-]+$/;
 export const CLUSTER_METADATA_TOPIC = "__cluster_metadata";
@@ -30,16 +32,8 @@ export function findRepeated(names: Iterable<string>): Set<string> {
   return repeated;
 }
 
-/** The partitions of coordinators are spread by number, are never relayed, and have records without schemas. */
-const NOT_FOR_INTERNAL = [
-  "weir.zone",
-  "weir.zone.relay",
-  "weir.schema.check",
-  "confluent.key.schema.validation",
-  "confluent.value.schema.validation",
-];
-
 export function findInternalSettingError(name: string, configs: ReadonlyMap<string, string>): string | undefined {
-  const found = isInternalTopicName(name) ? NOT_FOR_INTERNAL.find((setting) => configs.has(setting)) : undefined;
-  return found && `${found} cannot be set for the internal topic ${name}.`;
+  if (!isInternalTopicName(name)) return undefined;
+  const found = TOPIC_SETTINGS.find((setting) => !setting.isForInternalTopics && configs.has(setting.name));
+  return found && `${found.name} cannot be set for the internal topic ${name}.`;
 }

@@ -1,5 +1,6 @@
 /** Recognizes the records with which applications note how much of their input is done, such as committed offsets. Pure. */
 import { tryParseJson } from "../../base/text/json.ts";
+import { parseTopicValue } from "../../config/topic-settings.ts";
 import { replayRecords } from "../../coordinator/replay-records.ts";
 import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";
 import type { TopicState } from "../../metadata/entities.ts";
@@ -26,7 +27,7 @@ export function isPurged({ name, partitions }: TopicState): boolean {
 
 /** Kafka Connect refuses a topic for its offsets that is not compacted. */
 export function isCompacted({ configs }: Pick<TopicState, "configs">): boolean {
-  return configs.get("cleanup.policy")?.includes("compact") === true;
+  return parseTopicValue("cleanup.policy", configs.get("cleanup.policy"))?.includes("compact") === true;
 }
 
 /** The topic of Connect's source offsets may have any name. Each of its keys is `["CONNECTOR",{SOURCE PARTITION}]`. */

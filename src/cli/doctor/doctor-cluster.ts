@@ -4,6 +4,7 @@ import { confirmAskedId, getAskedId } from "../../broker/start/asked-id-check.ts
 import { findBucketFormatTrouble } from "../../broker/wal/wanted-buckets.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
+import { parseTopicValue } from "../../config/topic-settings.ts";
 import { usesPeers } from "../../config/wal-kinds.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { allows, FORMAT_FEATURE, FORMAT_LEVELS, formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
@@ -39,7 +40,7 @@ export function checkBucketFormat(config: Config, image: ClusterImage | undefine
 export function asksForRelaying(config: Pick<Config, "get">, image: ClusterImage | undefined): boolean {
   const byDefault = image?.getConfigs(ConfigResourceType.BROKER, "").get("zone.relay") ?? config.get("zone.relay");
   const ofTopics = Array.from(image?.topics() ?? [], ({ configs }) => configs.get("weir.zone.relay") ?? "none");
-  return [byDefault, ...ofTopics].some((mode) => mode.trim() !== "none");
+  return [byDefault, ...ofTopics].some((mode) => parseTopicValue("weir.zone.relay", mode) !== "none");
 }
 
 /** For `auto:` and `peer:`. `doctor-zones.ts` checks the rack against `zone.buckets`. */

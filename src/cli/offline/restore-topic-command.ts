@@ -11,6 +11,8 @@ import { invalidValue, mistake, nonRetryable, Trouble } from "../../base/trouble
 import { toKafkaValue } from "../../client/admin/setting-values.ts";
 import { TopicRestore } from "../../client/admin/topics/topic-restore.ts";
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
+import { getTopicValue } from "../../config/topic-settings.ts";
+import { RECORD_PARTS } from "../../config/weir-topic-settings.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
@@ -156,9 +158,11 @@ async function restoreRecords(
     warnings.push(
       `topic ${name} has no table, because the weir.table settings are not restored; to build one, set ${TABLE_SETTING}=${mode}`,
     );
-  const demand = inherited.find(([setting, value]) =>
-    /^(?:confluent\..*\.validation true|weir\.schema\.check refuse)$/i.test(`${setting} ${value.trim()}`),
+  const demands: string[] = RECORD_PARTS.map((part) => `confluent.${part}.schema.validation` as const).filter((setting) =>
+    getTopicValue(topic.configs, setting),
   );
+  if (getTopicValue(topic.configs, "weir.schema.check") === "refuse") demands.push("weir.schema.check");
+  const demand = inherited.find(([setting]) => demands.includes(setting));
   if (demand !== undefined && name !== topic.name)
     warnings.push(
       `topic ${topic.name} has ${demand.join("=")}, so producers of ${name} may need their schemas under the subjects of the new name`,

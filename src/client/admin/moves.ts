@@ -1,6 +1,7 @@
 /** Plans the drain of a broker, and asks for moves of partitions. */
 
 import { nonRetryable } from "../../base/trouble.ts";
+import { findDescribedValue } from "../../config/topic-settings.ts";
 import { BROKERS_CALL } from "../../protocol/broker-report.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import {
@@ -116,7 +117,7 @@ async function readHomeZones(client: KafkaClient, names: readonly string[]): Pro
   const results = await describeConfigs(await client.any(), ConfigResourceType.TOPIC, names, [ZONE_SETTING]);
   return new Map(
     results.flatMap(({ resourceName, configs }) => {
-      const zone = configs.find(({ name }) => name === ZONE_SETTING)?.value?.trim();
+      const zone = findDescribedValue(configs, ZONE_SETTING);
       return zone ? [[resourceName, zone] as const] : [];
     }),
   );

@@ -6,7 +6,7 @@
 import { countBigRecords } from "../../base/collections/offset-gaps.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import type { TopicSetting } from "../../config/topic-setting.ts";
-import { convertSynonymValue, getSynonymName, getTopicSetting } from "../../config/topic-settings.ts";
+import { convertSynonymValue, getSynonymName, getTopicSetting, parseTopicValue } from "../../config/topic-settings.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { STATS_CALL } from "../../protocol/stats-report.ts";
 import { byLeader, EARLIEST, LATEST, readOffsets } from "../consumer.ts";
@@ -118,9 +118,9 @@ export async function findRecordLoss(
 }
 
 function toRules(get: (setting: string) => string | null | undefined): Rules {
-  const policies = (get("cleanup.policy") ?? "").split(",").map((policy) => policy.trim());
-  const getLimit = (setting: string): number => {
-    const limit = Number(get(setting) ?? -1);
+  const policies = parseTopicValue("cleanup.policy", get("cleanup.policy")) ?? [];
+  const getLimit = (setting: "retention.ms" | "retention.bytes"): number => {
+    const limit = parseTopicValue(setting, get(setting)) ?? -1;
     return limit >= 0 && policies.includes("delete") ? limit : Number.POSITIVE_INFINITY;
   };
   return { retentionMs: getLimit("retention.ms"), retentionBytes: getLimit("retention.bytes"), isCompacted: policies.includes("compact") };

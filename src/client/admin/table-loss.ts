@@ -4,6 +4,7 @@
  */
 import { Trouble } from "../../base/trouble.ts";
 import { TABLE_RETENTION_SETTING } from "../../config/tables/topic-table.ts";
+import { findDescribedValue, parseTopicValue } from "../../config/topic-settings.ts";
 import type { DeletedTopic } from "../../protocol/topics/deleted-topics.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { tryInTime } from "./ask-brokers.ts";
@@ -43,12 +44,12 @@ export function findPurgeLoss({ name, holdsTableRows }: DeletedTopic): string | 
 /** Any shorter retention counts, because nobody knows the timestamps of all rows. */
 export async function findRetentionLoss(client: KafkaClient, topic: string, changes: SettingChanges): Promise<string | undefined> {
   const value = changes.findLast(([setting]) => setting === TABLE_RETENTION_SETTING)?.[1];
-  const wantedMs = Number(toKafkaValue(TABLE_RETENTION_SETTING, value ?? "-1"));
-  if (!(wantedMs > 0)) return undefined;
+  const wantedMs = parseTopicValue(TABLE_RETENTION_SETTING, toKafkaValue(TABLE_RETENTION_SETTING, value ?? "-1")) ?? -1;
+  if (wantedMs <= 0) return undefined;
   const [table] = (await client.retrying(() => listTables(client, { topics: [topic] }))).tables;
   if (table === undefined || table.rows === 0) return undefined;
   const configs = await client.retrying(() => readConfigs(client, topicResource(topic)));
-  const presentMs = Number(configs.find(({ name }) => name === TABLE_RETENTION_SETTING)?.value ?? -1);
+  const presentMs = findDescribedValue(configs, TABLE_RETENTION_SETTING) ?? -1;
   if (presentMs !== -1 && presentMs <= wantedMs) return undefined;
   return `Table ${table.namespace}.${table.name} loses its rows that are older than ${wantedMs} ms. That cannot be undone.`;
 }

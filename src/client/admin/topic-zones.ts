@@ -1,5 +1,6 @@
 /** Warns when the topic setting `weir.zone` names a zone that has no running broker. */
 import { ignoreTrouble } from "../../base/trouble.ts";
+import { parseTopicValue } from "../../config/topic-settings.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { ZONE_SETTING } from "./moves.ts";
 
@@ -8,7 +9,7 @@ export async function findZoneWarning(
   client: KafkaClient,
   settings: readonly (readonly [string, string | null | undefined])[],
 ): Promise<string | undefined> {
-  const zone = settings.findLast(([name]) => name === ZONE_SETTING)?.[1]?.trim();
+  const zone = parseTopicValue(ZONE_SETTING, settings.findLast(([name]) => name === ZONE_SETTING)?.[1]);
   if (!zone) return undefined;
   // The settings have been stored, so the command has succeeded.
   const metadata = await client.metadata([]).catch(ignoreTrouble);

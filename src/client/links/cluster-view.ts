@@ -2,6 +2,7 @@
 
 import type { Gap } from "../../base/collections/offset-gaps.ts";
 import { escapeControls, keepTrouble, Trouble, unlessTrouble } from "../../base/trouble.ts";
+import { findDescribedValue } from "../../config/topic-settings.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionData } from "../../protocol/messages/fetch.ts";
 import { produceApi } from "../../protocol/messages/produce.ts";
@@ -211,10 +212,6 @@ function findLeader({ name, partitions }: TopicInfo, partition: number): number 
   return leaderId;
 }
 
-export function findSetting(settings: readonly DescribedConfig[], name: string): string | undefined {
-  return settings.find((each) => each.name === name)?.value ?? undefined;
-}
-
 export function isCompacted(settings: Both<readonly DescribedConfig[]>): boolean {
-  return [settings.source, settings.copy].some((each) => findSetting(each, "cleanup.policy")?.includes("compact"));
+  return [settings.source, settings.copy].some((each) => findDescribedValue(each, "cleanup.policy")?.includes("compact"));
 }

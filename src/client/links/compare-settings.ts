@@ -1,20 +1,12 @@
 /** Compares the settings of a topic that either cluster has set for it, and the decisive ones. */
+
+import { TOPIC_SETTINGS } from "../../config/topic-settings.ts";
 import type { DescribedConfig } from "../admin/configs.ts";
 import type { Both } from "./cluster-view.ts";
 import type { Finding, Verdict } from "./findings.ts";
 
 /** What decides which records a topic accepts and keeps. These must be equal also where the source inherits them from its brokers. */
-const DECISIVE = [
-  "cleanup.policy",
-  "compression.type",
-  "delete.retention.ms",
-  "max.compaction.lag.ms",
-  "max.message.bytes",
-  "message.timestamp.type",
-  "min.compaction.lag.ms",
-  "retention.bytes",
-  "retention.ms",
-];
+const DECISIVE = TOPIC_SETTINGS.flatMap(({ name, isAlwaysCompared }) => (isAlwaysCompared ? name : [])).sort();
 
 /** Tiered storage, the throttling of replicas, and what belongs to one Weir cluster. */
 const OF_ONE_CLUSTER = /^(?:weir|remote|local|internal)\.|\.throttled\.replicas$/;

@@ -1,10 +1,11 @@
 /** `weir link return`: fails back to a cluster link's source, by writing a group's offsets or the records of promoted topics there. */
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { keepTrouble } from "../../base/trouble.ts";
+import { findDescribedValue } from "../../config/topic-settings.ts";
 import type { LinkedTopicStatus, LinkStatus } from "../../protocol/links/link-reports.ts";
 import { matchesAny } from "../../protocol/links/topic-patterns.ts";
 import { comparePartitions, keyOf } from "../admin/groups/group-view.ts";
-import { findSetting, type GroupOffset, type GroupOffsets, isCompacted } from "./cluster-view.ts";
+import { type GroupOffset, type GroupOffsets, isCompacted } from "./cluster-view.ts";
 import type { Finding } from "./findings.ts";
 import {
   findGroupState,
@@ -216,10 +217,10 @@ export async function readPromoted({ views }: LinkClusters, { topic, endOffsets 
       bounds: { source: source[partition]!, copy: bounds },
       producerId: deriveProducerId(clusterId, topic, partition, switchedAt),
       isCompacted: isCompacted(settings),
-      isRestamped: findSetting(settings.source, "message.timestamp.type") === "LogAppendTime",
+      isRestamped: findDescribedValue(settings.source, "message.timestamp.type") === "LogAppendTime",
     };
   });
-  return { partitions, maxMessageBytes: Number(findSetting(settings.source, "max.message.bytes") ?? Number.POSITIVE_INFINITY) };
+  return { partitions, maxMessageBytes: findDescribedValue(settings.source, "max.message.bytes") ?? Number.POSITIVE_INFINITY };
 }
 
 async function writeGroups(clusters: LinkClusters, status: LinkStatus, groups: Groups): Promise<readonly ReturnedOffset[]> {

@@ -6,10 +6,11 @@
 import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { unlessTrouble } from "../../base/trouble.ts";
+import { findDescribedValue } from "../../config/topic-settings.ts";
 import { type LinkedTopicStatus, type LinkStatus, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
 import type { DescribedConfig } from "../admin/configs.ts";
-import { type Both, findSetting, isCompacted, type LogBounds } from "./cluster-view.ts";
+import { type Both, isCompacted, type LogBounds } from "./cluster-view.ts";
 import { compareAcls } from "./compare-acls.ts";
 import { compareGroups } from "./compare-groups.ts";
 import { compareLogs, findGap, type LogComparison } from "./compare-logs.ts";
@@ -231,7 +232,7 @@ class Verifier {
     this.#findings[mustBeEqual ? "differences" : "notes"].push(...differences);
     this.#findings.notes.push(...notes);
     if (!isCompacted(settings)) return undefined;
-    const keptMs = Math.min(...[settings.source, settings.copy].map((each) => Number(findSetting(each, "delete.retention.ms") ?? 0)));
+    const keptMs = Math.min(...[settings.source, settings.copy].map((each) => findDescribedValue(each, "delete.retention.ms") ?? 0));
     return {
       // Tombstones go on expiring during the run.
       get expiredBeforeMs() {

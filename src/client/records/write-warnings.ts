@@ -3,6 +3,7 @@
  * console each add their own remedy for a code. `key-partitions.ts` has the warnings about keys.
  */
 import { showAmount } from "../../base/units.ts";
+import { findDescribedValue } from "../../config/topic-settings.ts";
 import type { DescribedConfig } from "../admin/configs.ts";
 
 export const WARNING_CODES = ["key-placement", "key-type", "keys-split", "timestamp-unit", "beyond-retention", "several-records"] as const;
@@ -39,9 +40,10 @@ export async function listTimeWarnings(
   // -1 is no timestamp.
   const oldestMs = Number(timestamps.reduce((oldest, each) => (each >= 0n && each < oldest ? each : oldest), BigInt(Math.floor(nowMs))));
   if (nowMs - oldestMs < RECENT_MS) return warnings;
-  const settings = new Map((await readSettings())?.map(({ name, value }) => [name, value]));
-  const retentionMs = Number(settings.get("retention.ms") ?? -1);
-  const expires = settings.get("cleanup.policy")?.includes("delete") && settings.get("message.timestamp.type") !== "LogAppendTime";
+  const settings = await readSettings();
+  const retentionMs = findDescribedValue(settings, "retention.ms") ?? -1;
+  const isRestamped = findDescribedValue(settings, "message.timestamp.type") === "LogAppendTime";
+  const expires = findDescribedValue(settings, "cleanup.policy")?.includes("delete") && !isRestamped;
   if (!expires || retentionMs < 0 || nowMs - oldestMs <= retentionMs) return warnings;
   const [oldest, limit] = [new Date(oldestMs).toISOString().replace(/\.\d+Z$/, "Z"), showAmount(BigInt(retentionMs), "ms")];
   const message = `a record is from ${oldest}, and retention soon deletes those of topic ${topic} that are older than ${limit}`;

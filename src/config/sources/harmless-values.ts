@@ -5,7 +5,7 @@
 import { listenerKeyOf } from "../accept-limits.ts";
 import type { Setting } from "../setting.ts";
 import { SETTINGS } from "../settings.ts";
-import { TOPIC_SETTINGS } from "../topic-settings.ts";
+import { getTopicSetting } from "../topic-settings.ts";
 
 export const HIDDEN = "[hidden]";
 
@@ -24,11 +24,6 @@ const PLACES = toSet(
 /** Only their hosts are shown, because a path can be a credential too. */
 const WEB_ADDRESSES = toSet(
   "console.connect.urls console.oidc.issuer console.url sasl.oauthbearer.jwks.endpoint.url table.catalog.oauth2.uri table.catalog.uri",
-);
-const TOPIC_NAMES = toSet(
-  `cleanup.policy compression.type confluent.key.subject.name.strategy confluent.value.subject.name.strategy message.timestamp.type
-  weir.schema.check weir.table weir.table.key.message weir.table.key.schema weir.table.name weir.table.value.message
-  weir.table.value.schema weir.zone weir.zone.relay`,
 );
 const PLACE_OPTIONS = toSet("account checksum internal pathStyle region size");
 const PLAIN_TEXT = /^[\w .,:;/=+*[\]-]*$/;
@@ -53,8 +48,9 @@ export function showBrokerValue({ name, type, limits }: Setting, value: string, 
 }
 
 export function showTopicValue(name: string, value: string): string {
-  const type = TOPIC_SETTINGS.find((setting) => setting.name === name)?.type;
-  return type !== undefined && (!isFreeText(type) || TOPIC_NAMES.has(name)) && PLAIN_TEXT.test(value) ? value : HIDDEN;
+  const setting = getTopicSetting(name);
+  const isHarmless = setting !== undefined && (!isFreeText(setting.type) || setting.values !== undefined || setting.isName === true);
+  return isHarmless && PLAIN_TEXT.test(value) ? value : HIDDEN;
 }
 
 /** Addresses, stores and WALs. "s3://data?region=eu-west-1&sig=abc" gives "s3://data?region=eu-west-1&[hidden]". */

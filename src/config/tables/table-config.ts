@@ -4,6 +4,10 @@ import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 export const TABLE_MODES = ["append", "upsert", "debezium"] as const;
 export type TableMode = (typeof TABLE_MODES)[number];
 
+/** A table's folder has the name and a UUID, and a file system takes 255 bytes. */
+export const MAX_TABLE_NAME_LENGTH = 200;
+export const TABLE_NAME = new RegExp(`^[a-z0-9_]{1,${MAX_TABLE_NAME_LENGTH}}$`);
+
 /** The `weir.table` settings of a topic whose table is on. */
 export interface TopicTable {
   readonly mode: TableMode;

@@ -1,7 +1,7 @@
 /** Decides which settings of a source topic a cluster link applies to its copy. */
 import type { Config } from "../../config/config.ts";
 import { describeLargestBatch } from "../../config/limits.ts";
-import { findTopicConfigError, getBrokerDefault, getTopicSetting } from "../../config/topic-settings.ts";
+import { findTopicConfigError, getBrokerDefault, getTopicSetting, parseTopicValue } from "../../config/topic-settings.ts";
 import { type FormatSource, findTopicFormatError } from "../../metadata/cluster-format.ts";
 
 export interface SourceSetting {
@@ -56,8 +56,8 @@ export function translateSettings(config: Config, format: FormatSource, settings
 /** Without the setting, the copy would have the much lower default. */
 function lowerBatchSize({ sizeLimits }: Config, wanted: Map<string, string>): CopiedSettings["lowered"] {
   const name = "max.message.bytes";
-  const value = Number(wanted.get(name));
-  if (!(value > sizeLimits.largestBatchBytes)) return [];
+  const value = parseTopicValue(name, wanted.get(name));
+  if (value === undefined || value <= sizeLimits.largestBatchBytes) return [];
   wanted.set(name, String(sizeLimits.largestBatchBytes));
   return [{ name, reason: `the source allows ${value}, and this cluster at most ${describeLargestBatch(sizeLimits)}` }];
 }

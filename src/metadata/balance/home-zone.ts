@@ -1,23 +1,28 @@
 /**
- * The topic setting `weir.zone` names a topic's home zone. It binds the topic only while a broker of that zone can own partitions, so a
- * drain or a takeover never waits for a zone.
+ * The topic setting `weir.zone` names the availability zone in which a topic's leaders should be, its home zone. The setting applies only
+ * while a broker of that zone can lead partitions. So a drain or a failover never waits for a zone.
  */
+
+import { getTopicValue } from "../../config/topic-settings.ts";
 import { isServing } from "../broker-status.ts";
 import type { BrokerState } from "../entities.ts";
 import type { ConfigSource } from "../maps/metadata-map.ts";
 import { hasMark, isFaulty, isLeaving } from "./marks.ts";
 
-/** Undefined: the topic may be in any zone. */
+/** Returns the topic's home zone, or undefined if its leaders may be in any zone. */
 export function getHomeZone({ configs }: { readonly configs: ReadonlyMap<string, string> }): string | undefined {
-  return configs.get("weir.zone")?.trim() || undefined;
+  return getTopicValue(configs, "weir.zone") || undefined;
 }
 
-/** A slow broker still holds its zone's topics. One that is leaving, kept empty or faulty must be able to give everything away. */
+/**
+ * Returns whether this broker counts as an available leader for the topics that are bound to its zone. A broker that is merely slow counts.
+ * One that is leaving, is kept empty or is faulty does not, because it must be able to give its partitions to other zones.
+ */
 export function holdsZone(source: ConfigSource, broker: BrokerState): boolean {
   return !isLeaving(source, broker) && !hasMark(source, broker, "operator") && !isFaulty(source, broker);
 }
 
-/** The zones that bind their topics now. */
+/** Returns the zones that have a broker that can lead partitions. A topic's home zone is enforced only if it is one of them. */
 export function listHeldZones(source: ConfigSource & { brokers(): Iterable<BrokerState> }): ReadonlySet<string> {
   const holders = [...source.brokers()].filter((broker) => isServing(broker) && holdsZone(source, broker));
   return new Set(holders.flatMap(({ rack }) => rack ?? []));

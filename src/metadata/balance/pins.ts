@@ -1,13 +1,14 @@
 /**
- * A pin keeps the balancer from moving a partition that an operator has moved. It exists from cluster format 7 on. The slot of the move
- * writes it, and the partition's next change of owner removes it.
+ * A pin keeps the balancer from moving a partition that an operator has moved. Pins need cluster format 7. The metadata log entry that
+ * moves the partition also writes the pin, and the partition's next change of leader removes it.
  */
 
+import { getTopicValue } from "../../config/topic-settings.ts";
 import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";
 import { BY_PARTITION, type PartitionKey } from "../maps/partition-key.ts";
 import { OwnResourceType } from "../own-resources.ts";
 
-/** The wall time at which the pin ends. It may have passed. */
+/** Maps a partition to the wall time until which the balancer must not move it. That time may be in the past. */
 export const PINS = new MetadataMap<PartitionKey, number>({
   type: OwnResourceType.PIN,
   ...BY_PARTITION,
@@ -18,7 +19,7 @@ export function isPinned(source: ConfigSource, topicId: string, partition: numbe
   return (PINS.get(source, [topicId, partition]) ?? 0) > nowMs;
 }
 
-/** The topic setting `weir.balance=false` pins for good. */
+/** Returns whether the topic has `weir.balance=false`, which forbids the balancer to move any of its partitions. */
 export function isTopicPinned({ configs }: { readonly configs: ReadonlyMap<string, string> }): boolean {
-  return configs.get("weir.balance")?.trim().toLowerCase() === "false";
+  return getTopicValue(configs, "weir.balance") === false;
 }

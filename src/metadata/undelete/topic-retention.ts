@@ -1,11 +1,14 @@
 /**
- * The retention under which a topic's records have been kept, whether it came from the topic's own settings or from defaults. Pure.
+ * Tracks the effective retention under which a topic's records have been kept, so that an accidental shortening can be undone. It makes no
+ * difference whether the retention comes from the topic's own settings or from a default.
  *
- * The image notes it at the topic's creation, and whenever it grows. A shorter one is noted together with a hidden fork, just before it first
- * deletes a record that the noted one would keep (`maintenance/retention-guard.ts`). So it does not matter where a setting was changed.
+ * 1. A topic is created with a retention of 7 days, which the metadata log records. A longer retention would be recorded too.
+ * 2. An operator shortens the retention to 1 hour.
+ * 3. Just before the leader first deletes a record that 7 days would keep, it has the new retention recorded
+ *    (`maintenance/retention-guard.ts`). The same log entry creates a hidden copy of the topic, which `weir topic undelete` can restore.
  */
 import type { Config } from "../../config/config.ts";
-import { getEffectiveTopicSetting } from "../../config/topic-settings.ts";
+import { getEffectiveTopicSetting, parseTopicValue } from "../../config/topic-settings.ts";
 import type { TopicRetention } from "../cluster-metadata.ts";
 
 export function getRetention(config: Config, configs: ReadonlyMap<string, string>): TopicRetention {
@@ -21,23 +24,23 @@ export function toSettings({ policy, ms, bytes }: TopicRetention): readonly (rea
   ];
 }
 
-/** The limits that delete records. -1: none. */
+/** Returns the time and size limits beyond which records are deleted. -1 means no limit, as for a topic that is only compacted. */
 export function toLimits(retention: TopicRetention): { readonly retentionMs: number; readonly retentionBytes: number } {
   if (!deletes(retention)) return { retentionMs: -1, retentionBytes: -1 };
-  return { retentionMs: Number(retention.ms), retentionBytes: Number(retention.bytes) };
+  return { retentionMs: toLimit(retention, "ms"), retentionBytes: toLimit(retention, "bytes") };
 }
 
-/** Whether `next` may delete a record that `noted` keeps. */
+/** Returns whether the retention `next` may delete a record that the retention `noted` keeps. */
 export function isShorter(next: TopicRetention, noted: TopicRetention): boolean {
-  return deletes(next) && (!deletes(noted) || isBelow(next.ms, noted.ms) || isBelow(next.bytes, noted.bytes));
+  return deletes(next) && (!deletes(noted) || isBelow(next, noted, "ms") || isBelow(next, noted, "bytes"));
 }
 
-/** For each setting, the value that keeps more. */
+/** Combines two retentions. For each setting, it takes the value that keeps more records. */
 export function widen(noted: TopicRetention, next: TopicRetention): TopicRetention {
   return {
     policy: deletes(next) && !deletes(noted) ? noted.policy : next.policy,
-    ms: isBelow(noted.ms, next.ms) ? next.ms : noted.ms,
-    bytes: isBelow(noted.bytes, next.bytes) ? next.bytes : noted.bytes,
+    ms: isBelow(noted, next, "ms") ? next.ms : noted.ms,
+    bytes: isBelow(noted, next, "bytes") ? next.bytes : noted.bytes,
   };
 }
 
@@ -46,9 +49,14 @@ export function isSameRetention(left: TopicRetention, right: TopicRetention | un
 }
 
 function deletes({ policy }: TopicRetention): boolean {
-  return policy.split(",").some((each) => each.trim() === "delete");
+  return parseTopicValue("cleanup.policy", policy)?.includes("delete") === true;
 }
 
-function isBelow(limit: string, other: string): boolean {
-  return Number(limit) >= 0 && (Number(other) < 0 || Number(limit) < Number(other));
+function toLimit(retention: TopicRetention, unit: "ms" | "bytes"): number {
+  return parseTopicValue(`retention.${unit}`, retention[unit]) ?? -1;
+}
+
+function isBelow(left: TopicRetention, right: TopicRetention, unit: "ms" | "bytes"): boolean {
+  const [limit, other] = [toLimit(left, unit), toLimit(right, unit)];
+  return limit >= 0 && (other < 0 || limit < other);
 }

@@ -5,6 +5,7 @@
 import { Trouble } from "../../base/trouble.ts";
 import { getEffectiveGroupSetting } from "../../config/checks/setting-errors.ts";
 import type { Config } from "../../config/config.ts";
+import { getTopicValue } from "../../config/topic-settings.ts";
 import type { SharePartitionKey } from "../../coordinator/share-state-port.ts";
 import type { ClusterMetadata, ImageView, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { DEAD_LETTERS_LEVEL, getShareLevel } from "../../metadata/features.ts";
@@ -34,7 +35,7 @@ const NEW_TOPIC_CONFIGS = { [CONSENT_SETTING]: "true", "message.timestamp.type":
 
 export function takesLetters(topic: TopicView): boolean {
   if (topic.isInternal || findTopicRefusal(topic, "dead-letters") !== undefined) return false;
-  return topic.configs.get(CONSENT_SETTING)?.trim().toLowerCase() === "true";
+  return getTopicValue(topic.configs, CONSENT_SETTING);
 }
 
 /** The stored name for the value of the group's `NAME_SETTING`. */

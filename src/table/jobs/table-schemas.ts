@@ -6,7 +6,7 @@ import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
 import { readSchemaChoice, toMessageSetting, toSchemaSetting } from "../../config/tables/topic-table.ts";
-import { findSubjectStrategy, getEffectiveTopicSetting } from "../../config/topic-settings.ts";
+import { getTopicValue } from "../../config/topic-settings.ts";
 import type { ClusterMetadata, TopicView } from "../../metadata/cluster-metadata.ts";
 import { findCopy, LINKS } from "../../metadata/links/link-maps.ts";
 import { toLinkPrefix } from "../../metadata/links/link-scope.ts";
@@ -149,8 +149,7 @@ export class TableSchemas {
   /** A string says that no subject of this topic name has the schema. */
   async #findUnder(name: string, topic: TopicView, { part, id }: SchemaQuestion): Promise<Uint8Array | string> {
     const { clock, config, metadata, registry } = this.#parts;
-    const setting = `confluent.${part}.subject.name.strategy`;
-    const strategy = findSubjectStrategy(getEffectiveTopicSetting(config, topic.configs, setting)) ?? "TopicNameStrategy";
+    const strategy = getTopicValue(topic.configs, `confluent.${part}.subject.name.strategy`, config);
     const target = `/validation/${id ?? "latest"}/source?${new URLSearchParams({ topic: name, part, strategy })}`;
     const key = `${metadata.image.getTopic(SCHEMAS_TOPIC)?.topicId} ${getRegistryNote(metadata.image, "purges")} ${target}`;
     const askedMs = clock.monotonicMs();

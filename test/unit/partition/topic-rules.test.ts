@@ -1,9 +1,9 @@
 /** What partitions read of a topic's configurations, and when they read it again. */
 import { expect, test } from "bun:test";
+import { findBrokerConfigError } from "../../../src/config/checks/setting-errors.ts";
 import { LiveConfig } from "../../../src/config/live-config.ts";
 import { readSchemaChoice, readTopicTable } from "../../../src/config/tables/topic-table.ts";
-import { TOPIC_MEANINGS } from "../../../src/config/topic-meanings.ts";
-import { TOPIC_SETTINGS } from "../../../src/config/topic-settings.ts";
+import { findTopicConfigError, TOPIC_SETTINGS } from "../../../src/config/topic-settings.ts";
 import { getHomeZone } from "../../../src/metadata/balance/home-zone.ts";
 import { isTopicPinned } from "../../../src/metadata/balance/pins.ts";
 import type { TopicView } from "../../../src/metadata/cluster-metadata.ts";
@@ -49,12 +49,32 @@ test("the configurations that are said to act are those that partitions, the bal
     findRestoreMark({ configs });
     for (const name of configs.asked) asked.add(name);
   }
-  const acting = Object.entries(TOPIC_MEANINGS).filter(([, meaning]) => meaning.acts);
-  expect([...asked].sort()).toEqual(acting.map(([name]) => name).sort());
+  const acting = TOPIC_SETTINGS.filter(({ meaning }) => meaning.acts);
+  expect([...asked].sort()).toEqual(acting.map(({ name }) => name).sort());
 });
 
-test("every configuration of a topic has a meaning, or says that it has none", () => {
-  expect(Object.keys(TOPIC_MEANINGS).sort()).toEqual(TOPIC_SETTINGS.map(({ name }) => name).sort());
+test.each(["0.25", " 0.25 ", "0.25d", ".25F", "25e-2"])(
+  "a dirty ratio of %p is a quarter, for a topic and as a broker's default",
+  (text) => {
+    const config = new LiveConfig(fakeConfig());
+    const rules = new TopicRulesCache(config);
+    const own = new Map([["min.cleanable.dirty.ratio", text]]);
+    expect(findTopicConfigError(config, own)).toBeUndefined();
+    expect(rules.get(topic(own)).compaction.minDirtyRatio).toBe(0.25);
+    config.follow(new Map([["log.cleaner.min.cleanable.ratio", text]]), NONE);
+    expect(rules.get(topic(NONE)).compaction.minDirtyRatio).toBe(0.25);
+  },
+);
+
+test("a broker's default that was accepted with blanks around it is enforced", () => {
+  const config = new LiveConfig(fakeConfig());
+  const defaults = new Map([
+    ["log.message.timestamp.type", "LogAppendTime "],
+    ["compression.type", " zstd"],
+  ]);
+  expect(findBrokerConfigError(config, defaults, false)).toBeUndefined();
+  config.follow(defaults, NONE);
+  expect(new TopicRulesCache(config).get(topic(NONE))).toMatchObject({ isLogAppendTime: true, targetCodec: 4, compressionLevel: 3 });
 });
 
 test("what clients set for brokers is read at once, and a topic's own value is stronger", () => {

@@ -15,7 +15,7 @@ import { AclResource } from "../../../security/authorizer.ts";
 import { readQuotas } from "../../../security/quota-entity.ts";
 import { NAME_SETTING } from "../../../share/dead-letters/letter-targets.ts";
 import type { ApiServices } from "../../services.ts";
-import { PLACEMENT_SETTING } from "../placement.ts";
+import { isPlacementSetting } from "../placement.ts";
 import { planSubjects } from "./plan-subjects.ts";
 
 type Part = Partial<AdoptionPlan>;
@@ -67,7 +67,7 @@ function planTopics(image: ImageView, { name: tenant, limits }: Tenant, topics: 
       ),
       ...findingOf(
         "topics-placed",
-        namesOf(({ configs }) => [...configs.keys()].some((setting) => PLACEMENT_SETTING.test(setting))),
+        namesOf(({ configs }) => [...configs.keys()].some(isPlacementSetting)),
         "Setting weir.zone* or weir.balance will need ALTER_CONFIGS on the cluster, also for users who are no members. These topics have one",
         "Let an operator change these settings.",
       ),

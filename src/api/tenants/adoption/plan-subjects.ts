@@ -1,6 +1,6 @@
 /** The registry's part of an adoption: the subjects that a new tenant gets, and the settings and aliases that would find other schemas. */
 import { readSchemaChoice, readTableMode, TABLE_PARTS, toSchemaSetting } from "../../../config/tables/topic-table.ts";
-import { findSubjectStrategy, SCHEMA_CHECK_SETTING } from "../../../config/topic-settings.ts";
+import { getTopicValue } from "../../../config/topic-settings.ts";
 import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
 import { TENANTS, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { OwnResourceType } from "../../../metadata/own-resources.ts";
@@ -93,12 +93,11 @@ function checkChoices({ name, configs }: TopicView, before: TenantSubjects, afte
 
 /** A tenant's topic looks for the subjects of RecordNameStrategy in the tenant's context. Nothing says which ones its producers use. */
 function checkStrategies({ name, configs }: TopicView, scope: string): AdoptionFinding[] {
-  const read = (setting: string): string => configs.get(setting)?.trim() ?? "";
   return TABLE_PARTS.flatMap((part) => {
-    if (findSubjectStrategy(read(`confluent.${part}.subject.name.strategy`)) !== "RecordNameStrategy") return [];
-    const check = part === "value" ? read(SCHEMA_CHECK_SETTING) : "";
+    if (getTopicValue(configs, `confluent.${part}.subject.name.strategy`) !== "RecordNameStrategy") return [];
+    const check = part === "value" ? getTopicValue(configs, "weir.schema.check") : "off";
     const effects = [
-      ...(read(`confluent.${part}.schema.validation`).toLowerCase() === "true" || check === "refuse" ? ["its producers are rejected"] : []),
+      ...(getTopicValue(configs, `confluent.${part}.schema.validation`) || check === "refuse" ? ["its producers are rejected"] : []),
       ...(check === "warn" ? ["its values are reported as invalid"] : []),
       ...(readTableMode(configs) === undefined ? [] : ["its table cannot decode them"]),
     ];

@@ -12,6 +12,7 @@ import { isOneOf, type KeyForm, listKeyForms, makeDecodedKeyTest } from "../../.
 import { explainUncompacted, KeyHolders, pickKeyHeaders } from "../../../client/records/key-holders.ts";
 import type { PlainDecoder } from "../../../client/records/plain-decoders.ts";
 import { isUndecoded } from "../../../client/registry/record-codec.ts";
+import { parseTopicValue } from "../../../config/topic-settings.ts";
 import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../../metadata/registry-notes.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import { confirm, isInteractive } from "../../confirm.ts";
@@ -102,7 +103,7 @@ export async function deleteKey(session: BrokerSession, name: string, key: strin
 async function rejectIfProtected(client: KafkaClient, name: string, change: "empty" | "write"): Promise<void> {
   const reject = (reason: string, remedy: string) =>
     nonRetryable("policy-violation", `topic ${name} ${reason}, so the broker would reject this`, remedy);
-  if (name === SCHEMAS_TOPIC && (await readSetting(client, name, REGISTRY_SETTING))?.trim().toLowerCase() === "true")
+  if (name === SCHEMAS_TOPIC && parseTopicValue(REGISTRY_SETTING, await readSetting(client, name, REGISTRY_SETTING)))
     throw reject("belongs to the schema registry", "delete schemas with `weir schema delete`");
   for (const link of (await askLinks(client, { verb: "status", name: null }).catch(ignoreTrouble))?.links ?? []) {
     const state = link.topics.find(({ topic }) => topic === name)?.state;

@@ -7,6 +7,7 @@ import { withDeadline } from "../../../base/waits/deadline.ts";
 import { readConfigs, topicResource } from "../../../client/admin/configs.ts";
 import { KafkaClient } from "../../../client/kafka-client.ts";
 import { unlessRefused } from "../../../client/registry/answers.ts";
+import { findDescribedValue } from "../../../config/topic-settings.ts";
 import type { RecordPart } from "../../../schema/wire-format.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { openRegistry } from "./open-registry.ts";
@@ -53,8 +54,7 @@ export async function tryFindSchemas(
   const find = async (): Promise<TopicSchemas> => {
     const registered = await listRegistered({ ...session, client }, topic, parts);
     const settings = registered.length === 0 ? [] : await readConfigs(client, topicResource(topic)).catch(ignoreTrouble);
-    const isDemanded = (part: RecordPart): boolean =>
-      settings?.some(({ name, value }) => name === `confluent.${part}.schema.validation` && value?.toLowerCase() === "true") === true;
+    const isDemanded = (part: RecordPart): boolean => findDescribedValue(settings, `confluent.${part}.schema.validation`) === true;
     return { registered, demanded: registered.filter(isDemanded) };
   };
   return withDeadline(client.options.clock, LOOK_WITHIN_MS, find().catch(ignoreTrouble)).finally(() => ended.abort());

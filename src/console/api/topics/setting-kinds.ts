@@ -1,5 +1,4 @@
 /** Describes a topic setting for the HTTP API: its type, its documentation, and whether it has an effect in Weir. */
-import { TOPIC_MEANINGS } from "../../../config/topic-meanings.ts";
 import { getTopicSetting } from "../../../config/topic-settings.ts";
 import type { SettingKind } from "./topic-schemas.ts";
 
@@ -14,7 +13,6 @@ function toPlainText(html: string): string {
 
 export function describeSettingKind(name: string): SettingKind {
   // A broker of a later release may know more settings.
-  const { type = "string", doc = "" } = getTopicSetting(name) ?? {};
-  const { acts = true, note = "" } = TOPIC_MEANINGS[name] ?? {};
-  return { name, type, documentation: toPlainText(doc), hasEffect: acts, note };
+  const { type = "string", doc = "", meaning = { acts: true, note: "" } } = getTopicSetting(name) ?? {};
+  return { name, type, documentation: toPlainText(doc), hasEffect: meaning.acts, note: meaning.note };
 }

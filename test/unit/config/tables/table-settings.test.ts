@@ -3,8 +3,8 @@ import { describe, expect, test } from "bun:test";
 import { keepTrouble } from "../../../../src/base/trouble.ts";
 import { loadConfig } from "../../../../src/config/load-config.ts";
 import { shareAmongBrokers } from "../../../../src/config/several-brokers.ts";
-import { readTopicTable, TOPIC_TABLE_SETTINGS } from "../../../../src/config/tables/topic-table.ts";
-import { findTopicConfigError } from "../../../../src/config/topic-settings.ts";
+import { isTableSetting, readTopicTable } from "../../../../src/config/tables/topic-table.ts";
+import { findTopicConfigError, TOPIC_SETTINGS } from "../../../../src/config/topic-settings.ts";
 import { FORMAT_LEVELS, findTopicFormatError } from "../../../../src/metadata/cluster-format.ts";
 
 const GIBIBYTE = 1024 ** 3;
@@ -125,7 +125,7 @@ describe("a topic's settings", () => {
   });
 
   test("each needs the cluster format of tables", () => {
-    for (const { name } of TOPIC_TABLE_SETTINGS) {
+    for (const { name } of TOPIC_SETTINGS.filter((setting) => isTableSetting(setting.name))) {
       const find = (formatLevel: number) => findTopicFormatError({ formatLevel }, configsOf({ [name]: "" }));
       const level = /schema|message/.test(name) ? FORMAT_LEVELS.tableSchemas : FORMAT_LEVELS.tables;
       expect([find(level - 1), find(level)]).toEqual([expect.stringContaining(`weir.format=${level}`), undefined]);
