@@ -104,7 +104,7 @@ function askAll(connection: KafkaConnection, group: string) {
   };
 }
 
-describe("U7: a broker that was stopped answers nothing that is not true any more", () => {
+describe("a broker that was stopped answers nothing that is not true any more (case U7)", () => {
   testIf(hasWeir, weirMissing)(
     "others have taken its partitions",
     async () => {

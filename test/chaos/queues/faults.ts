@@ -79,7 +79,7 @@ export const queueFaults: readonly { readonly about: string; run(stage: FaultSta
     },
   },
   {
-    // Locks survive it (way 6), so it excuses no delivery.
+    // Locks survive it, so it excuses no delivery.
     about: "move of the stored state, the group and the dead-letter topic",
     async run(stage) {
       const fromMs = Date.now();

@@ -59,14 +59,14 @@ describe.skipIf(whyNoAzure() !== undefined)("Azurite", () => {
     }
   }, 300_000);
 
-  test.each(["dropResponseRate", "apply5xxRate"])("a create that was applied is unknown after %s", async (fault) => {
+  test.each(["dropResponseRate", "apply5xxRate"])("a create that was applied has an unknown outcome after %s", async (fault) => {
     await proxy.configure({ [fault]: 1 });
     const store = new RetryingStore(open("unknown", { endpoint: proxy.endpoint }), clock, new SystemRandom());
     await expect(store.createOnce(fault, Buffer.from("mine"))).rejects.toMatchObject({ code: "store-outcome-unknown" });
     expect(Buffer.from((await open("unknown").get(fault))!).toString()).toBe("mine");
   });
 
-  test("a missing container is no missing object", async () => {
+  test("a missing container is not taken for a missing object", async () => {
     const store = open("", { container: "no-such-container" });
     for (const call of [() => store.get("a"), () => store.head("a"), () => store.getTail("a", 1), () => store.delete(["a"])]) {
       await expect(call()).rejects.toMatchObject({

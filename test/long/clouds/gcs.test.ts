@@ -47,14 +47,14 @@ describe.skipIf(!hasGcs)(`fake-gcs-server${hasGcs ? "" : ` [skipped: ${NO_GCS}]`
     }
   }, 300_000);
 
-  test.each(["dropResponseRate", "apply5xxRate"])("a create that was applied is unknown after %s", async (fault) => {
+  test.each(["dropResponseRate", "apply5xxRate"])("a create that was applied has an unknown outcome after %s", async (fault) => {
     await proxy.configure({ [fault]: 1 });
     const store = new RetryingStore(open("unknown", proxy), clock, new SystemRandom());
     await expect(store.createOnce(fault, Buffer.from("mine"))).rejects.toMatchObject({ code: "store-outcome-unknown" });
     expect(Buffer.from((await open("unknown").get(fault))!).toString()).toBe("mine");
   });
 
-  test("a missing bucket is no missing object", async () => {
+  test("a missing bucket is not taken for a missing object", async () => {
     const store = open("", server, "no-such-bucket");
     for (const call of [() => store.get("a"), () => store.head("a"), () => store.getTail("a", 1), () => store.delete(["a"])]) {
       await expect(call()).rejects.toMatchObject({ code: "store-no-bucket" });

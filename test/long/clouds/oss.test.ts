@@ -44,7 +44,7 @@ describe("behind the fault proxy", () => {
 
   describeStore(() => open("odd.prefix/a=b+c@d"), TIMEOUT_MS);
 
-  test.each(["dropResponseRate", "apply5xxRate"])("a create that was applied is unknown after %s", async (fault) => {
+  test.each(["dropResponseRate", "apply5xxRate"])("a create that was applied has an unknown outcome after %s", async (fault) => {
     await proxy.configure({ [fault]: 1 });
     await expect(open("weir").createOnce(fault, Buffer.from("mine"))).rejects.toMatchObject({ code: "store-outcome-unknown" });
     expect(oss.objects.has(`weir/${fault}`)).toBe(true);

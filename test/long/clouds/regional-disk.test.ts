@@ -127,7 +127,7 @@ diskTest("a disk that another machine writes to is refused, and that machine's b
   await load.expectAllIn(successor);
 });
 
-diskTest("a copy from before the broker's last start is refused at every attempt", async () => {
+diskTest("a copy of the disk from before the broker's last start is refused at every attempt", async () => {
   using folder = new TemporaryFolder("regional-disk");
   using disk = LoopDevice.tryCreate(folder.path, DISK_BYTES, "disk") as LoopDevice;
   await mustRunTool([weirExecutable, "wal", "format", disk.path]);

@@ -67,7 +67,7 @@ test("a token opens the catalog and not the API, until its user is deleted", asy
   expect((await get("/iceberg/v1/config", login)).status).toBe(401);
 });
 
-test("the page's policy for analysts covers the table's files, and no other object", async () => {
+test("the manual's policy for analysts covers the table's files, and no other object", async () => {
   const policy = readPageBlocks("").find(({ kind }) => kind === "json")!.lines;
   const statements: Record<string, string>[] = JSON.parse(policy.replace("BUCKET/PREFIX", `${s3.bucket}/${PREFIX}`)).Statement;
   expect(statements.map(({ Effect, Action }) => `${Effect} ${Action}`)).toEqual(["Allow s3:GetObject"]);

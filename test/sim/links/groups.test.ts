@@ -239,7 +239,7 @@ test("a promotion moves groups with their last offsets, also share groups", () =
   expect(promote(true)).toMatchObject({ outcome: "done" });
   expect(["g", "queue", "idle"].map((groupId) => stateOf(west, groupId))).toEqual(["moved", "moved", "moved"]);
   expect([readOffset(west, "g")?.committedOffset, readStart("idle"), joinShare(west)]).toEqual([6n, 8n, NONE]);
-  // Way 15.
+  // A group that is still used at the source after the promotion is reported.
   west.run(POLL_MS);
   expect(west.readStatus(east).warnings).toContainEqual(expect.objectContaining({ code: "link-source-in-use", group: "g" }));
 });

@@ -1,5 +1,5 @@
 /**
- * The ways in which brokers on many machines could fail. Tests and planted bugs call them by their numbers, which count from 1.
+ * The ways in which brokers on many machines could fail. Each names the test that shows what prevents it.
  * A is the owner of a WAL, H the holder of its copy, and C a recovering broker. docs/decisions/0017 has the rules R1 to R7.
  */
 import type { Failure } from "../cluster-failures.ts";
@@ -9,7 +9,7 @@ export interface MachineFailure extends Failure {
   readonly test: readonly [path: string, name: string];
 }
 
-/** Up to this number they lose records or mislead clients. The later ones stop progress. */
+/** So many failures at the start of the list lose records or mislead clients. The later ones stop progress. */
 export const LAST_HARMFUL_WAY = 22;
 
 const SEAL = "test/unit/storage/wal/sides/bucket-seal.test.ts";

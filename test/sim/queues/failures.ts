@@ -1,4 +1,4 @@
-/** The ways in which share groups and streams groups could fail. Tests call them by their numbers, which count from 1. */
+/** The ways in which share groups and streams groups could fail. Each names the tests that show what prevents it. */
 import type { TestedFailure } from "../cluster-failures.ts";
 
 const LOCKS = "test/unit/share/locks.test.ts";
@@ -22,14 +22,14 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     failure: "Two members finish one record.",
     closedBy: "Only the lock's holder acknowledges. All ranges of a partition are checked before one changes.",
     bugs: ["share-holder-unchecked"],
-    tests: [[LOCKS, "only the holder acknowledges"]],
+    tests: [[LOCKS, "only the holder of a lock acknowledges"]],
   },
   {
     failure: "A write times out, is rolled back, and lands later.",
     closedBy: "Nothing is rolled back. The member gets an error, and the write is repeated.",
     bugs: [],
     tests: [
-      [LOCKS, "a write that fails"],
+      [LOCKS, "an acknowledgement whose write fails"],
       [SHARD, "a write that has timed out is not rolled back"],
     ],
   },
@@ -68,15 +68,15 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "A deadline belongs to one acquisition. Only the end of the present connection releases records.",
     bugs: ["share-renewal-ignored"],
     tests: [
-      [LOCKS, "a deadline belongs to one acquisition"],
-      [LOCKS, "epoch 0 keeps the locks"],
+      [LOCKS, "a lock's deadline belongs to one acquisition"],
+      [LOCKS, "a fetch with session epoch 0 keeps the locks"],
     ],
   },
   {
     failure: "Acquired offsets are missing from the answer.",
     closedBy: "Reading and acquiring are one step, and limits apply before it.",
     bugs: [],
-    tests: [[READING, "limits apply before acquiring"]],
+    tests: [[READING, "a fetch's limits apply before acquiring"]],
   },
   {
     failure: "An outage of the bucket uses up delivery counts.",
@@ -153,7 +153,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     bugs: [],
     tests: [
       [GROUPS, "altered offsets"],
-      [LOCKS, "after a reset the old window cannot write"],
+      [LOCKS, "after a reset of the offsets the old window cannot write"],
     ],
   },
   {
@@ -162,7 +162,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     bugs: [],
     tests: [
       ["test/unit/share/state/state-rewrite.test.ts", "the log has the whole state after every step of its rewrites"],
-      ["test/unit/share/state/lost-state.test.ts", "retention leaves the topic alone"],
+      ["test/unit/share/state/lost-state.test.ts", "retention leaves the topic of share state alone"],
     ],
   },
   {
@@ -171,7 +171,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     bugs: [],
     tests: [
       [SHARD, "the state of a deleted topic is removed"],
-      [GROUPS, "topics"],
+      [GROUPS, "changes of a share group's topics"],
       ["test/long/queues/queue-commands.test.ts", "a fork gets only the start offset"],
     ],
   },
@@ -189,8 +189,8 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "The window also limits redeliveries. Ranges are checked before they are expanded. An unused window is unloaded.",
     bugs: [],
     tests: [
-      [READING, "the window limits new records"],
-      [LOCKS, "an acknowledgement is checked before it is expanded"],
+      [READING, "share.partition.max.record.locks limits new records"],
+      [LOCKS, "is rejected before its range is expanded"],
       [LOCKS, "a window is unloaded"],
     ],
   },
@@ -199,7 +199,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     closedBy: "The state says archiving until the letter is durable. A load sends it again.",
     bugs: ["share-letter-forgotten-at-load"],
     tests: [
-      [LOCKS, "a dead letter is sent between the states 3 and 4"],
+      [LOCKS, "a dead letter is sent after its record is stored as archiving"],
       [LETTERS, "are sent only when they are durable"],
     ],
   },
@@ -225,7 +225,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     failure: "Dead letters bypass ACLs.",
     closedBy: "The target's prefix and consent are checked at every write.",
     bugs: [],
-    tests: [[LETTERS, "the topic's consent is checked at every write"]],
+    tests: [[LETTERS, "every write checks that the target topic accepts dead letters"]],
   },
   {
     failure: "Permissions and quotas are checked too late.",
@@ -233,7 +233,7 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     bugs: [],
     tests: [
       [READING, "a throttled fetch acquires nothing"],
-      [READING, "a right that is taken away during the wait"],
+      [READING, "a fetch that loses its READ permission while it waits"],
       [LOCKS, "a share session belongs to its principal"],
     ],
   },
@@ -271,6 +271,6 @@ export const QUEUE_FAILURES: readonly TestedFailure[] = [
     failure: "A load changes a streams group.",
     closedBy: "Streams records replace the classic group that replayed offsets have made. A tombstone removes only its own type.",
     bugs: [],
-    tests: [[STREAMS, "a load"]],
+    tests: [[STREAMS, "a coordinator's load"]],
   },
 ];

@@ -1,4 +1,4 @@
-/** The ways in which relays between zones could fail. Tests call them by their numbers, which count from 1. */
+/** The ways in which relays between zones could fail. Each names the tests that show what prevents it. */
 import type { TestedFailure } from "../cluster-failures.ts";
 
 const WRITES = "test/sim/zones/writes.test.ts";

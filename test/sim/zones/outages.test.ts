@@ -1,4 +1,4 @@
-/** Relays that must go on working: ways 10 to 14 of `failures.ts`. */
+/** Relays must go on working during outages. `failures.ts` lists what could go wrong. */
 import { expect, test } from "bun:test";
 import { listWholeFolder } from "../../../src/objectstore/object-store.ts";
 import { listParts, listValues, ScriptedZones } from "./scripted-zones.ts";

@@ -1,4 +1,4 @@
-/** Produce through a relay: ways 1 to 6 of `failures.ts`. Broker 1 owns partition 0, and broker 2 is its relay in zone b. */
+/** Produce through a relay. Broker 1 owns partition 0, and broker 2 is its relay in zone b. */
 import { expect, test } from "bun:test";
 import { initProducerId } from "../../support/raw-client.ts";
 import { beginTransaction } from "./scripted-transaction.ts";

@@ -106,7 +106,7 @@ test("the broker's size limit and the group's own settings apply", async () => {
   expect((await describe())?.groupState).toBe("Empty");
 });
 
-test("below share.version 1 no API is served, and no group is written", async () => {
+test("below share.version 1 no API of share groups is served, and no group is written", async () => {
   const { h, beat, alter, remove, offsets, describe } = await start();
   h.metadata.features.delete("share.version");
   const answers = [await beat(), await alter("t", 0n, 0), await remove("t"), await offsets(), await describe()];
@@ -147,7 +147,7 @@ test("offsets are altered, described with their lag and deleted, partition by pa
   expect(await partitions()).toEqual([]);
 });
 
-test("the real state ignores a deletion that names older state", async () => {
+test("the share coordinator ignores a deletion that names older state", async () => {
   const { h, topicId, alter, remove, offsets } = await start();
   const key = { groupId: "g", topicId, partition: 0 };
   await alter("t", 4n, 0);

@@ -141,14 +141,14 @@ describe.skipIf(!hasAddon)(`start${needsAddon}`, () => {
     expect(ended.stdout).toContain("broker.stopped");
   }, 1_200_000);
 
-  test("U1: variables of other programs and a file from Kafka 3 start a broker, with one line for each", async () => {
+  test("variables of other programs and a file from Kafka 3 start a broker, with one line for each (case U1)", async () => {
     writeFileSync(
       join(folder, "kafka3.properties"),
       "\ufeffbroker.id=7\r\nzookeeper.connect=localhost:2181\r\nconfluent.support.metrics.enable=true\r\n",
     );
     const environment = { KAFKA_BOOTSTRAP_SERVERS: "localhost:9092", KAFKA_UI_PORT: "tcp://10.0.0.1:80" };
     const { exitCode, stdout, stderr } = await (await startBroker(["kafka3.properties", "--memory", ...quiet], environment)).end();
-    expect([exitCode, stderr]).toEqual([0, ""]);
+    expect({ exitCode, stderr }).toEqual({ exitCode: 0, stderr: "" });
     expect(stdout).toContain(" nodeId=7 ");
     const warnings = stdout.split("\n").filter((line) => line.includes(" config.warning "));
     expect(warnings.map((line) => /key=(.*)$/.exec(line)?.[1])).toEqual([

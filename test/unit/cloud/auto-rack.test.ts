@@ -60,7 +60,7 @@ test("the brokers of one machine inherit the zone from one request", async () =>
   expect(service.requests).toHaveLength(1);
 });
 
-test("a throttled request is repeated", async () => {
+test("a throttled request for the machine's zone is repeated", async () => {
   service.intercept = (_, answer) => (service.requests.length < 3 ? new Response("", { status: 429 }) : answer());
   expect(await findWithoutPauses("azure")).toEqual({ rack: "westeurope-2" });
 });

@@ -34,7 +34,11 @@ test.each([
 });
 
 test("the metadata log names a bucket that an earlier release cannot open only from format 15 on", () => {
-  for (const store of NEW_BUCKETS) expect([allowsBucket(BEFORE, store), allowsBucket(SINCE, store)]).toEqual([false, true]);
+  for (const store of NEW_BUCKETS)
+    expect({ beforeFormat: allowsBucket(BEFORE, store), sinceFormat: allowsBucket(SINCE, store) }).toEqual({
+      beforeFormat: false,
+      sinceFormat: true,
+    });
   for (const store of ["", "s3://fast/weir?region=r&endpoint=http://host&pathStyle=true"]) expect(allowsBucket(BEFORE, store)).toBe(true);
 });
 

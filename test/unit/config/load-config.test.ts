@@ -154,7 +154,7 @@ describe("sources", () => {
   });
 });
 
-describe("U1: variables of other programs never stop a start", () => {
+describe("variables of other programs never stop a start (case U1)", () => {
   test("applications' settings and mistyped names are one warning, which says what was meant", () => {
     const environment = { KAFKA_BOOTSTRAP_SERVERS: "localhost:9092", KAFKA_BROKERS: "a:1", WEIR_TOKEN: "x", KAFKA_NUM_PARTITON: "3" };
     const { config, warnings } = load({ environment });

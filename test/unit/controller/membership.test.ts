@@ -324,7 +324,7 @@ describe("brokers that write one slot each, in turn", () => {
 });
 
 describe("a cluster of three", () => {
-  test("M8: has one image by hash, whoever wrote the snapshots that a new reader begins with", async () => {
+  test("has one image by hash, whoever wrote the snapshots that a new reader begins with (case M8)", async () => {
     const bucket = new Bucket();
     const options = { snapshotEverySlots: 3 };
     const brokers = [await bucket.start(1, options), await bucket.start(2, options)];
@@ -343,14 +343,14 @@ describe("a cluster of three", () => {
       const { log } = await bucket.openLog(giver.image.clusterId);
       for (const broker of brokers) {
         await bucket.drive(broker.reach(log.image.slot));
-        expect([broker.image.slot, broker.image.hashText]).toEqual([log.image.slot, log.image.hashText]);
+        expect({ slot: broker.image.slot, hash: broker.image.hashText }).toEqual({ slot: log.image.slot, hash: log.image.hashText });
       }
       snapshotsRead.add(log.snapshots.newestSlot);
     }
     expect(snapshotsRead.size).toBeGreaterThan(5);
   });
 
-  test("M14: writes no large slot when a broker with 10,000 partitions gets another WAL, or gives them away", async () => {
+  test("writes no large slot when a broker with 10,000 partitions gets another WAL, or gives them away (case M14)", async () => {
     const bucket = new Bucket();
     const [first, second] = await bucket.startAll(1, 2, 3);
     const topicId = await bucket.drive(createTopic(first!, "wide", 30_000));
@@ -364,7 +364,7 @@ describe("a cluster of three", () => {
     expect(await bucket.findLargestSlot(again.image.clusterId)).toBeLessThan(LARGE_SLOT_BYTES);
   }, 300_000);
 
-  test("M16: creates and deletes 10,000 topics by requests to each broker", async () => {
+  test("creates and deletes 10,000 topics by requests to each broker (case M16)", async () => {
     const bucket = new Bucket();
     const brokers = await bucket.startAll(1, 2, 3);
     const topicsOf = (nodeId: number) =>

@@ -175,26 +175,29 @@ describe("what the log says", () => {
 });
 
 describe("the hold of a table", () => {
-  test.each([{ "retention.ms": "1000" }, { "retention.bytes": "0" }])("with %p, only whole ranges below its limit go", async (configs) => {
-    const { retention, startOf, hold } = setUp(configs, [1, 2, 3], []);
-    const asked: unknown[] = [];
-    hold.covers = () => true;
-    for (const [limit, start] of [
-      [9, 0],
-      [25, 20],
-      [99, 30],
-      [99, 30],
-    ] as const) {
-      hold.findLimit = async (_, ...question) => {
-        asked.push(question);
-        return limit;
-      };
-      await retention.run();
-      expect(startOf(0)).toBe(start);
-    }
-    expect(asked).toEqual(Array(3).fill([0, "retention", 30]));
-    retention.close();
-  });
+  test.each([{ "retention.ms": "1000" }, { "retention.bytes": "0" }])(
+    "with %p, retention deletes only whole ranges below the table's limit",
+    async (configs) => {
+      const { retention, startOf, hold } = setUp(configs, [1, 2, 3], []);
+      const asked: unknown[] = [];
+      hold.covers = () => true;
+      for (const [limit, start] of [
+        [9, 0],
+        [25, 20],
+        [99, 30],
+        [99, 30],
+      ] as const) {
+        hold.findLimit = async (_, ...question) => {
+          asked.push(question);
+          return limit;
+        };
+        await retention.run();
+        expect(startOf(0)).toBe(start);
+      }
+      expect(asked).toEqual(Array(3).fill([0, "retention", 30]));
+      retention.close();
+    },
+  );
 
   test("a table that is turned on during a pass keeps everything", async () => {
     const { retention, metadata, startOf, hold } = setUp({ "retention.ms": "1000" }, [1], [1]);

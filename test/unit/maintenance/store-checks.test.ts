@@ -34,7 +34,10 @@ test("a store that has had versions from the start is probed each minute, and a 
   expect(checks.distrust).toBeUndefined();
   world.store = "overwrites";
   await pass(20);
-  expect([world.probedMs, checks.distrust?.code]).toEqual([[60_000, 120_000], "store-no-conditional-writes"]);
+  expect({ probedMs: world.probedMs, distrust: checks.distrust?.code }).toEqual({
+    probedMs: [60_000, 120_000],
+    distrust: "store-no-conditional-writes",
+  });
 });
 
 test("the first version id makes the probe due, each time that versioning is switched on", async () => {
@@ -45,10 +48,13 @@ test("the first version id makes the probe due, each time that versioning is swi
   }
   Object.assign(world, { versioned: 1, store: "overwrites" });
   await pass(2);
-  expect([world.probedMs, checks.distrust?.code]).toEqual([[2_000, 22_000], "store-no-conditional-writes"]);
+  expect({ probedMs: world.probedMs, distrust: checks.distrust?.code }).toEqual({
+    probedMs: [2_000, 22_000],
+    distrust: "store-no-conditional-writes",
+  });
 });
 
-test("that probe stays due until the store answers it", async () => {
+test("the probe that a version id has made due stays due until the store answers it", async () => {
   const { world, pass } = setUp();
   Object.assign(world, { versioned: 1, store: "away" });
   await pass(14);

@@ -36,14 +36,14 @@ const CASES: readonly [string, string, Create][] = [
   ],
 ];
 
-test.each(CASES)("a store that %s: %s, and nothing is left", async (_, expected, create) => {
+test.each(CASES)("racing creates at a store that %s end with %s, and leave no object behind", async (_, expected, create) => {
   const store = new MemoryStore(new ManualClock());
   store.createOnce = (key, bytes) => create(store, key, bytes);
   const outcome = await raceCreates(store, new SeededRandom(1)).then(
     () => "passed",
     ({ code }) => code,
   );
-  expect([outcome, (await store.list("")).objects]).toEqual([expected, []]);
+  expect({ outcome, objects: (await store.list("")).objects }).toEqual({ outcome: expected, objects: [] });
 });
 
 test.each([

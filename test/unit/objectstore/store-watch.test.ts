@@ -99,7 +99,7 @@ describe("the watch", () => {
     await expect(world.store.get("a")).rejects.toMatchObject({ code: "store-unavailable", remedy: "Trust it." });
   });
 
-  test("U3: deletions that fail, however many, are no outage and do not end one", async () => {
+  test("deletions that fail, however many, are no outage and do not end one (case U3)", async () => {
     const world = newWorld();
     const inner = new MemoryStore(world.clock);
     let code: StoreTroubleCode = "store-unavailable";
@@ -119,7 +119,7 @@ describe("the watch", () => {
         await world.clock.advance(10_000);
       }
     }
-    expect([store.outage, world.logger.names()]).toEqual([undefined, []]);
+    expect({ outage: store.outage, events: world.logger.names() }).toEqual({ outage: undefined, events: [] });
     for (let failures = 0; failures < 5; failures++) await fail(store.get("a"));
     await fail(store.delete(["a", "b"]));
     expect(store.outage?.code).toBe("store-timeout");

@@ -9,7 +9,7 @@ import { ManualClock } from "../support/manual-clock.ts";
 import { onBug } from "../support/on-bug.ts";
 import { RecordingLogger } from "../support/recording-telemetry.ts";
 
-test("a copy with a table keeps what the table lacks, although the source has deleted it", async () => {
+test("a link's copy of a topic with a table keeps what the table lacks, although the source has deleted it", async () => {
   const [clock, metadata] = [new ManualClock(), new FakeMetadata()];
   const tasks = new PeriodicTasks({ clock, onBug });
   const upkeep = new CopyUpkeep({ metadata, clock, storage: { tryReserve: () => undefined }, logger: new RecordingLogger() }, tasks);

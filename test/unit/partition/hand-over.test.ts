@@ -149,7 +149,7 @@ describe("a hand-over", () => {
     expect(await write(cluster, b, topicId, 0, 1)).toBe(1);
   });
 
-  test("U7: that was sent and not answered yet: readers are told nothing either, because the new owner may have changed it", async () => {
+  test("that was sent and not answered yet: readers are told nothing either, because the new owner may have changed it (case U7)", async () => {
     const { cluster, a, topicId, ids } = await startTwo(1);
     await write(cluster, a, topicId, 0, 0);
     const log = await cluster.drive(a.open(topicId, 0));
@@ -171,7 +171,7 @@ describe("a hand-over", () => {
     await cluster.drive(sent.promise);
     expect(await cluster.drive(a.partitions.open(topicId, 0))).toBe("not-owner");
     expect(readBeforeSending).toBe(log);
-    expect([a.partitions.find(topicId, 0), log.isServing]).toEqual([undefined, false]);
+    expect({ found: a.partitions.find(topicId, 0), isServing: log.isServing }).toEqual({ found: undefined, isServing: false });
     answer.resolve();
     // Nobody could take it.
     expect((await cluster.drive(moving)).kept).toEqual(ids);

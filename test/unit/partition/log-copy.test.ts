@@ -175,7 +175,11 @@ test.each([1, 2, 3])("the next owner completes a failover of which %d of 4 batch
   const log = await cluster.drive(next.open(topicId, 0));
   await cluster.drive(next.storage.whenDurable());
   const end = 9 + SKIPPED_OFFSETS + 2;
-  expect([log.logEndOffset, log.lastStableOffset, log.listAborted(0, end).map(({ producerId }) => producerId)]).toEqual([end, end, [7, 8]]);
+  expect({
+    logEndOffset: log.logEndOffset,
+    lastStableOffset: log.lastStableOffset,
+    abortedProducers: log.listAborted(0, end).map(({ producerId }) => producerId),
+  }).toEqual({ logEndOffset: end, lastStableOffset: end, abortedProducers: [7, 8] });
 });
 
 test.each([

@@ -38,7 +38,7 @@ async function handOver({ cluster, topicId }: Stage, from: MovingBroker, to: Mov
   await cluster.drive(to.metadata.reach(from.metadata.image.slot));
 }
 
-test("M4: what a producer has sent is known to each next owner: a repeated batch gets its offset, a gap is refused", async () => {
+test("what a producer has sent is known to each next owner: a repeated batch gets its offset, a gap is refused (case M4)", async () => {
   const stage = await start();
   let [owner, next] = [stage.one, stage.two];
   for (let first = 0; first < 25; first += 5) {
@@ -50,7 +50,7 @@ test("M4: what a producer has sent is known to each next owner: a repeated batch
   }
 });
 
-test("M4: a transaction that was open when its partition moved holds readers back, and is ended at the new owner", async () => {
+test("a transaction that was open when its partition moved holds readers back, and is ended at the new owner (case M4)", async () => {
   const stage = await start();
   const { cluster, one, two, topicId } = stage;
   const log = await cluster.drive(one.open(topicId, 0));
@@ -59,7 +59,10 @@ test("M4: a transaction that was open when its partition moved holds readers bac
   await cluster.drive(one.storage.whenDurable());
   await handOver(stage, one, two);
   const moved = await cluster.drive(two.open(topicId, 0));
-  expect([moved.highWatermark, moved.lastStableOffset]).toEqual([1, 0]);
+  expect({ highWatermark: moved.highWatermark, lastStableOffset: moved.lastStableOffset }).toEqual({
+    highWatermark: 1,
+    lastStableOffset: 0,
+  });
   const reservation = two.storage.tryReserve(96, 1);
   if (reservation === undefined) throw new Error("no room");
   const marker = { producerId: PRODUCER, producerEpoch: 1, coordinatorEpoch: 0, isCommit: false, transactionVersion: 2 } as const;
@@ -72,7 +75,7 @@ test("M4: a transaction that was open when its partition moved holds readers bac
   expect(back.listAborted(0, 2)).toMatchObject([{ producerId: PRODUCER, firstOffset: 0, lastOffset: 1 }]);
 });
 
-test("R6: whoever serves a partition during a takeover has all that was acknowledged, and can read it", async () => {
+test("whoever serves a partition during a takeover has all that was acknowledged, and can read it (case R6)", async () => {
   const stage = await start();
   const { cluster, one, two, topicId } = stage;
   for (let sequence = 0; sequence < 20; sequence++) await send(stage, one, sequence);
@@ -95,7 +98,7 @@ test("R6: whoever serves a partition during a takeover has all that was acknowle
   await cluster.drive(evacuation);
 });
 
-test("R3: an owner that was paused while its partition changed hands appends nothing when it wakes, and shows no other value", async () => {
+test("an owner that was paused while its partition changed hands appends nothing when it wakes, and shows no other value (case R3)", async () => {
   const stage = await start();
   const { cluster, one, two, topicId } = stage;
   await send(stage, one, 0);

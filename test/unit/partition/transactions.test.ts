@@ -32,12 +32,12 @@ function saveCheckpoint(api: ApiHarness, log: PartitionLog): void {
 }
 
 describe("the last stable offset", () => {
-  test("R4: never passes an open transaction; read_committed sees what lies below the earliest, with the aborted ones", async () => {
+  test("never passes an open transaction; read_committed sees what lies below the earliest, with the aborted ones (case R4)", async () => {
     const { api, log } = await harness();
     await produce(api, { producerId: -1, sequence: -1, isTransactional: false });
     await produce(api, { producerId: 7, sequence: 0, records: 2 });
     await produce(api, { producerId: 8, sequence: 0 });
-    expect([log.lastStableOffset, log.highWatermark]).toEqual([1, 4]);
+    expect({ lastStableOffset: log.lastStableOffset, highWatermark: log.highWatermark }).toEqual({ lastStableOffset: 1, highWatermark: 4 });
     expect(await fetchCommitted(api, 0)).toMatchObject({ highWatermark: 4, lastStableOffset: 1, nextOffset: 1, aborted: [] });
     expect(endTransaction(api, log, { producerId: 8, producerEpoch: 1, isCommit: false })).toBe("appended at 4");
     expect(log.lastStableOffset).toBe(1);
@@ -65,7 +65,7 @@ describe("the last stable offset", () => {
     expect([uploadTo(3), uploadTo(4), uploadTo(5)]).toEqual([1, 2, 5]);
   });
 
-  test("R4: an abort races with a read_committed fetch: as long as the marker is not durable nothing of it is seen", async () => {
+  test("an abort races with a read_committed fetch: as long as the marker is not durable nothing of it is seen (case R4)", async () => {
     const { api, log } = await harness();
     await produce(api, { producerId: 7, sequence: 0 });
     api.storage.isDurableAtOnce = false;
@@ -91,7 +91,7 @@ describe("the last stable offset", () => {
     expect((await waiting).nextOffset).toBe(7);
   });
 
-  test("R4: read while the log start moves past it: the aborted transactions below are forgotten, so nothing of them is answered", async () => {
+  test("read while the log start moves past it: the aborted transactions below are forgotten, so nothing of them is answered (case R4)", async () => {
     const { api, log, topicId } = await harness();
     await produce(api, { producerId: 7, sequence: 0, records: 3 });
     endTransaction(api, log, { producerId: 7, producerEpoch: 1, isCommit: false });
@@ -108,7 +108,7 @@ describe("the last stable offset", () => {
     expect(await fetchCommitted(api, 4)).toMatchObject({ errorCode: 0, nextOffset: 5, aborted: [] });
   });
 
-  test("R4: read while log compaction purges an aborted transaction: its records are not answered without it", async () => {
+  test("read while log compaction purges an aborted transaction: its records are not answered without it (case R4)", async () => {
     const { api, log, topicId } = await harness();
     await produce(api, { producerId: 7, sequence: 0, records: 3 });
     endTransaction(api, log, { producerId: 7, producerEpoch: 1, isCommit: false });
@@ -164,7 +164,7 @@ describe("markers", () => {
     expect(endTransaction(api, log, { producerId: 7, producerEpoch: 4, isCommit: true, transactionVersion: 1 })).toBe("appended at 3");
   });
 
-  test("K1: a delayed marker of an ended transaction ends no later one: with an epoch per transaction it is stale", async () => {
+  test("a delayed marker of an ended transaction ends no later one: with an epoch per transaction it is stale (case K1)", async () => {
     const { api, log } = await harness();
     await produce(api, { producerId: 7, sequence: 0 });
     const first = { producerId: 7, producerEpoch: 1, isCommit: true };
@@ -208,7 +208,7 @@ describe("markers", () => {
     expect([log.lastStableOffset, log.listAborted(0, 100)]).toEqual([0, []]);
   });
 
-  test("R5: a sequence used again after an abort is a new record with a new offset", async () => {
+  test("a sequence used again after an abort is a new record with a new offset (case R5)", async () => {
     const { api, log } = await harness();
     expect((await produce(api, { producerId: 7, sequence: 0 })).baseOffset).toBe(0n);
     endTransaction(api, log, { producerId: 7, producerEpoch: 1, isCommit: false });
@@ -235,7 +235,7 @@ describe("markers", () => {
 });
 
 describe("transactions over a restart", () => {
-  test("R6: nothing is fetched or produced before the tail has been read: an aborted transaction in it is never taken for a committed one", async () => {
+  test("nothing is fetched or produced before the tail has been read: an aborted transaction in it is never taken for a committed one (case R6)", async () => {
     const { api, log, topicId } = await harness();
     await produce(api, { producerId: 7, sequence: 0 });
     endTransaction(api, log, { producerId: 7, producerEpoch: 1, isCommit: false });
@@ -265,7 +265,7 @@ describe("transactions over a restart", () => {
     expect(await open(again, topicId)).toBeInstanceOf(PartitionLog);
   });
 
-  test("R3, M4: who was replaced appends nothing more, also what already waited for room; the next owner goes on with all producers", async () => {
+  test("a replaced owner appends nothing more, not even batches that waited for room, and the next owner goes on with all producers (cases R3, M4)", async () => {
     const { api, log, topicId } = await harness();
     await produce(api, { producerId: 7, sequence: 0, isTransactional: false });
     await produce(api, { producerId: 8, sequence: 0 });
@@ -279,7 +279,11 @@ describe("transactions over a restart", () => {
     const next = new ApiHarness({}, api.storage, api.metadata, new ScriptedGate());
     api.metadata.setPartition(topicId, 0, { ownerNodeId: 1, leaderEpoch: 2 });
     const moved = await open(next, topicId);
-    expect([moved.leaderEpoch, moved.logEndOffset, moved.lastStableOffset]).toEqual([2, 2, 1]);
+    expect({ leaderEpoch: moved.leaderEpoch, logEndOffset: moved.logEndOffset, lastStableOffset: moved.lastStableOffset }).toEqual({
+      leaderEpoch: 2,
+      logEndOffset: 2,
+      lastStableOffset: 1,
+    });
     expect((await produce(next, { producerId: 7, sequence: 0, isTransactional: false })).baseOffset).toBe(0n);
     expect((await produce(next, { producerId: 7, sequence: 1, isTransactional: false })).baseOffset).toBe(2n);
     expect((await produce(next, { producerId: 8, sequence: 1 })).errorCode).toBe(0);
@@ -292,7 +296,7 @@ describe("transactions over a restart", () => {
   });
 
   for (const withCheckpoint of [false, true]) {
-    test(`R4, R5: open and aborted ones are there again, ${withCheckpoint ? "from a checkpoint and the batches above" : "from the batches alone"}`, async () => {
+    test(`open and aborted ones are there again, ${withCheckpoint ? "from a checkpoint and the batches above" : "from the batches alone"} (cases R4, R5)`, async () => {
       const { api, log, topicId } = await harness();
       await produce(api, { producerId: 8, sequence: 0, records: 2 });
       endTransaction(api, log, { producerId: 8, producerEpoch: 1, isCommit: false, coordinatorEpoch: 3 });
@@ -301,7 +305,10 @@ describe("transactions over a restart", () => {
       await produce(api, { producerId: 9, sequence: 0 });
       endTransaction(api, log, { producerId: 9, producerEpoch: 1, isCommit: false });
       const again = await restart(api, topicId);
-      expect([again.log.lastStableOffset, again.log.highWatermark]).toEqual([3, 6]);
+      expect({ lastStableOffset: again.log.lastStableOffset, highWatermark: again.log.highWatermark }).toEqual({
+        lastStableOffset: 3,
+        highWatermark: 6,
+      });
       expect((await produce(again.api, { producerId: 7, sequence: 1 })).errorCode).toBe(0);
       expect((again.api.services.gate as ScriptedGate).questions).toEqual([]);
       expect(endTransaction(again.api, again.log, { producerId: 8, producerEpoch: 2, isCommit: true, coordinatorEpoch: 2 })).toBe(

@@ -103,7 +103,7 @@ test.each(Object.keys(ALL_ROUTES))("%s answers a member as if nobody else had su
     // The ids of new schemas are the one thing that depends on others.
     for (const { ask } of [alone, shared])
       answers.push((await ask("shop.boss", `${method} ${target}`, body)).text.replace(method === "POST" ? /"id":\d+/ : /^$/, ""));
-    expect([target, answers[1]]).toEqual([target, answers[0]]);
+    expect({ target, answer: answers[1] }).toEqual({ target, answer: answers[0] });
   }
   expect(await readOutside()).toEqual(before);
 });

@@ -54,7 +54,7 @@ class Serving {
   }
 }
 
-describe("U7: after a standstill", () => {
+describe("after a standstill (case U7)", () => {
   const standstills: Readonly<Record<string, (serving: Serving) => unknown>> = {
     "a stopped process, which reads its sockets first": ({ clock }) => clock.standStill(5_000),
     "a stopped process, whose timers run first": async ({ clock }) => {

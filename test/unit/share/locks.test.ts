@@ -32,9 +32,9 @@ test("an acknowledgement is answered when it is durable, and until then its reco
   world.api.storage.isDurableAtOnce = false;
   const answer = a.beginAck([0, 1, ACCEPT, RELEASE]);
   await world.advance(1_000);
-  expect([Bun.peek.status(answer), await b.take()]).toEqual(["pending", []]);
+  expect({ answer: Bun.peek.status(answer), acquired: await b.take() }).toEqual({ answer: "pending", acquired: [] });
   world.api.storage.release();
-  expect([await world.run(answer), await b.take()]).toEqual([0, ["1-1x2"]]);
+  expect({ ackError: await world.run(answer), acquired: await b.take() }).toEqual({ ackError: 0, acquired: ["1-1x2"] });
 });
 
 test("the window after a dropped one reads the state only after that one's last write", async () => {
@@ -46,29 +46,39 @@ test("the window after a dropped one reads the state only after that one's last 
   const fetched = b.beginFetch();
   await world.advance(0);
   delay.resolve();
-  expect([await world.run(answer), (await world.run(fetched)).acquired]).toEqual([0, ["1-1x1"]]);
+  expect({ ackError: await world.run(answer), acquired: (await world.run(fetched)).acquired }).toEqual({
+    ackError: 0,
+    acquired: ["1-1x1"],
+  });
 });
 
-test("only the holder acknowledges, all ranges or none, and offsets below the start have no effect", async () => {
+test("only the holder of a lock acknowledges, for all ranges or none, and offsets below the start have no effect", async () => {
   const { world, a, b } = await start(4);
-  expect([await b.ack([0, 0, ACCEPT]), await a.ack([2, 2, ACCEPT])]).toEqual([INVALID_RECORD_STATE, 0]);
+  expect({ otherMemberError: await b.ack([0, 0, ACCEPT]), holderError: await a.ack([2, 2, ACCEPT]) }).toEqual({
+    otherMemberError: INVALID_RECORD_STATE,
+    holderError: 0,
+  });
   expect(await a.ack([0, 0, REJECT], [2, 3, ACCEPT])).toBe(INVALID_RECORD_STATE);
   expect(await a.ack([0, 1, REJECT], [1, 1, ACCEPT])).toBe(INVALID_RECORD_STATE);
-  expect([await a.ack([0, 1, ACCEPT]), await b.ack([0, 2, RELEASE]), await b.take()]).toEqual([0, 0, []]);
+  expect({ holderError: await a.ack([0, 1, ACCEPT]), belowStartError: await b.ack([0, 2, RELEASE]), acquired: await b.take() }).toEqual({
+    holderError: 0,
+    belowStartError: 0,
+    acquired: [],
+  });
   expect(world.scrape("weir_share_deliveries_total")).toMatchObject({ accepted: 3, rejected: 0, released: 0 });
 });
 
 test.each(["not-now", "lost"] as const)(
-  "a write that fails (%s) is answered with an error, repeated, and never rolled back",
+  "an acknowledgement whose write fails (%s) is answered with an error, repeated, and never rolled back",
   async (fault) => {
     const { world, a, b } = await start(2);
     world.writeFault = fault;
     const answer = a.beginAck([0, 1, ACCEPT]);
     await world.advance(2 * LOCK_MS);
-    expect([await answer, await b.take()]).toEqual([ErrorCodes.COORDINATOR_NOT_AVAILABLE, []]);
+    expect({ ackError: await answer, acquired: await b.take() }).toEqual({ ackError: ErrorCodes.COORDINATOR_NOT_AVAILABLE, acquired: [] });
     world.writeFault = undefined;
     await world.advance(1_000);
-    expect([await world.readStart(), await b.take()]).toEqual([2, []]);
+    expect({ startOffset: await world.readStart(), acquired: await b.take() }).toEqual({ startOffset: 2, acquired: [] });
   },
 );
 
@@ -78,10 +88,16 @@ test("a frozen partition takes acknowledgements and acquires nothing, and waitin
   const waiting = b.beginFetch({ maxWaitMs: 10_000 });
   expect(await a.ack([0, 0, RELEASE])).toBe(0);
   world.api.partitions.markHandedOver(frozen);
-  expect([await a.ack([1, 1, ACCEPT]), Bun.peek.status(waiting)]).toEqual([0, "pending"]);
+  expect({ ackError: await a.ack([1, 1, ACCEPT]), waitingFetch: Bun.peek.status(waiting) }).toEqual({
+    ackError: 0,
+    waitingFetch: "pending",
+  });
   world.api.metadata.setPartition(world.topicId, 0, { ownerNodeId: 2, leaderEpoch: 7 });
   const { error, response } = await world.run(waiting);
-  expect([error, response.responses[0]?.partitions[0]?.currentLeader]).toEqual([NOT_LEADER_OR_FOLLOWER, { leaderId: 2, leaderEpoch: 7 }]);
+  expect({ error, currentLeader: response.responses[0]?.partitions[0]?.currentLeader }).toEqual({
+    error: NOT_LEADER_OR_FOLLOWER,
+    currentLeader: { leaderId: 2, leaderEpoch: 7 },
+  });
   expect(await a.ack([0, 0, ACCEPT])).toBe(NOT_LEADER_OR_FOLLOWER);
 });
 
@@ -116,7 +132,11 @@ test("a release, an expired lock and a closed session store the count, and the l
   a.connection.abort();
   await world.advance(0);
   await world.reopen();
-  expect([await b.take(), await b.take({}, [[0, 0, RELEASE]]), await world.readStart()]).toEqual([["0-0x4"], [], 1]);
+  expect({ acquired: await b.take(), afterRelease: await b.take({}, [[0, 0, RELEASE]]), startOffset: await world.readStart() }).toEqual({
+    acquired: ["0-0x4"],
+    afterRelease: [],
+    startOffset: 1,
+  });
   expect(world.scrape("weir_share_unprocessed_records_total")).toEqual({ delivery_limit: 1, retention: 0 });
 });
 
@@ -132,23 +152,26 @@ test("a poison record does not take its neighbours to the limit", async () => {
   expect(world.scrape("weir_share_deliveries_total").accepted).toBe(7);
 });
 
-test("a deadline belongs to one acquisition, and a renewal replaces it", async () => {
+test("a lock's deadline belongs to one acquisition, and a renewal replaces it", async () => {
   const { world, a, b } = await start(3);
   await world.advance(LOCK_MS - 1_000);
-  expect([await a.ack([0, 0, RELEASE], [1, 1, RENEW]), await a.take()]).toEqual([0, ["0-0x2"]]);
+  expect({ ackError: await a.ack([0, 0, RELEASE], [1, 1, RENEW]), acquired: await a.take() }).toEqual({ ackError: 0, acquired: ["0-0x2"] });
   await world.advance(1_000);
   expect(await b.take()).toEqual(["2-2x2"]);
   await world.advance(LOCK_MS - 1_000);
   expect(await b.take()).toEqual(["0-0x3", "1-1x2"]);
 });
 
-test("epoch 0 keeps the locks, and only the end of the present connection releases them", async () => {
+test("a fetch with session epoch 0 keeps the locks, and only the end of the present connection releases them", async () => {
   const { world, a, b } = await start(1);
   const old = a.connection;
   const waiting = a.beginFetch({ maxWaitMs: 10_000 });
   await world.advance(0);
   Object.assign(a, { epoch: 0, connection: new AbortController() });
-  expect([await a.take(), (await world.run(waiting)).acquired]).toEqual([[], []]);
+  expect({ byNewFetch: await a.take(), byWaitingFetch: (await world.run(waiting)).acquired }).toEqual({
+    byNewFetch: [],
+    byWaitingFetch: [],
+  });
   old.abort();
   await world.advance(0);
   expect(await b.take()).toEqual([]);
@@ -157,13 +180,17 @@ test("epoch 0 keeps the locks, and only the end of the present connection releas
   expect(await b.take()).toEqual(["0-0x2"]);
 });
 
-test("after a reset the old window cannot write, and the next one has the new start", async () => {
+test("after a reset of the offsets the old window cannot write, and the next one has the new start", async () => {
   const { world, a } = await start(4);
   await world.run(world.api.services.shareState.initialize(world.key(), 2, 1));
-  expect([await a.ack([0, 3, ACCEPT]), await world.readStart(), await a.take()]).toEqual([NOT_LEADER_OR_FOLLOWER, 1, ["1-3x1"]]);
+  expect({ ackError: await a.ack([0, 3, ACCEPT]), startOffset: await world.readStart(), acquired: await a.take() }).toEqual({
+    ackError: NOT_LEADER_OR_FOLLOWER,
+    startOffset: 1,
+    acquired: ["1-3x1"],
+  });
 });
 
-test("an acknowledgement is checked before it is expanded", async () => {
+test("an acknowledgement with a huge range or an unknown type is rejected before its range is expanded", async () => {
   const { a } = await start(2);
   expect([await a.ack([0, 2 ** 62, ACCEPT]), await a.ack([0, 2 ** 62, ACCEPT, ACCEPT]), await a.ack([0, 0, 5])]).toEqual(
     Array(3).fill(INVALID_REQUEST),
@@ -177,16 +204,19 @@ test("a window is unloaded when its last session has gone and its writes are don
   a.connection.abort();
   b.connection.abort();
   await world.advance(1_000);
-  expect([shares.sessions.size, shares.find(world.key()) !== undefined]).toEqual([0, true]);
+  expect({ sessions: shares.sessions.size, isLoaded: shares.find(world.key()) !== undefined }).toEqual({ sessions: 0, isLoaded: true });
   world.writeFault = undefined;
   await world.advance(1_000);
-  expect([shares.find(world.key()), world.log.waiters.size]).toEqual([undefined, 0]);
+  expect({ window: shares.find(world.key()), waiters: world.log.waiters.size }).toEqual({ window: undefined, waiters: 0 });
   await world.produce(3);
   expect(world.scrape("weir_share_oldest_unfinished_seconds")).toContainKey("0");
-  expect([world.scrape("weir_share_lag"), await world.member("c").take()]).toEqual([{ 0: 5 }, ["0-1x2", "2-4x1"]]);
+  expect({ lag: world.scrape("weir_share_lag"), acquired: await world.member("c").take() }).toEqual({
+    lag: { 0: 5 },
+    acquired: ["0-1x2", "2-4x1"],
+  });
 });
 
-test("a dead letter is sent between the states 3 and 4, and again after a move", async () => {
+test("a dead letter is sent after its record is stored as archiving and before it is archived, and again after a move", async () => {
   const sent: string[] = [];
   const answers: ((result: "sent") => void)[] = [];
   const deadLetters: DeadLetterPort = {
@@ -203,10 +233,17 @@ test("a dead letter is sent between the states 3 and 4, and again after a move",
   expect(sent).toEqual([]);
   world.api.storage.isDurableAtOnce = true;
   world.api.storage.release();
-  expect([await world.run(answer), await a.take(), await a.take({}, [[2, 2, RELEASE]])]).toEqual([0, ["2-2x2"], []]);
-  expect([sent.splice(0), await world.readStart()]).toEqual([["0 rejected", "2 delivery-limit"], 0]);
+  expect({ ackError: await world.run(answer), acquired: await a.take(), afterRelease: await a.take({}, [[2, 2, RELEASE]]) }).toEqual({
+    ackError: 0,
+    acquired: ["2-2x2"],
+    afterRelease: [],
+  });
+  expect({ sent: sent.splice(0), startOffset: await world.readStart() }).toEqual({
+    sent: ["0 rejected", "2 delivery-limit"],
+    startOffset: 0,
+  });
   await world.reopen();
-  expect([await a.take(), sent]).toEqual([[], ["0 unknown", "2 unknown"]]);
+  expect({ acquired: await a.take(), sent }).toEqual({ acquired: [], sent: ["0 unknown", "2 unknown"] });
   for (const resolve of answers) resolve("sent");
   await world.advance(0);
   expect(await world.readStart()).toBe(3);
@@ -232,7 +269,10 @@ test("a fetch for a group that does not exist makes no series, which would displ
 test("a share session belongs to its principal", async () => {
   const { world, a } = await start(1);
   const stranger = Object.assign(world.member("a"), { principal: "User:other" });
-  expect([(await stranger.fetch()).error, await stranger.ack([0, 0, REJECT])]).toEqual([SHARE_SESSION_NOT_FOUND, SHARE_SESSION_NOT_FOUND]);
+  expect({ fetchError: (await stranger.fetch()).error, ackError: await stranger.ack([0, 0, REJECT]) }).toEqual({
+    fetchError: SHARE_SESSION_NOT_FOUND,
+    ackError: SHARE_SESSION_NOT_FOUND,
+  });
   expect(await a.ack([0, 0, ACCEPT])).toBe(0);
 });
 

@@ -27,7 +27,7 @@ function place(world: QueueWorld, where: (typeof PLACES)[number]): void {
   world.stream.coldBelow = where === "ring" ? 0 : world.stream.nextOffset;
 }
 
-test.each([...PLACES])("limits apply before acquiring, and every batch that was touched is sent (%s)", async (where) => {
+test.each([...PLACES])("a fetch's limits apply before acquiring, and every batch that was touched is sent (%s)", async (where) => {
   const { world, a, b } = await start([3, 3, 3, 3, 3]);
   place(world, where);
   expect(await a.fetch({ maxBytes: 1 })).toMatchObject({ acquired: ["0-2x1"], batches: [0] });
@@ -58,9 +58,12 @@ test("a released batch that compaction has removed is finished, and an empty rea
   await a.ack([0, 3, RELEASE]);
   place(world, "bucket");
   const [, second] = world.stream.batches.splice(0);
-  expect([(await a.fetch()).error, await world.readStart()]).toEqual([ErrorCodes.KAFKA_STORAGE_ERROR, 0]);
+  expect({ error: (await a.fetch()).error, startOffset: await world.readStart() }).toEqual({
+    error: ErrorCodes.KAFKA_STORAGE_ERROR,
+    startOffset: 0,
+  });
   world.stream.batches.push(second!);
-  expect([await a.take(), await world.readStart()]).toEqual([["2-3x2"], 2]);
+  expect({ acquired: await a.take(), startOffset: await world.readStart() }).toEqual({ acquired: ["2-3x2"], startOffset: 2 });
 });
 
 test("offsets that the stored state lacks are delivered by the next owner", async () => {
@@ -91,14 +94,14 @@ test.each([...PLACES])("read_committed stops at the last stable offset, and arch
   const end = (producerId: number, isCommit: boolean) => endTransaction(world.api, world.log, { producerId, producerEpoch: 1, isCommit });
   await produce(world.api, { producerId: 7, sequence: 0, records: 2 });
   await produce(world.api, { producerId: 8, sequence: 0 });
-  expect([await a.take(), await a.take({}, [[0, 0, ACCEPT]])]).toEqual([["0-0x1"], []]);
+  expect({ acquired: await a.take(), afterAccept: await a.take({}, [[0, 0, ACCEPT]]) }).toEqual({ acquired: ["0-0x1"], afterAccept: [] });
   const waiting = a.beginFetch(WAIT);
   await world.advance(0);
   end(8, true);
   end(7, false);
   place(world, where);
   expect(await world.run(waiting)).toMatchObject({ acquired: ["3-3x1"], batches: [3] });
-  expect([await a.ack([3, 3, ACCEPT]), await world.readStart()]).toEqual([0, 6]);
+  expect({ ackError: await a.ack([3, 3, ACCEPT]), startOffset: await world.readStart() }).toEqual({ ackError: 0, startOffset: 6 });
 });
 
 test("read_uncommitted delivers open and aborted transactions, but no marker", async () => {
@@ -130,7 +133,11 @@ test("retention raises the start, a late acknowledgement changes nothing, and th
   const { world, a, b } = await start([2, 3]);
   await a.take({ maxRecords: 1 });
   world.api.metadata.setPartition(world.topicId, 0, { logStartOffset: 3 });
-  expect([await a.ack([0, 1, RELEASE]), await b.take(), await world.readStart()]).toEqual([0, ["3-4x1"], 3]);
+  expect({ ackError: await a.ack([0, 1, RELEASE]), acquired: await b.take(), startOffset: await world.readStart() }).toEqual({
+    ackError: 0,
+    acquired: ["3-4x1"],
+    startOffset: 3,
+  });
   expect(world.scrape("weir_share_unprocessed_records_total").retention).toBe(3);
 });
 
@@ -170,18 +177,21 @@ test("a member that fetches ahead of its acknowledgements does not hold up a ful
   await world.advance(199);
   expect(Bun.peek.status(again)).toBe("pending");
   await world.advance(1);
-  expect([(await world.run(again)).acquired, await a.ack([0, 99, ACCEPT]), (await world.run(other)).acquired]).toEqual([
-    [],
-    0,
-    ["100-100x1"],
-  ]);
+  expect({
+    acquiredAhead: (await world.run(again)).acquired,
+    ackError: await a.ack([0, 99, ACCEPT]),
+    acquiredByOther: (await world.run(other)).acquired,
+  }).toEqual({ acquiredAhead: [], ackError: 0, acquiredByOther: ["100-100x1"] });
 });
 
 test("many waiting members cause one read of the bucket", async () => {
   const { world } = await start([1, 1, 1, 1]);
   place(world, "bucket");
   const answers = await world.run(Promise.all(["a", "b", "c", "d"].map((id) => world.member(id).beginFetch({ maxRecords: 1 }))));
-  expect([answers.flatMap(({ acquired }) => acquired), world.stream.slices.length]).toEqual([["0-0x1", "1-1x1", "2-2x1", "3-3x1"], 1]);
+  expect({ acquired: answers.flatMap(({ acquired }) => acquired), reads: world.stream.slices.length }).toEqual({
+    acquired: ["0-0x1", "1-1x1", "2-2x1", "3-3x1"],
+    reads: 1,
+  });
 });
 
 test("a session's partitions take turns", async () => {
@@ -189,7 +199,10 @@ test("a session's partitions take turns", async () => {
   const member = world.member("a", [0, 1]);
   await member.take();
   for (const partition of [0, 0, 1, 1]) await world.produce(1, partition);
-  expect([await member.take({ maxRecords: 1 }), await member.take({ maxRecords: 1 })]).toEqual([["1:0-0x1"], ["0-0x1"]]);
+  expect({ firstFetch: await member.take({ maxRecords: 1 }), nextFetch: await member.take({ maxRecords: 1 }) }).toEqual({
+    firstFetch: ["1:0-0x1"],
+    nextFetch: ["0-0x1"],
+  });
 });
 
 test("a fetch waits for its minimum of bytes without holding records, and at the end takes what there is", async () => {
@@ -215,7 +228,7 @@ test("the end is stored as the start before the first fetch is answered, so a mo
   expect((await world.run(first)).error).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
   world.writeFault = undefined;
   await world.advance(1_000);
-  expect([await a.take(), await world.readStart()]).toEqual([[], 2]);
+  expect({ acquired: await a.take(), startOffset: await world.readStart() }).toEqual({ acquired: [], startOffset: 2 });
   await world.produce(1);
   await world.reopen();
   expect(await a.take()).toEqual(["2-2x1"]);
@@ -234,16 +247,20 @@ test.each([
   expect(await a.take()).toEqual(acquired);
 });
 
-test("the window limits new records, also after a redelivery", async () => {
+test("share.partition.max.record.locks limits new records, also after a redelivery", async () => {
   const { a, b } = await start([60, 60, 60], { group: { "share.partition.max.record.locks": "100" } });
-  expect([await a.take(RECORD_LIMIT), await b.take(), await a.take({}, [[99, 99, RELEASE]])]).toEqual([["0-99x1"], [], ["99-99x2"]]);
+  expect({
+    acquired: await a.take(RECORD_LIMIT),
+    acquiredByOther: await b.take(),
+    afterRelease: await a.take({}, [[99, 99, RELEASE]]),
+  }).toEqual({ acquired: ["0-99x1"], acquiredByOther: [], afterRelease: ["99-99x2"] });
   expect(await a.take({}, [[0, 0, ACCEPT]])).toEqual(["100-119x1"]);
 });
 
 test("a session cannot collect partitions that do not exist", async () => {
   const { world } = await start([]);
   const { error } = await world.member("a", [...Array(1_002).keys()]).fetch();
-  expect([error, world.api.services.shares.sessions.size]).toEqual([ErrorCodes.INVALID_REQUEST, 0]);
+  expect({ error, sessions: world.api.services.shares.sessions.size }).toEqual({ error: ErrorCodes.INVALID_REQUEST, sessions: 0 });
 });
 
 test("a throttled fetch acquires nothing, but applies its acknowledgements and advances its epoch", async () => {
@@ -253,12 +270,17 @@ test("a throttled fetch acquires nothing, but applies its acknowledgements and a
   const waiting = b.beginFetch({ ...WAIT, minBytes: 100_000 });
   expect(await a.take()).toEqual(["0-499x1"]);
   const { acquired, response } = await a.fetch({}, [[0, 498, ACCEPT]]);
-  expect([acquired, response.throttleTimeMs > 0, await a.ack([499, 499, ACCEPT]), await world.readStart()]).toEqual([[], true, 0, 500]);
+  expect({
+    acquired,
+    isThrottled: response.throttleTimeMs > 0,
+    ackError: await a.ack([499, 499, ACCEPT]),
+    startOffset: await world.readStart(),
+  }).toEqual({ acquired: [], isThrottled: true, ackError: 0, startOffset: 500 });
   await world.advance(WAIT.maxWaitMs);
   expect((await world.run(waiting)).acquired).toEqual([]);
 });
 
-test("a right that is taken away during the wait is missed before anything is acquired", async () => {
+test("a fetch that loses its READ permission while it waits is rejected, and acquires nothing", async () => {
   const { world, a } = await start([]);
   let mayRead = true;
   const isAllowed = (_who: unknown, operation: number, _type: number, name: string) =>

@@ -1,4 +1,4 @@
-/** The window against a plain array of offsets, over random histories with lost writes, retention and new owners (ways 1 to 3, 7, 10, 12, 13, 16). */
+/** The window against a plain array of offsets, over random histories with lost writes, retention and new owners. */
 import { expect, test } from "bun:test";
 import { DeliveryState, type StateChange } from "../../../src/coordinator/share-state-port.ts";
 import { acquire } from "../../../src/share/acquisition.ts";

@@ -51,7 +51,7 @@ interface FakePartition {
   checkpoint: { objectKey: string; endOffset: number } | undefined;
 }
 
-/** The metadata log's stand-in: answers range by range as DESIGN section 3 (9) says, and asserts what it may rely on. */
+/** The metadata log's stand-in. It answers for each range of a commit separately, and asserts what the real log may rely on. */
 export class FakeMetadata implements ObjectCommitPort, ObjectReplacementPort, CommittedRangesPort {
   readonly readPage = NO_PAGES.readPage;
   readonly getCachedPage = NO_PAGES.getCachedPage;

@@ -40,7 +40,7 @@ async function endOverWire(h: ApiHarness, who: ProducerIdentity, committed: bool
   return (await h.callOverWire(endTxnApi, version, request)).errorCode;
 }
 
-describe("R8: the reply to EndTxn is lost", () => {
+describe("the reply to EndTxn is lost (case R8)", () => {
   test("at every durable step of the commit OffsetFetch with require_stable waits or shows the new offset, never the old one", async () => {
     for (let steps = 0; steps < 6; steps++) {
       const h = start();
@@ -67,7 +67,7 @@ describe("R8: the reply to EndTxn is lost", () => {
       await rounds(8);
       const [errorCode, offset] = await fetched;
       if (errorCode === 0) expect(offset).toBe(43);
-      else expect([errorCode, offset]).toEqual([ErrorCodes.UNSTABLE_OFFSET_COMMIT, -1]);
+      else expect({ errorCode, offset }).toEqual({ errorCode: ErrorCodes.UNSTABLE_OFFSET_COMMIT, offset: -1 });
       expect(await end(h, who, true)).toEqual({ ...who, producerEpoch: who.producerEpoch + 1 });
       expect(await fetchOffset(h, true)).toEqual([0, 43]);
     }
@@ -89,7 +89,7 @@ describe("R8: the reply to EndTxn is lost", () => {
   });
 });
 
-describe("K1: an EndTxn that was delayed", () => {
+describe("an EndTxn that was delayed (case K1)", () => {
   test("version 2: is of another epoch than the next transaction, and ends nothing of it", async () => {
     const h = start();
     const { who } = await begin(h);
@@ -99,7 +99,7 @@ describe("K1: an EndTxn that was delayed", () => {
     await join(h, next, 43n);
     for (const committed of [true, false]) expect(await endOverWire(h, who, committed, 5)).toBe(ErrorCodes.PRODUCER_FENCED);
     for (const committed of [true, false]) expect(await endOverWire(h, who, committed, 4)).toBe(ErrorCodes.PRODUCER_FENCED);
-    expect([await describeState(h), await offsetOf(h, true)]).toEqual(["Ongoing", "unstable"]);
+    expect({ state: await describeState(h), offset: await offsetOf(h, true) }).toEqual({ state: "Ongoing", offset: "unstable" });
     expect(await end(h, next, false)).toMatchObject({ producerEpoch: next.producerEpoch + 1 });
     await rounds(6);
     expect(await offsetOf(h, true)).toBe(42n);
@@ -113,11 +113,11 @@ describe("K1: an EndTxn that was delayed", () => {
     await join(h, who, 43n);
     expect(await endOverWire(h, who, true, 4)).toBe(0);
     await rounds(6);
-    expect([await describeState(h), await offsetOf(h, true)]).toEqual(["CompleteCommit", 43n]);
+    expect({ state: await describeState(h), offset: await offsetOf(h, true) }).toEqual({ state: "CompleteCommit", offset: 43n });
   });
 });
 
-describe("M18: the coordinator's load", () => {
+describe("the coordinator's load (case M18)", () => {
   test("goes to the log end as it was at open: a short read is tried again, and no transactional id looks unknown meanwhile", async () => {
     const before = start();
     const { who } = await begin(before);
@@ -146,7 +146,7 @@ describe("M18: the coordinator's load", () => {
   });
 });
 
-test('B2: offsets of a transaction that is not decided are "don\'t know", not 0', async () => {
+test("an offset of an undecided transaction is fetched as -1, not as 0 (case B2)", async () => {
   const h = start();
   const { who } = await begin(h);
   expect(await fetchOffset(h, true)).toEqual([ErrorCodes.UNSTABLE_OFFSET_COMMIT, -1]);
@@ -156,7 +156,7 @@ test('B2: offsets of a transaction that is not decided are "don\'t know", not 0'
   expect(await fetchOffset(h, true)).toEqual([0, -1]);
 });
 
-test("R1: a batch of a transaction, sent again after a kill between WAL write and answer, has one offset, once, and the transaction goes on", async () => {
+test("a batch of a transaction, sent again after a kill between WAL write and answer, has one offset, once, and the transaction goes on (case R1)", async () => {
   const before = start();
   topicIdOf(before);
   const who = await init(before);
@@ -174,7 +174,7 @@ test("R1: a batch of a transaction, sent again after a kill between WAL write an
   expect(await fetchCommitted(h, 0)).toMatchObject({ highWatermark: 4, lastStableOffset: 4, aborted: [] });
 });
 
-test("R7: whatever the coordinator says, a produce is never answered UNKNOWN_SERVER_ERROR, and what is refused is not in the log", async () => {
+test("whatever the coordinator says, a produce is never answered UNKNOWN_SERVER_ERROR, and what is refused is not in the log (case R7)", async () => {
   const codes = Object.values(ErrorCodes).filter((code) => code !== ErrorCodes.NONE);
   for (const apiVersion of [9, 11, 12]) {
     for (const code of codes) {
@@ -190,7 +190,7 @@ test("R7: whatever the coordinator says, a produce is never answered UNKNOWN_SER
   }
 });
 
-test("B1: after a store that refused every append has room again, all that waited is answered, and the id goes on", async () => {
+test("after a store that refused every append has room again, all that waited is answered, and the id goes on (case B1)", async () => {
   const h = start();
   const { who } = await begin(h);
   h.storage.hasRoom = false;

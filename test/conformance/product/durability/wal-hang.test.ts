@@ -1,5 +1,5 @@
 /**
- * U5: a WAL volume that hangs without an error, as EBS volumes do under Amazon Linux's NVMe time-out. Whoever looks
+ * Case U5: a WAL volume that hangs without an error, as EBS volumes do under Amazon Linux's NVMe time-out. Whoever looks
  * at the broker is told: by its log, /readyz and a metric. The disk is a real one to the kernel, and its reads and
  * writes cannot be interrupted.
  */

@@ -51,7 +51,7 @@ test("every request that sets a table's setting needs READ on the topic", async 
   for (const attempt of attempts) expect(await attempt()).toMatchObject(DONE);
 });
 
-test("a topic that the broker creates in nobody's name has no table", () => {
+test("a topic that the broker creates without a principal has no table", () => {
   const wanted = { name: "t", partitionCount: 1, replicationFactor: 1, assignments: [], configs: toList(APPEND) };
   expect(planTopic(new GuardedApi().services, wanted)).toMatchObject({ code: TOPIC_AUTHORIZATION_FAILED });
 });
@@ -70,7 +70,7 @@ test("a fork inherits no setting of the table, and its answer says so", async ()
   expect(await fork("with", APPEND)).toEqual([undefined, { "retention.ms": "60000", ...APPEND }]);
 });
 
-test("the name of another topic's table is refused at once", async () => {
+test("creating or altering a topic is refused if its table would take the name of another topic's table", async () => {
   const api = new GuardedApi(SECURED);
   api.metadata.addTopic("Shop-orders", 1, APPEND);
   const { topicId } = api.metadata.addTopic("paused", 1, { "weir.table": "off", "weir.table.name": "kept" });
@@ -87,7 +87,10 @@ test("the name of another topic's table is refused at once", async () => {
   for (const validateOnly of [true, false]) {
     const answer = await api.callOverWire(createTopicsApi, 7, newCreateTopicsRequest({ topics, validateOnly }));
     const codes = Object.fromEntries(answer.topics.map(({ name, errorCode }) => [name, errorCode]));
-    expect([codes, api.metadata.image.getTopic("twin") === undefined]).toEqual([{ twin: NONE, TWIN: INVALID_CONFIG }, validateOnly]);
+    expect({ codes, isTwinMissing: api.metadata.image.getTopic("twin") === undefined }).toEqual({
+      codes: { twin: NONE, TWIN: INVALID_CONFIG },
+      isTwinMissing: validateOnly,
+    });
   }
 
   await api.addAcls(topicAcl("eve", Operation.ALL, "shop.orders"));

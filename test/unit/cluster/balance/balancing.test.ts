@@ -46,7 +46,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])("from 1 to 4 brokers under skewed load, even
   expect(cluster.moved).toHaveLength(moves);
 });
 
-test("4: a newcomer is left alone while it recovers, and is then filled by thirds", async () => {
+test("a newcomer is left alone while it recovers, and is then filled by thirds", async () => {
   const cluster = await startEven();
   cluster.join(1);
   cluster.get(4).isRecovering = true;
@@ -97,7 +97,7 @@ test("a giver above 80 % waits for 10 s only", async () => {
   expect(await cluster.passUntil(() => cluster.moved.length > 0, 25)).toBeGreaterThanOrEqual(10);
 });
 
-test("1, 2: no broker gives the same load twice, and no partition returns", async () => {
+test("no broker gives the same load twice, and no partition returns", async () => {
   const cluster = await startEven();
   cluster.getWork = shifted;
   let lowest = Number.POSITIVE_INFINITY;
@@ -109,7 +109,7 @@ test("1, 2: no broker gives the same load twice, and no partition returns", asyn
   expect(new Set(cluster.moved.map(({ partition }) => partition)).size).toBe(cluster.moved.length);
 });
 
-test("3, 5: a broker without reports attracts nothing, and does not stop the others", async () => {
+test("a broker without reports attracts nothing, and does not stop the others", async () => {
   const cluster = await startEven();
   cluster.get(3).isSilent = true;
   cluster.getWork = shifted;
@@ -140,7 +140,7 @@ test("the next oldest broker plans when the planner falls silent", async () => {
   expect(await cluster.get(2).read("weir_balance_planner")).toBe(1);
 });
 
-test("6: a hot partition stays, the others leave its broker, and the explanation names it", async () => {
+test("a hot partition stays, the others leave its broker, and the explanation names it", async () => {
   const cluster = await startEven();
   cluster.getWork = withNoise((_topic, partition) => (partition === 3 ? 150 : 2) * MB, 1);
   await cluster.pass(3_600);
@@ -154,7 +154,7 @@ test("6: a hot partition stays, the others leave its broker, and the explanation
 });
 
 test.each([1, 5, 15])(
-  "7: hourly bursts of %d minutes cause fewer than 100 moves in four hours",
+  "hourly bursts of %d minutes cause fewer than 100 moves in four hours",
   async (minutes) => {
     const cluster = await startEven();
     cluster.getWork = withNoise(
@@ -193,7 +193,7 @@ test("among takers that are equally low, the giver's zone wins", async () => {
   expect(cluster.moved[0]?.to).toBe(3);
 });
 
-test("12: pinned partitions and topics stay, until the pin ends", async () => {
+test("pinned partitions and topics stay, until the pin ends", async () => {
   const cluster = await startEven({ topics: { a: spread(30, 3), b: spread(30, 3) }, topicConfigs: { b: { "weir.balance": "False" } } });
   cluster.note(...Array.from({ length: 30 }, (_, partition) => PINS.record(["a", partition], cluster.clock.wallMs() + 600_000)));
   cluster.getWork = shifted;
@@ -204,7 +204,7 @@ test("12: pinned partitions and topics stay, until the pin ends", async () => {
   expect(new Set(cluster.moved.map(({ topicId }) => topicId))).toEqual(new Set(["a"]));
 });
 
-test("12: a broker that is kept empty is not filled until its mark ends", async () => {
+test("a broker that is kept empty is not filled until its mark ends", async () => {
   const cluster = await startEven();
   cluster.join(1);
   cluster.mark(4, "operator", cluster.clock.wallMs() + 600_000);
@@ -263,7 +263,7 @@ test.each<[string, (cluster: ModelCluster) => void]>([
   ],
   ["uploads fail", (cluster) => void Object.assign(cluster.get(2), { commitMs: 80, isWalFull: true, isUploadFailing: true })],
   ["two of three wait for room", (cluster) => void [1, 2].map((nodeId) => Object.assign(cluster.get(nodeId), { isWalFull: true }))],
-])("8: nothing is marked, lowered or moved while %s", async (_what, disturb) => {
+])("nothing is marked, lowered or moved while %s", async (_what, disturb) => {
   const cluster = await startEven();
   disturb(cluster);
   await cluster.pass(600);
@@ -271,14 +271,14 @@ test.each<[string, (cluster: ModelCluster) => void]>([
   expect((await cluster.explain()).brokers.filter(({ marks, isSaturated }) => marks.length > 0 || isSaturated)).toEqual([]);
 });
 
-test("8: nobody is marked if over a third are slow", async () => {
+test("no broker is marked slow if over a third of them are slow", async () => {
   const cluster = await startEven({ brokers: 5, topics: { a: spread(60, 5) } });
   for (const nodeId of [2, 3]) cluster.get(nodeId).commitMs = 80;
   await cluster.pass(600);
   expect(cluster.moved).toEqual([]);
 });
 
-test("9: one broker is marked slow in 10 minutes, and only among three of its kind", async () => {
+test("at most one broker is marked slow in 10 minutes, and only among three of its kind", async () => {
   const listSlow = async (cluster: ModelCluster) =>
     (await cluster.explain()).brokers.filter(({ marks }) => marks.length > 0).map(({ id }) => id);
   const six = await startEven({ brokers: 6, topics: { a: spread(60, 6) } });
@@ -397,7 +397,7 @@ test("one full network sheds a part of its load, although the others state a far
   expect(cluster.listCounts()[1]).toBeWithin(14, 19);
 });
 
-test("10: the first 60 s of a broker do not count", async () => {
+test("the load of a broker's first 60 s does not count", async () => {
   const cluster = await startEven();
   cluster.join(1);
   Object.assign(cluster.get(4), { busyShare: 1, commitMs: 200 });

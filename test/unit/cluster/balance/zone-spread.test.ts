@@ -73,7 +73,7 @@ test("the only broker of a new zone is filled in steps, and stays below 70 %", a
   expect((await findHold(cluster, "zone-gap"))?.message).toStartWith("13 topics have");
 });
 
-test("13: busy rack-aware producers are not chased into other zones, and their zone asks for brokers and uses them", async () => {
+test("busy rack-aware producers are not chased into other zones, and their zone asks for brokers and uses them", async () => {
   const cluster = await start("abc", { t: spread(24, 3) });
   cluster.getLocalShare = () => 1;
   produceByRack(cluster, { a: 130, b: 10, c: 20 });

@@ -129,7 +129,7 @@ describe("the exact fence", () => {
     expect(sealed.state).toBe("open");
     world.device.completeAll();
     world.run(100);
-    expect([sealed.state, write.state, confirmed.state]).toEqual(["done", closed, closed]);
+    expect({ seal: sealed.state, write: write.state, confirm: confirmed.state }).toEqual({ seal: "done", write: closed, confirm: closed });
   });
 
   test("a restarted holder takes no write for an old copy, and does not begin it again", () => {

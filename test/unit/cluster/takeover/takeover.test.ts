@@ -218,12 +218,12 @@ test("a broker that is started again after a loss has time to connect", async ()
   expect(first.evacuated.length).toBe(1);
 });
 
-test("M15: a process that runs is left alone, whether its connection is lost or it is silent", async () => {
+test("a process that runs is left alone, whether its connection is lost or it is silent (case M15)", async () => {
   using watching = new Watching(1, [1, 2, 3]);
   watching.lose(2);
   watching.states.set(3, { ...WELL, silentMs: 4_000 });
   await watching.pass(5_000);
-  expect([watching.killed, watching.evacuated]).toEqual([[], []]);
+  expect({ killed: watching.killed, evacuated: watching.evacuated }).toEqual({ killed: [], evacuated: [] });
   expect(watching.logger.names()).toEqual(["peer.silent", "peer.silent"]);
 });
 
@@ -238,7 +238,7 @@ test("a process that is stopped is ended once it has not answered for a while", 
   expect([watching.killed, watching.evacuated.length]).toEqual([[2], 1]);
 });
 
-test("M15: a process that runs between its stops is left alone, also when its connection is lost", async () => {
+test("a process that runs between its stops is left alone, also when its connection is lost (case M15)", async () => {
   using watching = new Watching(1, [1, 2]);
   watching.condition = "stopped";
   watching.lose(2);
@@ -246,7 +246,7 @@ test("M15: a process that runs between its stops is left alone, also when its co
     watching.switchCount++;
     await watching.pass(1_400);
   }
-  expect([watching.killed, watching.evacuated]).toEqual([[], []]);
+  expect({ killed: watching.killed, evacuated: watching.evacuated }).toEqual({ killed: [], evacuated: [] });
   await watching.pass(750);
   expect(watching.killed).toEqual([2]);
 });

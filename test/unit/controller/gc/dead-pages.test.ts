@@ -19,7 +19,7 @@ async function deletePagedTopic(count: number, width: number, depth: number): Pr
 }
 
 describe("a page without references", () => {
-  test("D1: is paged in before it is deleted, so that its members go too, after one grace period", async () => {
+  test("is paged in before it is deleted, so that its members go too, after one grace period (rule D1)", async () => {
     await deletePagedTopic(27, 3, 3);
     const live = await world.fill("live", 4);
     await world.pageOut(live, 2);

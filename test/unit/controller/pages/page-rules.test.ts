@@ -62,7 +62,7 @@ describe("paging out", () => {
     expect([...cluster.image.garbage.keys()].sort()).toEqual([inner.key, outer.key]);
   });
 
-  test("P1: needs the entries that the image has now", () => {
+  test("needs the entries that the image has now (rule P1)", () => {
     const members = cluster.getRanges(topic);
     cluster.replace(cluster.makeKey(), topic, members.slice(1, 2));
     cluster.settle();
@@ -71,7 +71,7 @@ describe("paging out", () => {
     expectRefused(topic, members.slice(0, 1), "no longer has");
   });
 
-  test("P1: takes no replaced object that was deleted, is listed twice or has references", () => {
+  test("takes no replaced object that was deleted, is listed twice or has references (rule P1)", () => {
     cluster.replace(cluster.makeKey(), topic, cluster.getRanges(topic).slice(0, 3));
     const members = listGarbage();
     cluster.ask({ kind: "remove-objects", objectKeys: [members[0]!.object.key] });
@@ -81,7 +81,7 @@ describe("paging out", () => {
     cluster.reload();
   });
 
-  test("P2: takes no object that another log, a checkpoint or a fork with other ranges refers to", () => {
+  test("takes no object that another log, a checkpoint or a fork with other ranges refers to (rule P2)", () => {
     const other = cluster.create()!;
     cluster.commit(cluster.makeKey(), [topic, other]);
     cluster.commit(cluster.makeKey(), [topic], true);
@@ -93,14 +93,17 @@ describe("paging out", () => {
     expectRefused(topic, ranges.slice(0, 2), "other references");
   });
 
-  test("P2: gives the page to all forks with the same ranges, hidden ones too", () => {
+  test("gives the page to all forks with the same ranges, hidden ones too (rule P2)", () => {
     const forks = [fork(8), fork(8)];
     cluster.ask({ kind: "delete-topic", topicId: forks[1]!, hiddenAtMs: 1 });
     const { key } = pageOut();
-    expect([...forks.map(bordersOf), cluster.image.getObject(key)!.references]).toEqual(["0-8", "0-8", 3]);
+    expect({ borders: forks.map(bordersOf), references: cluster.image.getObject(key)!.references }).toEqual({
+      borders: ["0-8", "0-8"],
+      references: 3,
+    });
   });
 
-  test("P4: waits until the compaction of these offsets can no longer be undone", () => {
+  test("waits until the compaction of these offsets can no longer be undone (rule P4)", () => {
     cluster.replace(cluster.makeKey(), topic, cluster.getRanges(topic).slice(0, 2), true);
     cluster.settle();
     expectRefused(topic, cluster.getRanges(topic).slice(0, 2), "undone");
@@ -108,7 +111,7 @@ describe("paging out", () => {
     pageOut();
   });
 
-  test("P5: takes no object at or above the settled count, until its epoch has none", () => {
+  test("takes no object at or above the settled count, until its epoch has none (rule P5)", () => {
     const epoch = cluster.image.getBroker(1)!.brokerEpoch;
     cluster.commit(cluster.makeKey(), [topic]);
     cluster.replace(cluster.makeKey(), topic, cluster.getRanges(topic).slice(4));
@@ -129,7 +132,7 @@ describe("paging out", () => {
 });
 
 describe("paging in", () => {
-  test("I1: needs a page of the image and its own list, and happens once", () => {
+  test("needs a page of the image and its own list, and happens once (rule I1)", () => {
     const all = cluster.getRanges(topic);
     const { key, members } = pageOut(all.slice(0, 2));
     const refusedKey = cluster.makeKey();
@@ -140,7 +143,7 @@ describe("paging in", () => {
     expect(cluster.getRanges(topic)).toEqual(all);
   });
 
-  test("I2: replaces the range of every fork, hidden ones too, and is refused to the collector", () => {
+  test("replaces the range of every fork, hidden ones too, and is refused to the collector (rule I2)", () => {
     const { key, members } = pageOut();
     const forks = [fork(8), fork(8)];
     cluster.ask({ kind: "delete-topic", topicId: forks[1]!, hiddenAtMs: 1 });
@@ -149,12 +152,12 @@ describe("paging in", () => {
     for (const topicId of forks) expect(cluster.getRanges(topicId)).toEqual(members);
   });
 
-  test("I3: gives a fork the members up to its cut", () => {
+  test("gives a fork the members up to its cut (rule I3)", () => {
     const { key, members } = pageOut();
     const cut = fork(3);
     cluster.commit(cluster.makeKey(), [cut]);
     cluster.pageIn(key, cut, members);
-    expect([bordersOf(topic), bordersOf(cut)]).toEqual(["0-2 2-4 4-6 6-8", "0-2 2-3 3-5"]);
+    expect({ source: bordersOf(topic), fork: bordersOf(cut) }).toEqual({ source: "0-2 2-4 4-6 6-8", fork: "0-2 2-3 3-5" });
   });
 
   test("leaves no hole behind a range that is still in the log", () => {
@@ -207,7 +210,7 @@ describe("settled counts", () => {
     expect(getCounts(epoch)).toEqual({ "wal-1": 5 });
   });
 
-  test("D2: members of an ended epoch are no orphans", () => {
+  test("members of an ended epoch are no orphans (rule D2)", () => {
     const { members } = pageOut();
     const lost = cluster.makeKey();
     expect(isOrphan(lost, cluster.image)).toBe(false);
@@ -215,7 +218,7 @@ describe("settled counts", () => {
     expect([members[3]!.object.key, lost].map((key) => isOrphan(key, cluster.image))).toEqual([false, true]);
   });
 
-  test("D3: an epoch without a count has no orphans but its parcels, also under the note for every epoch", () => {
+  test("an epoch without a count has no orphans but its parcels, also under the note for every epoch (rule D3)", () => {
     const epoch = cluster.image.getBroker(1)!.brokerEpoch;
     const { members } = pageOut();
     cluster.register(1);

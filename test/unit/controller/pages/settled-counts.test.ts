@@ -128,7 +128,7 @@ test("a key that has met a full queue is written off, unless its job sends it ag
 });
 
 describe("the orphan sweep", () => {
-  test("D2: keeps the members of pages, deletes orphans from the count on, and skips the settled keys in its listing", async () => {
+  test("keeps the members of pages, deletes orphans from the count on, and skips the settled keys in its listing (rule D2)", async () => {
     world = await new PagedWorld().start();
     await world.pageOut(await world.fill("topic", 1_200), 100);
     await world.pass(MINUTE_MS);

@@ -108,7 +108,7 @@ async function beginTwo(h: ApiHarness, owner: Member): Promise<ProducerIdentity>
   return who;
 }
 
-describe("R8: the reply to EndTxn is lost", () => {
+describe("the reply to EndTxn is lost (case R8)", () => {
   test("at every durable step of the commit the next member waits or is told the new offset, never the old one", async () => {
     for (let steps = 0; steps < 6; steps++) {
       const { h, owner, next } = await makeGroup();
@@ -130,7 +130,7 @@ describe("R8: the reply to EndTxn is lost", () => {
       expect(await left).toBe(0);
       const [errorCode, offset] = await fetched;
       if (errorCode === 0) expect(offset).toBe(43);
-      else expect([errorCode, offset]).toEqual([ErrorCodes.UNSTABLE_OFFSET_COMMIT, -1]);
+      else expect({ errorCode, offset }).toEqual({ errorCode: ErrorCodes.UNSTABLE_OFFSET_COMMIT, offset: -1 });
       await h.clock.advance(1000);
       expect(await next.beat(h)).toBe(0);
       expect(next.owned).toEqual([{ topicId: topicIdOf(h), partitions: [0] }]);
@@ -154,7 +154,7 @@ describe("R8: the reply to EndTxn is lost", () => {
   });
 });
 
-describe("B1: a store that refuses every append for a while", () => {
+describe("a store that refuses every append for a while (case B1)", () => {
   test("joins, heartbeats, commits, fetches and leaves all end, and the members go on when it has room again", async () => {
     const { h, owner, next } = await makeGroup();
     h.storage.hasRoom = false;
@@ -185,7 +185,7 @@ describe("B1: a store that refuses every append for a while", () => {
   });
 });
 
-describe("B2: what is not known is not 0", () => {
+describe("what is not known is not 0 (case B2)", () => {
   test("never committed, deleted, undecided, or of a topic that is no more: -1", async () => {
     const { h, owner, next } = await makeGroup();
     expect(await owner.fetch(h, true)).toEqual([0, -1]);
@@ -212,7 +212,7 @@ describe("B2: what is not known is not 0", () => {
     const gone = topicIdOf(h);
     await h.metadata.deleteTopics([gone]);
     const [errorCode, offset] = await owner.fetch(h, true, gone);
-    expect([errorCode === 0, offset]).toEqual([false, -1]);
+    expect({ isAnswered: errorCode === 0, offset }).toEqual({ isAnswered: false, offset: -1 });
     expect(await owner.fetch(h, true, topicIdOf(h))).toEqual([0, -1]);
   });
 
@@ -228,7 +228,7 @@ describe("B2: what is not known is not 0", () => {
   });
 });
 
-describe("M18: the coordinator's load", () => {
+describe("the coordinator's load (case M18)", () => {
   test("goes to the log end as it was at open: nobody is told that group or member are unknown, and members keep what they have", async () => {
     const { h, owner, next } = await makeGroup();
     expect(await owner.commit(h, 5n)).toBe(0);
@@ -258,7 +258,7 @@ describe("M18: the coordinator's load", () => {
     await rounds(4);
     expect((await describeGroup())?.members.map(({ memberId }) => memberId).sort()).toEqual(["owner", "waiting"]);
     expect(await owner.beat(after)).toBe(0);
-    expect([owner.epoch, owner.owned]).toEqual([epoch, owned]);
+    expect({ epoch: owner.epoch, owned: owner.owned }).toEqual({ epoch, owned });
     expect(await owner.fetch(after, true)).toEqual([0, 5]);
   });
 });

@@ -62,14 +62,11 @@ describe("initialization and deletion that stop halfway or repeat", () => {
     expect(world.state.states.size).toBe(0);
     world.state.fate = ({ partition }) => (partition === 0 ? "done" : "refused");
     await world.pass(5_000);
-    expect([await world.beat("a"), world.index]).toEqual([[], ["+t:0,1"]]);
+    expect({ assigned: await world.beat("a"), index: world.index }).toEqual({ assigned: [], index: ["+t:0,1"] });
     expect(world.harness.log.logger.names()).toContain("group.share-state-waits");
     world.state.fate = () => "done";
     await world.pass(2_000);
-    expect([await world.beat("a"), world.starts()]).toEqual([
-      [0, 1],
-      [NO_START, NO_START],
-    ]);
+    expect({ assigned: await world.beat("a"), starts: world.starts() }).toEqual({ assigned: [0, 1], starts: [NO_START, NO_START] });
   });
 
   test("the next coordinator finishes an initialization without a heartbeat", async () => {
@@ -79,7 +76,7 @@ describe("initialization and deletion that stop halfway or repeat", () => {
     await world.crash();
     world.state.fate = () => "done";
     await world.pass(100);
-    expect([world.index, world.starts()]).toEqual([["t:0,1"], [NO_START, NO_START]]);
+    expect({ index: world.index, starts: world.starts() }).toEqual({ index: ["t:0,1"], starts: [NO_START, NO_START] });
   });
 
   test("an initialization that arrives late changes nothing, whatever the group's epoch was by then", async () => {
@@ -95,7 +92,7 @@ describe("initialization and deletion that stop halfway or repeat", () => {
     await world.pass(5_000);
     expect(world.state.late).not.toBeEmpty();
     for (const arrive of world.state.late) arrive();
-    expect([world.index, world.starts()]).toEqual([["t:0,1"], [7, 7]]);
+    expect({ index: world.index, starts: world.starts() }).toEqual({ index: ["t:0,1"], starts: [7, 7] });
   });
 
   test("the next coordinator finishes a deletion, and a member gets the topic only afterwards, with new state", async () => {
@@ -104,11 +101,19 @@ describe("initialization and deletion that stop halfway or repeat", () => {
     world.state.fate = ({ partition }) => (partition === 0 ? "done" : "refused");
     expect(await world.finish(world.groups.deleteOffsets("g", [world.topicId]))).toMatchObject({ error: "not-available" });
     await world.crash();
-    expect([await world.beat("a"), await world.beat("a"), world.index]).toEqual([[], [], ["-t"]]);
+    expect({ firstAssigned: await world.beat("a"), nextAssigned: await world.beat("a"), index: world.index }).toEqual({
+      firstAssigned: [],
+      nextAssigned: [],
+      index: ["-t"],
+    });
     world.state.fate = () => "done";
     await world.pass(4_000);
-    expect([world.index, world.starts()]).toEqual([[], [undefined, undefined]]);
-    expect([await world.beat("a"), await world.beat("a"), world.starts()]).toEqual([[], [0, 1], [NO_START, NO_START]]);
+    expect({ index: world.index, starts: world.starts() }).toEqual({ index: [], starts: [undefined, undefined] });
+    expect({ firstAssigned: await world.beat("a"), nextAssigned: await world.beat("a"), starts: world.starts() }).toEqual({
+      firstAssigned: [],
+      nextAssigned: [0, 1],
+      starts: [NO_START, NO_START],
+    });
   });
 
   test("a deletion that arrives late leaves the topic's new state alone", async () => {
@@ -159,7 +164,7 @@ describe("initialization and deletion that stop halfway or repeat", () => {
     await world.pass(100);
     world.harness.shard.close();
     world.state.fate = () => "done";
-    expect([await world.finish(deleting), world.starts()]).toEqual(["not-coordinator", [7, 7]]);
+    expect({ deletion: await world.finish(deleting), starts: world.starts() }).toEqual({ deletion: "not-coordinator", starts: [7, 7] });
   });
 });
 
@@ -176,10 +181,10 @@ describe("altered offsets", () => {
       expect(world.state.states.get(world.key(0))).toMatchObject({ startOffset, stateEpoch: epoch });
       expect(world.groups.getGroup("g")?.epoch).toBe(epoch);
     }
-    expect([world.starts(), world.around.shareOwners.dropped]).toEqual([
-      [1, 7],
-      [world.key(0), world.key(0)],
-    ]);
+    expect({ starts: world.starts(), dropped: world.around.shareOwners.dropped }).toEqual({
+      starts: [1, 7],
+      dropped: [world.key(0), world.key(0)],
+    });
   });
 
   test("need an empty group, and a member that joins meanwhile waits for them", async () => {
@@ -191,7 +196,7 @@ describe("altered offsets", () => {
     expect(world.groups.getGroup("g")?.size).toBe(0);
     world.state.fate = () => "done";
     await world.finish(joining);
-    expect([await altering, world.starts()]).toEqual([undefined, [3, 7]]);
+    expect({ alterError: await altering, starts: world.starts() }).toEqual({ alterError: undefined, starts: [3, 7] });
     expect(await world.alter(0)).toMatchObject({ error: "non-empty-group" });
   });
 
@@ -203,19 +208,22 @@ describe("altered offsets", () => {
     await world.crash();
     world.state.fate = () => "done";
     await world.pass(100);
-    expect([world.index, world.starts()]).toEqual([["t:0,1"], [3, 3]]);
+    expect({ index: world.index, starts: world.starts() }).toEqual({ index: ["t:0,1"], starts: [3, 3] });
   });
 
   test("replace state that a deleted group of the same name has left under a higher epoch", async () => {
     const world = await ShareWorld.start();
     await world.state.initialize({ groupId: "g", topicId: world.topicId, partition: 0 }, 40, 9);
-    expect([await world.finish(world.alter(3)), world.starts()]).toEqual([undefined, [3, undefined]]);
+    expect({ alterError: await world.finish(world.alter(3)), starts: world.starts() }).toEqual({
+      alterError: undefined,
+      starts: [3, undefined],
+    });
   });
 });
 
-describe("topics", () => {
+describe("changes of a share group's topics", () => {
   for (const when of ["while the group is served", "while nobody serves the group"]) {
-    test(`one that is deleted and created again ${when} inherits nothing`, async () => {
+    test(`a topic that is deleted and created again ${when} inherits nothing`, async () => {
       const world = await ShareWorld.start();
       await world.useAndLeave();
       if (when.includes("nobody")) world.harness.shard.close();
@@ -223,20 +231,24 @@ describe("topics", () => {
       world.topicId = world.around.metadata.addTopic("t", 1).topicId;
       if (when.includes("nobody")) await world.crash();
       expect(world.index).toEqual([]);
-      expect([await world.beat("a"), await world.beat("a"), world.starts(1)]).toEqual([[], [0], [NO_START]]);
+      expect({ firstAssigned: await world.beat("a"), nextAssigned: await world.beat("a"), starts: world.starts(1) }).toEqual({
+        firstAssigned: [],
+        nextAssigned: [0],
+        starts: [NO_START],
+      });
     });
   }
 
-  test("the partitions that one grows by start at 0", async () => {
+  test("partitions that are added to a subscribed topic start at offset 0", async () => {
     const world = await ShareWorld.start();
     await world.beat("a");
     await world.beat("a");
     await world.around.metadata.createPartitions([{ topicId: world.topicId, totalCount: 3 }]);
-    expect([await world.beat("a"), await world.beat("a"), world.starts(3)]).toEqual([
-      [0, 1],
-      [0, 1, 2],
-      [NO_START, NO_START, 0],
-    ]);
+    expect({ firstAssigned: await world.beat("a"), nextAssigned: await world.beat("a"), starts: world.starts(3) }).toEqual({
+      firstAssigned: [0, 1],
+      nextAssigned: [0, 1, 2],
+      starts: [NO_START, NO_START, 0],
+    });
   });
 });
 

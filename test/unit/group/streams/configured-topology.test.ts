@@ -1,4 +1,4 @@
-/** Way 33: the partitions of internal topics, and topologies that no topics could fit. */
+/** The partitions of internal topics, and topologies that no topics could fit. */
 import { describe, expect, test } from "bun:test";
 import { configureTopology } from "../../../../src/group/streams/configured-topology.ts";
 import { deriveRepartitionCounts, findTopologyError, type Topology } from "../../../../src/group/streams/topology.ts";
@@ -91,9 +91,9 @@ test("joined sources must have the same partitions", () => {
   expect(status).toBe("2 Following topics do not have the same number of partitions: [{a=1, b=2}]");
 });
 
-test("topics that make too many tasks make none", () => {
+test("a topology whose topics would make too many tasks gets no task", () => {
   const { status, tasks } = configure(topologyOf({ sourceTopics: ["a"] }, { sourceTopics: ["b"] }), { a: 25_000, b: 25_001 });
-  expect([status, tasks]).toEqual(["2 The topology has 50001 tasks. A streams group can have at most 50000.", []]);
+  expect({ status, tasks }).toEqual({ status: "2 The topology has 50001 tasks. A streams group can have at most 50000.", tasks: [] });
 });
 
 test.each<[string, Topology]>([

@@ -36,7 +36,12 @@ test("over random histories each task is active once, a process has it once, and
         const holders = (role: keyof Tasks) => members.filter(({ memberId }) => targets.get(memberId)![role].has(id));
         const processes = new Set([...holders("active"), ...holders("standby")].map(({ processId }) => processId));
         const wanted = isStateful ? standbys : 0;
-        expect([seed, holders("active").length, holders("standby").length, processes.size]).toEqual([seed, 1, wanted, 1 + wanted]);
+        expect({ seed, actives: holders("active").length, standbys: holders("standby").length, processes: processes.size }).toEqual({
+          seed,
+          actives: 1,
+          standbys: wanted,
+          processes: 1 + wanted,
+        });
       }
       const counts = [...targets.values()].map(({ active }) => active.size);
       expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
@@ -50,7 +55,7 @@ test("over random histories each task is active once, a process has it once, and
         (sum, { memberId, previous }) => sum + previous.active.intersection(targets.get(memberId)!.active).size,
         0,
       );
-      expect([seed, kept]).toEqual([seed, keepable]);
+      expect({ seed, kept }).toEqual({ seed, kept: keepable });
     }
   }
 });

@@ -26,10 +26,10 @@ describe("internal topics", () => {
   test("are created with their settings, and the next heartbeat has tasks and an empty list of statuses", async () => {
     const world = await StreamsWorld.start();
     const a = world.member("a", { topology: grouping() });
-    expect([detailOf(await a.beat()), a.active]).toEqual([`${MISSING} by-key, counts`, []]);
+    expect({ detail: detailOf(await a.beat()), active: a.active }).toEqual({ detail: `${MISSING} by-key, counts`, active: [] });
     const configs = new Map([["cleanup.policy", "compact"]]);
     expect(world.api.metadata.topics.get("counts")).toMatchObject({ partitionCount: 2, replicationFactor: 3, configs });
-    expect([(await a.beat()).status, a.active.length]).toEqual([[], 6]);
+    expect({ status: (await a.beat()).status, activeCount: a.active.length }).toEqual({ status: [], activeCount: 6 });
   });
 
   test("have one attempt at a time, and a pause after a failure", async () => {
@@ -44,7 +44,10 @@ describe("internal topics", () => {
     attempts[0]!.reject(new Error("no controller"));
     await clock.advance(0);
     await clock.advance(9_999);
-    expect([detailOf(await a.beat()), attempts.length]).toEqual([expect.stringContaining("; Creation failed: by-key ("), 1]);
+    expect({ detail: detailOf(await a.beat()), attempts: attempts.length }).toEqual({
+      detail: expect.stringContaining("; Creation failed: by-key ("),
+      attempts: 1,
+    });
     await clock.advance(1);
     await a.beat();
     expect(attempts).toHaveLength(2);

@@ -31,10 +31,10 @@ describe("an active task", () => {
     for (const thread of [a, b]) await thread.beat();
     await a.beat({ activeTasks: null, standbyTasks: null, warmupTasks: null });
     await b.beat();
-    expect([b.active, (await world.describe()).groupState]).toEqual([[], "Reconciling"]);
+    expect({ active: b.active, groupState: (await world.describe()).groupState }).toEqual({ active: [], groupState: "Reconciling" });
     a.release();
     for (const thread of [a, b]) await thread.beat();
-    expect([b.active, (await world.describe()).groupState]).toEqual([["0_2", "0_3"], "Stable"]);
+    expect({ active: b.active, groupState: (await world.describe()).groupState }).toEqual({ active: ["0_2", "0_3"], groupState: "Stable" });
   });
 
   test.each([false, true])("is taken from an owner that keeps it for its rebalance timeout (after a load: %p)", async (loads) => {
@@ -100,7 +100,7 @@ describe("a commit with an older member epoch", () => {
     expect(await commitBoth(world, "a", old, [3])).toEqual(STALE);
     for (const id of ["c", "d"]) await world.member(id).beat();
     await a.beat();
-    expect([a.told.active.length, a.epoch > old]).toEqual([1, true]);
+    expect({ activeCount: a.told.active.length, hasEpochRisen: a.epoch > old }).toEqual({ activeCount: 1, hasEpochRisen: true });
     expect(await commitBoth(world, "a", old, [0, 1])).toEqual([0, 0]);
   });
 });
@@ -145,10 +145,10 @@ describe("the topology", () => {
     await a.beat();
     const unknown = await a.beat({ standbyTasks: [{ subtopologyId: "9", partitions: [0] }] });
     const beyond = await a.beat({ warmupTasks: [{ subtopologyId: "0", partitions: [4] }] });
-    expect([unknown.errorMessage, beyond.errorMessage]).toEqual([
-      "Subtopology 9 does not exist in the topology.",
-      "Task 4 for subtopology 0 is invalid. Number of tasks for this subtopology: 4",
-    ]);
+    expect({ unknownSubtopology: unknown.errorMessage, unknownTask: beyond.errorMessage }).toEqual({
+      unknownSubtopology: "Subtopology 9 does not exist in the topology.",
+      unknownTask: "Task 4 for subtopology 0 is invalid. Number of tasks for this subtopology: 4",
+    });
   });
 
   test("loses its tasks when a source is deleted, and has them again when it is back", async () => {
@@ -157,7 +157,7 @@ describe("the topology", () => {
     const a = world.member("a");
     await a.beat();
     await metadata.deleteTopics([metadata.topics.get("t")!.topicId]);
-    expect([codesOf(await a.beat()), a.told.active]).toEqual([[1], []]);
+    expect({ codes: codesOf(await a.beat()), active: a.told.active }).toEqual({ codes: [1], active: [] });
     for (const statesFilter of [["not_ready"], ["NotReady"]]) {
       const { groups } = await world.api.callOverWire(listGroupsApi, 5, newListGroupsRequest({ statesFilter }));
       expect(groups).toEqual([{ groupId: "g", protocolType: "streams", groupState: "NotReady", groupType: "streams" }]);
@@ -168,7 +168,7 @@ describe("the topology", () => {
   });
 });
 
-describe("a load", () => {
+describe("a coordinator's load", () => {
   test("finds the streams group that replaced a classic one, with the offsets, and the other way round", async () => {
     const world = await StreamsWorld.start();
     const classic = await joinAndSync(world.api);

@@ -163,7 +163,11 @@ describe("no batch overtakes a failed one of its connection", () => {
     const broker = await ForwardingBroker.start();
     const [first, second] = [await broker.produce({ t: one }), await broker.produce({ t: two })];
     await broker.requests[0]!.answer({ errorCode: NOT_ENOUGH_REPLICAS });
-    expect([codeOf(first), codeOf(second), broker.requests.length]).toEqual([NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS, 1]);
+    expect({ first: codeOf(first), second: codeOf(second), requests: broker.requests.length }).toEqual({
+      first: NOT_ENOUGH_REPLICAS,
+      second: NOT_ENOUGH_REPLICAS,
+      requests: 1,
+    });
     expect(broker.connectionEnds).toContain(0);
   });
 
@@ -176,7 +180,7 @@ describe("no batch overtakes a failed one of its connection", () => {
     expect(broker.connectionEnds).toEqual([]);
     broker.isFollowing = true;
     expect(codeOf(await broker.produce({ t: plain() }))).toBe(NOT_ENOUGH_REPLICAS);
-    expect([broker.connectionEnds, broker.requests]).toEqual([[0], []]);
+    expect({ connectionEnds: broker.connectionEnds, requests: broker.requests }).toEqual({ connectionEnds: [0], requests: [] });
   });
 
   test("a producer is not told to retry while the source can still append the batch behind the retry", async () => {
@@ -198,7 +202,11 @@ describe("no batch overtakes a failed one of its connection", () => {
     await broker.advance(2_000);
     connecting.resolve();
     await broker.runPromises();
-    expect([codeOf(first), codeOf(second), broker.requests]).toEqual([NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS, []]);
+    expect({ first: codeOf(first), second: codeOf(second), requests: broker.requests }).toEqual({
+      first: NOT_ENOUGH_REPLICAS,
+      second: NOT_ENOUGH_REPLICAS,
+      requests: [],
+    });
   });
 
   test.each([
@@ -212,10 +220,13 @@ describe("no batch overtakes a failed one of its connection", () => {
     await broker.requests[2]!.answer({ baseOffset: 1n });
     await broker.copy(plain("b"));
     await broker.advance(30_000);
-    expect([codeOf(first) === NONE, codeOf(second)]).toEqual([false, REQUEST_TIMED_OUT]);
+    expect({ hasFirstSucceeded: codeOf(first) === NONE, second: codeOf(second) }).toEqual({
+      hasFirstSucceeded: false,
+      second: REQUEST_TIMED_OUT,
+    });
   });
 
-  test("a relay's lane ends", async () => {
+  test("a failed batch ends its relay's lane", async () => {
     const broker = await ForwardingBroker.start();
     const { endAfter: _, ...lane } = broker.connection;
     const sent = await broker.produce({ t: plain() }, {}, lane);
@@ -284,7 +295,7 @@ describe("a switch", () => {
   });
 });
 
-describe("a move", () => {
+describe("a move of a partition that forwards to the source", () => {
   test("waits for forwarded batches, and holds new ones", async () => {
     const broker = await ForwardingBroker.start();
     const first = await broker.produce({ t: plain() });
@@ -297,7 +308,11 @@ describe("a move", () => {
     broker.metadata.setPartition(broker.topicId, 0, { ownerNodeId: 2, leaderEpoch: broker.log.leaderEpoch + 1 });
     endHold();
     await broker.runPromises();
-    expect([codeOf(first), codeOf(second), broker.requests.length]).toEqual([NONE, ErrorCodes.NOT_LEADER_OR_FOLLOWER, 1]);
+    expect({ first: codeOf(first), second: codeOf(second), requests: broker.requests.length }).toEqual({
+      first: NONE,
+      second: ErrorCodes.NOT_LEADER_OR_FOLLOWER,
+      requests: 1,
+    });
   });
 
   test("ends the sending of batches that still wait for their connection", async () => {
@@ -308,7 +323,7 @@ describe("a move", () => {
     broker.isFollowing = false;
     connecting.resolve();
     await broker.runPromises();
-    expect([codeOf(sent), broker.requests]).toEqual([NOT_ENOUGH_REPLICAS, []]);
+    expect({ code: codeOf(sent), requests: broker.requests }).toEqual({ code: NOT_ENOUGH_REPLICAS, requests: [] });
   });
 
   test("does not wait for a silent source longer than a second", async () => {
@@ -336,7 +351,11 @@ describe("a producer id that both clusters have assigned", () => {
     await broker.copy(numbered(0, 7));
     broker.setTopic(undefined);
     const [sent, retried] = [await broker.produce({ t: numbered(0, 7) }), await broker.produce({ t: numbered(0, 7) })];
-    expect([offsetOf(sent), offsetOf(retried), broker.log.logEndOffset]).toEqual([1, 1, 2]);
+    expect({ sentOffset: offsetOf(sent), retriedOffset: offsetOf(retried), logEndOffset: broker.log.logEndOffset }).toEqual({
+      sentOffset: 1,
+      retriedOffset: 1,
+      logEndOffset: 2,
+    });
     expect(codeOf(await broker.produce({ t: transactional(7) }, { transactionalId: "x" }))).toBe(ErrorCodes.UNKNOWN_PRODUCER_ID);
   });
 });

@@ -1,4 +1,4 @@
-/** The move of a group at its coordinator. In way 17, offsets that a link controller has read earlier arrive late. */
+/** The move of a group at its coordinator. Offsets that a link controller has read earlier may arrive late. */
 import { expect, test } from "bun:test";
 import type { KafkaClient } from "../../../../src/client/kafka-client.ts";
 import { HELD_JOIN_MS } from "../../../../src/group/group-gate.ts";

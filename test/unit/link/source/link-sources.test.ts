@@ -9,14 +9,17 @@ function plainFile(host: string, password: string): string {
   return `bootstrap.servers=${host}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=link\nsasl.password=${password}\n`;
 }
 
-test("only the broker's file pairs a login with an address", async () => {
+test("only the broker's configuration file decides which source address gets a login", async () => {
   const rig = new SourceRig();
   rig.files.set(PATH, plainFile("kafka", "one"));
   expect((await troubleOf(() => rig.sources.open({ name: "old", from: "other" }))).code).toBe("link-from-beside-file");
   await rig.sources.open({ ...OF_FILE, from: "other" }).metadata([]);
   expect((await troubleOf(() => rig.sources.open({ name: "../links/old", from: null }))).code).toBe("link-file-missing");
   await rig.sources.open(OF_FILE).metadata([]);
-  expect([rig.at("other").logins, rig.at("kafka").logins]).toEqual([[], ["\0link\0one"]]);
+  expect({ atNewAddress: rig.at("other").logins, atFormerAddress: rig.at("kafka").logins }).toEqual({
+    atNewAddress: [],
+    atFormerAddress: ["\0link\0one"],
+  });
 });
 
 test("the next connection of an open client uses a rotated password", async () => {
@@ -44,7 +47,7 @@ test("the login beside a new address never goes to the brokers of the former one
   expect(["kafka", "kafka-1", "moved"].map((host) => rig.at(host).logins.join())).toEqual(["\0link\0one", "\0link\0one", "\0link\0two"]);
 });
 
-test("each connection checks the cluster id", async () => {
+test("each connection to a source checks its cluster id", async () => {
   const rig = new SourceRig();
   rig.at("kafka").advertised = "kafka-1";
   const client = rig.sources.open({ ...OF_FILE, from: "kafka" });

@@ -89,7 +89,7 @@ test("follow changes and removes only what the link has added", async () => {
   expect([listUsers(), [...listLinkedPermissions(metadata.image, "old")]]).toEqual([["b", "own"], []]);
 });
 
-test("follow ends at the first switch until it is renewed, and once copies once", async () => {
+test("a link stops following the source's ACLs at its first switch or with acls=once, until acls=follow is set again", async () => {
   const { source, poll, update, listUsers } = await setUp("follow");
   source.acls = [reads("a")];
   await poll();
@@ -112,13 +112,16 @@ test("no topic of a protected source is linked without an authorizer, or while i
   source.acls = [reads("a")];
   expect((await poll()).problems?.[0]?.code).toBe("acls-not-enforced");
   source.aclError = ErrorCodes.CLUSTER_AUTHORIZATION_FAILED;
-  expect([(await poll()).problems?.[0]?.code, getLink().hasCopiedRights]).toEqual(["source-acls-unreadable", false]);
+  expect({ problem: (await poll()).problems?.[0]?.code, hasCopiedRights: getLink().hasCopiedRights }).toEqual({
+    problem: "source-acls-unreadable",
+    hasCopiedRights: false,
+  });
   await pollTopics();
   expect(metadata.image.getTopic("t")).toBeUndefined();
   await update({ acls: "none" });
   await poll();
   await pollTopics();
-  expect([metadata.image.getTopic("t")?.name, listUsers()]).toEqual(["t", []]);
+  expect({ topic: metadata.image.getTopic("t")?.name, users: listUsers() }).toEqual({ topic: "t", users: [] });
 });
 
 test("a source without an authorizer and without quotas has no permissions to copy", async () => {

@@ -82,7 +82,7 @@ test.each([
   ["failAssertion", "the trial holds"],
   ["throwLater", "outside of a step"],
   ["end", "the job thread has ended"],
-] as const)("%s is a bug of the process", async (name, text) => {
+] as const)("a job thread that breaks in the step %s is reported as a bug of the whole process", async (name, text) => {
   const { job, bug } = open();
   job.step(name, undefined).catch(() => {});
   expect(String(await bug)).toContain(text);

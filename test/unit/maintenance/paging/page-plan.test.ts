@@ -140,7 +140,7 @@ test("while processors are spare, a limited number of uncompressed objects is in
   expect(plan([logOf("a", `000${"y".repeat(30)}0`)], "a", { holdsYielded: true })).toEqual(["30-32"]);
 });
 
-test("I4: a page returns if it is first, contains the log start, or ends a fork's shared part", () => {
+test("a page returns if it is first, contains the log start, or ends a fork's shared part (rule I4)", () => {
   const due = (topic: TopicState): number[] =>
     planPageIns(imageOf([topic]), { topicId: topic.topicId, partition: 0 }).map(({ baseOffset }) => baseOffset / SPAN);
   expect(due(logOf("a", "0110"))).toEqual([]);

@@ -75,7 +75,7 @@ test("paging out reads no index of an object that the process has surveyed or wr
     expect(tails).toHaveBeenCalledTimes(0);
   }));
 
-test("P3: an object with records of a deleted source stays in the image until it is rewritten", () =>
+test("an object with records of a deleted source stays in the image until it is rewritten (rule P3)", () =>
   runPaged([...NO_MERGING, "deleted.topic.retention.ms=0"], async (broker) => {
     await broker.createTopic("log");
     await fill(broker, "log", labelsOf("log", 0, 4));
@@ -105,7 +105,7 @@ test("an object whose index is damaged stays in the image, and its neighbours le
     expect(depthsOf(broker, "log")).toBe("0000010");
   }));
 
-test("I4: records that are deleted inside a deep page leave the bucket in time", () =>
+test("records that are deleted inside a deep page leave the bucket in time (rule I4)", () =>
   runPaged([], async (broker) => {
     await fillDeep(broker);
     await deleteRecordsRaw(broker.connection, "log", 16);
@@ -115,7 +115,7 @@ test("I4: records that are deleted inside a deep page leave the bucket in time",
     await expectRest(broker);
   }));
 
-test("I4 holds without merging and without retention", () =>
+test("deleted records inside a page leave the bucket also without merging and without retention (rule I4)", () =>
   runPaged([...NO_MERGING, `log.retention.check.interval.ms=${100 * HOUR_MS}`], async (broker) => {
     await fillDeep(broker);
     await deleteRecordsRaw(broker.connection, "log", 16);
@@ -123,7 +123,7 @@ test("I4 holds without merging and without retention", () =>
     expect(stateOf(broker, "log").ranges.get(0)).toMatchObject({ baseOffset: 16, endOffset: 17 });
   }));
 
-test("I4: a fork that ends inside a page keeps nothing else of its deleted source", () =>
+test("a fork that ends inside a page keeps nothing else of its deleted source (rule I4)", () =>
   runPaged([], async (broker) => {
     await fillDeep(broker);
     await broker.createTopic("fork", { "weir.fork.source": "log", "weir.fork.at": "17" });

@@ -96,7 +96,7 @@ describe("slots", () => {
     expect(counted.requests).toBeGreaterThan(requestsBefore);
   });
 
-  test("wait out five minutes of 503 (M10)", async () => {
+  test("wait out five minutes of 503 (case M10)", async () => {
     const { clock, store } = newWorld();
     const faulty = new FaultyStore(store, clock, new SeededRandom(1), NO_FAULTS);
     const log = await openLog(faulty, clock);
@@ -179,7 +179,7 @@ describe("the floor", () => {
   });
 });
 
-describe("image = snapshot + log (M8)", () => {
+describe("image = snapshot + log (case M8)", () => {
   test("at every slot, whichever snapshots there are", async () => {
     const { clock, store } = newWorld();
     const log = await openLog(store, clock);
@@ -187,7 +187,7 @@ describe("image = snapshot + log (M8)", () => {
       await fill(log, 1);
       if (round % 3 === 2) await log.takeSnapshot();
       const fresh = await openLog(store, clock, round + 2);
-      expect([fresh.image.slot, fresh.image.hash]).toEqual([log.image.slot, log.image.hash]);
+      expect({ slot: fresh.image.slot, hash: fresh.image.hash }).toEqual({ slot: log.image.slot, hash: log.image.hash });
       expect(fresh.image.getPartition(uuid(0), 0)).toEqual(log.image.getPartition(uuid(0), 0)!);
       expect([...(fresh.image.getPartitionState(uuid(0), 0)?.ranges ?? [])]).toEqual([...log.image.getPartitionState(uuid(0), 0)!.ranges]);
     }
@@ -215,7 +215,10 @@ describe("image = snapshot + log (M8)", () => {
     expect(await count()).toEqual([3, 6]);
     await propose(log, 1, { type: "topic-deleted", topicId: uuid(1) });
     expect(await count()).toEqual([2, 0]);
-    expect([log.image.hasPartitionsOf("wal-1"), log.image.hasPartitionsOf("wal-2")]).toEqual([true, false]);
+    expect({ inFirstWal: log.image.hasPartitionsOf("wal-1"), inSecondWal: log.image.hasPartitionsOf("wal-2") }).toEqual({
+      inFirstWal: true,
+      inSecondWal: false,
+    });
   });
 
   test("a batch that leads to another image is fatal, and changes nothing", async () => {
@@ -234,7 +237,7 @@ describe("image = snapshot + log (M8)", () => {
     await expect(openLog(target, clock)).rejects.toMatchObject({ code: "metadata-image-mismatch", retryable: false });
   });
 
-  test("a flipped bit anywhere in a slot is found and named (N2)", async () => {
+  test("a flipped bit anywhere in a slot is found and named (case N2)", async () => {
     const { clock, store } = newWorld();
     const log = await openLog(store, clock);
     await fill(log, 1);
@@ -251,7 +254,7 @@ describe("image = snapshot + log (M8)", () => {
     }
   });
 
-  test("a damaged or missing newest snapshot is replaced by the older one and the log; nothing is deleted (N3)", async () => {
+  test("a damaged or missing newest snapshot is replaced by the older one and the log; nothing is deleted (case N3)", async () => {
     const { clock, store } = newWorld();
     const log = await openLog(store, clock);
     for (let round = 0; round < 3; round++) {
@@ -277,7 +280,7 @@ describe("image = snapshot + log (M8)", () => {
     expect((await store.list("meta/")).objects.length).toBe(before - 1);
   });
 
-  test("with no readable snapshot it stops and touches nothing: unreadable is not absent (N3)", async () => {
+  test("with no readable snapshot it stops and touches nothing: unreadable is not absent (case N3)", async () => {
     const { clock, store } = newWorld();
     const log = await openLog(store, clock);
     for (let round = 0; round < 3; round++) {

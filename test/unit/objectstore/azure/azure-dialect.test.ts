@@ -63,7 +63,7 @@ describe("a create", () => {
   test.each([
     [409, "BlobAlreadyExists"],
     [412, "ConditionNotMet"],
-  ])("%d %s means that it exists, and is not retried", async (status, code) => {
+  ])("that gets %d %s reports that the blob exists, and is not retried", async (status, code) => {
     script = [refusal(status, code)];
     expect(await openRetrying().createOnce("a", BYTES)).toEqual({ outcome: "exists" });
     expect(seen).toMatchObject([{ headers: { "if-none-match": "*", "x-ms-content-crc64": CRC } }]);
@@ -75,13 +75,13 @@ describe("a create", () => {
     [409, "SomethingNew", "store-refused", "response"],
     [412, "", "store-refused", "response"],
     [403, "AuthorizationFailure", "store-access-denied", "firewall"],
-  ])("%d %s does not mean that it exists", async (status, said, code, remedy) => {
+  ])("that gets %d %s does not report that the blob exists", async (status, said, code, remedy) => {
     script = [refusal(status, said)];
     await expect(openRetrying().createOnce("a", BYTES)).rejects.toMatchObject({ code, remedy: expect.stringContaining(remedy) });
     expect(seen).toHaveLength(1);
   });
 
-  test("it is repeated after ServerBusy, and unknown after OperationTimedOut or a proxy's 200", async () => {
+  test("is repeated after ServerBusy, and has an unknown outcome after OperationTimedOut or a proxy's 200", async () => {
     script = [refusal(503, "ServerBusy"), refusal(500, "OperationTimedOut"), new Response("welcome")];
     for (const requests of [2, 3]) {
       await expect(openRetrying().createOnce("a", BYTES)).rejects.toMatchObject({ code: "store-outcome-unknown" });
@@ -196,7 +196,7 @@ test("a missing blob counts as deleted", async () => {
   expect(await open().delete(["a"])).toEqual([]);
 });
 
-test("a key that has worked and is refused has expired", async () => {
+test("an account key that has worked and is then refused is reported as expired", async () => {
   const store = open();
   script = [answer(201), refusal(403, "AuthenticationFailed")];
   await store.put("a", BYTES);

@@ -34,7 +34,7 @@ test.each([
   [{ retentionPolicy: { retentionPeriod: "60", isLocked: true } }, /^retention policy failed: .*another bucket/],
   [{ defaultEventBasedHold: true }, /^retention policy failed: .*hold$/],
   [{ storageClass: "NEARLINE" }, /^storage class warning: /],
-])("doctor judges %j", async (settings, faults) => {
+])("doctor reports what is unsafe or costly in a bucket with the settings %j", async (settings, faults) => {
   expect(await listFaults(open(settings))).toMatch(faults);
 });
 

@@ -35,7 +35,10 @@ const retrying = () => new RetryingStore(open(), clock, new SeededRandom(1), { .
 
 test("only a condition that was not met means that the key exists, and it is not retried", async () => {
   const store = retrying();
-  expect([await store.createOnce("a", BYTES), await store.createOnce("a", BYTES)]).toEqual([{ outcome: "created" }, { outcome: "exists" }]);
+  expect({ first: await store.createOnce("a", BYTES), second: await store.createOnce("a", BYTES) }).toEqual({
+    first: { outcome: "created" },
+    second: { outcome: "exists" },
+  });
   expect(server.requests).toEqual(["POST a", "POST a"]);
   server.intercept = () =>
     gcsRefusal(412, "orgPolicyConstraintFailed", "Request violates constraint 'constraints/gcp.restrictNonCmekServices'");
@@ -44,11 +47,14 @@ test("only a condition that was not met means that the key exists, and it is not
   await expect(store.createOnce("b", BYTES)).rejects.toMatchObject({ code: "store-refused" });
 });
 
-test.each([200, 408, 410, 499, 500, 502, 503, 504])("a create with a bare %d is unknown, and is sent once", async (status) => {
-  server.intercept = (_, apply) => apply() && new Response("<html>", { status });
-  await expect(retrying().createOnce("a", BYTES)).rejects.toMatchObject({ code: "store-outcome-unknown" });
-  expect(server.requests).toEqual(["POST a"]);
-});
+test.each([200, 408, 410, 499, 500, 502, 503, 504])(
+  "a create that gets a bare %d has an unknown outcome, and is sent once",
+  async (status) => {
+    server.intercept = (_, apply) => apply() && new Response("<html>", { status });
+    await expect(retrying().createOnce("a", BYTES)).rejects.toMatchObject({ code: "store-outcome-unknown" });
+    expect(server.requests).toEqual(["POST a"]);
+  },
+);
 
 test("damage on the way is found in both directions", async () => {
   const store = open();
@@ -97,7 +103,11 @@ test("a listing that is cut off or damaged is never a shorter one", async () => 
 });
 
 test("an object is absent only if the answer or a listing says so", async () => {
-  expect([await open().get("a"), await open().head("a"), server.requests]).toEqual([undefined, undefined, ["GET a", "GET a"]]);
+  expect({ get: await open().get("a"), head: await open().head("a"), requests: server.requests }).toEqual({
+    get: undefined,
+    head: undefined,
+    requests: ["GET a", "GET a"],
+  });
   await expect(open({}, { bucket: "other" }).get("a")).rejects.toMatchObject({ code: "store-no-bucket" });
   server.intercept = (url) => (url.pathname.endsWith("/o") ? undefined : new Response("Not Found", { status: 404 }));
   expect(await open().get("a")).toBeUndefined();
@@ -107,19 +117,22 @@ test("an object is absent only if the answer or a listing says so", async () => 
 
 test("a missing object counts as deleted", async () => {
   server.objects.set("a", BYTES);
-  expect([await open().delete(["a", "b"]), server.objects.size]).toEqual([[], 0]);
+  expect({ refused: await open().delete(["a", "b"]), objects: server.objects.size }).toEqual({ refused: [], objects: 0 });
 });
 
-test("after a 429 the key is read, and the store asks for no hedges", async () => {
+test("after a 429 a create reads its key, and the store declares that it limits writes to a key", async () => {
   const store = open();
   server.hotKeys.add("a");
   await expect(store.createOnce("a", BYTES)).rejects.toMatchObject({ code: "store-unavailable" });
   server.objects.set("a", BYTES);
   expect(await store.createOnce("a", BYTES)).toEqual({ outcome: "exists" });
-  expect([server.requests, store.limitsKeyWrites]).toEqual([["POST a", "GET a", "POST a", "GET a"], true]);
+  expect({ requests: server.requests, limitsKeyWrites: store.limitsKeyWrites }).toEqual({
+    requests: ["POST a", "GET a", "POST a", "GET a"],
+    limitsKeyWrites: true,
+  });
 });
 
-test("after a refusal for the rate, deletions wait and creates do not", async () => {
+test("after the bucket has throttled a request, deletions wait and creates do not", async () => {
   const manual = new ManualClock();
   const store = open({ clock: manual });
   server.hotKeys.add("hot");
@@ -128,10 +141,10 @@ test("after a refusal for the rate, deletions wait and creates do not", async ()
   await store.createOnce("new", BYTES);
   expect(server.requests).toEqual(["POST hot", "POST new"]);
   await manual.advance(1_000);
-  expect([await deleted, server.requests.at(-1)]).toEqual([[], "DELETE old"]);
+  expect({ refused: await deleted, lastRequest: server.requests.at(-1) }).toEqual({ refused: [], lastRequest: "DELETE old" });
 });
 
-test("deletions slow down in steps, never stop, and recover", async () => {
+test("throttled deletions slow down in steps, never stop, and recover", async () => {
   const manual = new ManualClock();
   const pace = new DeletePace(manual);
   const gaps: number[] = [];
@@ -168,7 +181,11 @@ test("requests use the valid token while its renewal hangs", async () => {
   await store.put("b", BYTES);
   await asked.promise;
   await store.put("c", BYTES);
-  expect([server.objects.size, tokens.issued.size, tokens.requests.length]).toEqual([3, 1, 2]);
+  expect({ objects: server.objects.size, issuedTokens: tokens.issued.size, tokenRequests: tokens.requests.length }).toEqual({
+    objects: 3,
+    issuedTokens: 1,
+    tokenRequests: 2,
+  });
 });
 
 test("a refused token is renewed once, and then reported as expired", async () => {

@@ -42,7 +42,7 @@ test.each([...TYPES])("a file of the type %s gives a token with its lifetime", a
   expect([token, Math.round(lifetimeMs / 600_000)]).toEqual([[...tokens.issued.keys()].at(-1)!, 2]);
 });
 
-test.each([...TYPES])("the library does not retry for %s", async (type) => {
+test.each([...TYPES])("Google's library does not retry a failed token request for credentials of type %s", async (type) => {
   tokens.intercept = () => new Response("busy", { status: 503 });
   expect(await failureOf(tokens.writeFile(type))).toMatchObject({ isPassing: true, message: expect.stringContaining("returned 503 busy") });
   expect(tokens.requests.length).toBe(1);

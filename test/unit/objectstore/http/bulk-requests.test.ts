@@ -115,7 +115,7 @@ describe.each([
     const write = watch(open().createOnce("a", LARGE, { deadlineMs: 1_000 }));
     await jobs.ordered.promise;
     await clock.advance(60_000);
-    expect([write.isSettled, s3.objects.has("a")]).toEqual([false, false]);
+    expect({ isSettled: write.isSettled, isStored: s3.objects.has("a") }).toEqual({ isSettled: false, isStored: false });
     jobs.release();
     expect(await write.outcome).toMatchObject({ code: "store-outcome-unknown" });
     expect(s3.objects.get("a")).toEqual(LARGE);
@@ -156,7 +156,7 @@ describe.each([
     expect(signers()).toEqual(["key1", "key1"]);
     await clock.advance(7_200_000);
     await writeBoth("b");
-    expect([signers(), asked, jobs.sends]).toEqual([["key2", "key2"], 2, 2]);
+    expect({ signers: signers(), asked, sends: jobs.sends }).toEqual({ signers: ["key2", "key2"], asked: 2, sends: 2 });
   });
 
   test("the metadata log, parcels and a WAL's side wait for no job", async () => {

@@ -120,7 +120,7 @@ test.each([
   [307, "Other", "store-redirected"],
 ])("a create that gets %d %s is %s, and is sent once", async (status, said, code) => {
   answerWith(refusal(status, said, "", { location: `${server.endpoint}/bucket/p/b` }));
-  expect([await codeOf(store.createOnce("a", BYTES)), listMethods()]).toEqual([code, ["PUT"]]);
+  expect({ code: await codeOf(store.createOnce("a", BYTES)), methods: listMethods() }).toEqual({ code, methods: ["PUT"] });
 });
 
 test("a create without an answer is unknown only if it was sent", async () => {
@@ -140,14 +140,14 @@ test("empty pages do not end a listing, and one that makes no progress is an err
   expect(await codeOf(store.list(""))).toBe("store-refused");
 });
 
-test("the key `after` is dropped, also when it is a whole page, and smaller keys are refused", async () => {
+test("a listing drops the key that it starts after, also when it is a whole page, and smaller keys are refused", async () => {
   answerWith(toPage(["b", "c"]), toPage(["b"], "1"), toPage(["c"], "2"), toPage(["a", "b", "c"]));
   expect(await store.list("", "b")).toMatchObject({ objects: [{ key: "c" }], next: undefined });
   expect(await store.list("", "b")).toMatchObject({ objects: [{ key: "c" }], next: "c" });
   expect(await codeOf(store.list("", "b"))).toBe("store-unordered-listing");
 });
 
-test("a tail costs one request when its size is known, and is right whatever size is expected", async () => {
+test("reading an object's tail costs one request when its size is known, and is right whatever size is expected", async () => {
   server.objects.set("p/a", BYTES);
   for (const [objectBytes, methods] of [
     [10, ["GET"]],
@@ -161,18 +161,21 @@ test("a tail costs one request when its size is known, and is right whatever siz
       server.objects.set("p/a", BYTES.subarray(0, sizeBytes));
       for (let objectBytes = 0; objectBytes <= 15; objectBytes++) {
         const tail = await each.getTail("a", 4, { objectBytes });
-        expect([Buffer.from(tail!.bytes), tail!.sizeBytes]).toEqual([BYTES.subarray(0, sizeBytes).subarray(-4), sizeBytes]);
+        expect({ bytes: Buffer.from(tail!.bytes), sizeBytes: tail!.sizeBytes }).toEqual({
+          bytes: BYTES.subarray(0, sizeBytes).subarray(-4),
+          sizeBytes,
+        });
       }
     }
   }
 });
 
-test("other bytes of the right length are not taken for a range", async () => {
+test("a range read rejects other bytes of the right length", async () => {
   answerWith(new Response(BYTES), new Response(BYTES, { status: 206, headers: { "content-range": "bytes 0-9/99" } }));
   for (let left = 2; left > 0; left--) expect(await codeOf(store.get("a", { start: 20, end: 30 }))).toBe("store-object-short");
 });
 
-test("a 404 that may be the bucket's is absent only if a listing agrees", async () => {
+test("a 404 that may be about the bucket means a missing object only if a listing agrees", async () => {
   answerWith(refusal(404, "NotFound"), toPage(["ab"]));
   expect(await store.get("a")).toBeUndefined();
   answerWith(refusal(404, "NotFound"), toPage(["a"]));
@@ -207,7 +210,7 @@ test("no call waits for a renewal while the token is valid", async () => {
   store = open({ askCredentials: () => (++questions === 1 ? Promise.resolve(token) : new Promise(() => {})) }, { clock: later });
   await store.put("a", BYTES);
   aheadMs = 3_000;
-  expect([await store.createOnce("b", BYTES), questions]).toEqual([{ outcome: "created" }, 2]);
+  expect({ create: await store.createOnce("b", BYTES), questions }).toEqual({ create: { outcome: "created" }, questions: 2 });
 });
 
 test("a store that is kept warm renews its token while it is idle, until it is closed", async () => {
@@ -218,7 +221,7 @@ test("a store that is kept warm renews its token while it is idle, until it is c
   store.keepWarm();
   for (let left = 4; left > 0; left--) await idle.settle().then(() => idle.advance(5_000));
   await store.close();
-  expect([askedMs, idle.timerCount]).toEqual([[0, 15_000], 0]);
+  expect({ askedMs, timers: idle.timerCount }).toEqual({ askedMs: [0, 15_000], timers: 0 });
 });
 
 test("a private certificate authority is trusted only when it is named", async () => {
@@ -229,7 +232,7 @@ test("a private certificate authority is trusted only when it is named", async (
   expect(await open({}, { ca: authority.cert }, secure.endpoint).createOnce("a", BYTES)).toEqual({ outcome: "created" });
 });
 
-test("refused credentials are renewed once, and then have expired", async () => {
+test("refused credentials are renewed once, and then reported as expired", async () => {
   await store.put("a", BYTES);
   server.intercept = ({ query }) => (query.get("sig") === "secret-token-1" ? refusal(401, "BadToken") : undefined);
   expect(await store.createOnce("b", BYTES)).toEqual({ outcome: "created" });
@@ -238,11 +241,14 @@ test("refused credentials are renewed once, and then have expired", async () => 
   await worked.get("a");
   server.intercept = () => refusal(401, "BadToken");
   listMethods();
-  expect([await codeOf(worked.createOnce("c", BYTES)), listMethods()]).toEqual(["store-credentials-expired", ["PUT", "PUT"]]);
+  expect({ code: await codeOf(worked.createOnce("c", BYTES)), methods: listMethods() }).toEqual({
+    code: "store-credentials-expired",
+    methods: ["PUT", "PUT"],
+  });
   expect(await codeOf(neverWorked.get("a"))).toBe("store-access-denied");
 });
 
-test("no trouble has a query or a credential", async () => {
+test("no error contains a URL's query or a credential", async () => {
   const location = `${server.endpoint}/b?sig=other-signature`;
   answerWith(
     refusal(403, "Denied", "token secret-token-1 at /a?sv=1&sig=other-signature"),
@@ -252,7 +258,10 @@ test("no trouble has a query or a credential", async () => {
   const unreachable = await troubleOf(open({}, {}, `http://127.0.0.1:${port}`).createOnce("a", BYTES));
   expect(unreachable.code).toBe("store-unreachable");
   for (const trouble of [await troubleOf(store.get("a")), await troubleOf(store.get("a")), unreachable]) {
-    expect([trouble.message, trouble.cause]).toEqual([expect.not.stringMatching(/secret-token|other-signature|sig=/), undefined]);
+    expect({ message: trouble.message, cause: trouble.cause }).toEqual({
+      message: expect.not.stringMatching(/secret-token|other-signature|sig=/),
+      cause: undefined,
+    });
   }
 });
 

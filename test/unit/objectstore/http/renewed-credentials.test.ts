@@ -112,9 +112,9 @@ test("a renewal that hangs holds up no request while the held credentials are va
   await clock.advance(301_000);
   expect(await provideWithin(1)).toBe("a");
   await clock.advance(9_000);
-  expect([await provideWithin(1), questions.length]).toEqual(["a", 2]);
+  expect({ provided: await provideWithin(1), questions: questions.length }).toEqual({ provided: "a", questions: 2 });
   await clock.advance(1_000);
-  expect([await provideWithin(1), questions.length]).toEqual(["a", 3]);
+  expect({ provided: await provideWithin(1), questions: questions.length }).toEqual({ provided: "a", questions: 3 });
   questions[2]!.resolve(key("c"));
   questions[1]!.resolve(key("b"));
   await clock.advance(1);

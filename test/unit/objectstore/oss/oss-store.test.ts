@@ -25,7 +25,7 @@ describe.each([true, false])("the suite, with standard ranges: %p", (knowsStanda
   describeStore(() => open(shared.setting));
 });
 
-describe("ways to fail", () => {
+describe("unusual answers of OSS", () => {
   let oss: FakeOss;
   let store: OssStore;
   beforeEach(() => {
@@ -72,7 +72,7 @@ describe("ways to fail", () => {
     },
   );
 
-  test("an empty page does not end a listing, and half a document is none", async () => {
+  test("an empty page does not end a listing, and a truncated document is an error", async () => {
     await store.put("a", bytesOf("a"));
     const empty = `<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>${btoa("weir/")}</NextContinuationToken>`;
     oss.intercept = ({ query }) => (query.has("continuation-token") ? undefined : xml(200, `${empty}</ListBucketResult>`));
@@ -117,12 +117,15 @@ describe("ways to fail", () => {
     for (const key of ["a", "b", "c"]) await store.put(key, bytesOf(key));
     oss.refuseDelete = (key) => (key === "weir/b" ? "FileImmutable" : undefined);
     expect(await store.delete(["a", "b", "missing"])).toMatchObject([{ key: "b", trouble: code("store-refused") }]);
-    expect([oss.requests.slice(3).map(({ method }) => method), store.deletesSingly]).toEqual([["POST", "DELETE"], false]);
+    expect({ methods: oss.requests.slice(3).map(({ method }) => method), deletesSingly: store.deletesSingly }).toEqual({
+      methods: ["POST", "DELETE"],
+      deletesSingly: false,
+    });
     oss.intercept = ({ method }) => (method === "POST" ? new Response("a proxy's page") : undefined);
     await expect(store.delete(["c", "missing"])).rejects.toMatchObject(code("store-unavailable"));
     oss.intercept = ({ method }) => (method === "POST" ? refusal(405, "MethodNotAllowed") : undefined);
     expect(await store.delete(["c", "missing"])).toEqual([]);
-    expect([[...oss.objects.keys()], store.deletesSingly]).toEqual([["weir/b"], true]);
+    expect({ keys: [...oss.objects.keys()], deletesSingly: store.deletesSingly }).toEqual({ keys: ["weir/b"], deletesSingly: true });
   });
 
   test("damaged bytes are noticed in both directions", async () => {

@@ -59,7 +59,7 @@ describe("what is sent", () => {
 });
 
 describe("a bulk delete", () => {
-  test("tells which keys are still there, each with its reason; a key that was not there is gone (U3)", async () => {
+  test("tells which keys are still there, each with its reason; a key that was not there is gone (case U3)", async () => {
     const keys = namesOf(1_000);
     await putAll(keys);
     const refusals = new Map([
@@ -188,7 +188,7 @@ describe("a listing", () => {
     const tokens = [btoa("p/b"), btoa("p/bb")];
     s3.intercept = () => (tokens.length > 0 ? emptyPage(tokens.shift()!) : undefined);
     const { objects, next } = await store.list("", "a");
-    expect([objects.map(({ key }) => key), next]).toEqual([["c", "d"], undefined]);
+    expect({ keys: objects.map(({ key }) => key), next }).toEqual({ keys: ["c", "d"], next: undefined });
   });
 
   test("that is truncated and makes no progress is an error, not the end", async () => {

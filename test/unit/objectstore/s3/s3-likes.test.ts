@@ -125,10 +125,13 @@ describe.each([
   });
 });
 
-test("Cloudflare's store is known by its host", async () => {
+test("Cloudflare's store is recognized by its host name, which sets its write limit and checksum", async () => {
   const endpoint = "https://account.r2.cloudflarestorage.com";
   // Opening makes no request.
-  expect([(await open("", {}, endpoint)).limitsKeyWrites, (await open("")).limitsKeyWrites]).toEqual([true, false]);
+  expect({ cloudflare: (await open("", {}, endpoint)).limitsKeyWrites, other: (await open("")).limitsKeyWrites }).toEqual({
+    cloudflare: true,
+    other: false,
+  });
   const options = ["", `?endpoint=${endpoint}`, `?endpoint=${endpoint}&checksum=crc32c`];
   expect(options.map((each) => parse(`bucket${each}`).checksum)).toEqual(["crc32c", "md5", "crc32c"]);
 });

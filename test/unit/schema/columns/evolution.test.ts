@@ -146,7 +146,7 @@ test("beyond 1,000 columns, records become error rows and keys stay untyped", ()
   const [fitting, further] = [rig.register("JSON", makeWide("a", 992)), rig.register("JSON", makeWide("b", 1))];
   expect(rig.convert(fitting('{"a991":1}'), further("{}"))).toMatchObject({ a991: "1" });
   expect(rig.convert(further("{}"))).toMatchObject({ raw: true, error: "The table would have more than 1000 columns." });
-  expect([rig.commitCount, Object.keys(rig.types).length]).toEqual([1, 992]);
+  expect({ commits: rig.commitCount, columns: Object.keys(rig.types).length }).toEqual({ commits: 1, columns: 992 });
 });
 
 test("columns without a value share their levels", () => {
@@ -180,7 +180,7 @@ const changing = (index: number, change: object) => toSchema(...OLD.with(index, 
 const nest = (depth: number): unknown => (depth === 0 ? "int" : list(10 + depth, nest(depth - 1)));
 const many = (count: number, make: (index: number) => unknown) => adding(...Array.from({ length: count }, (_, index) => make(index)));
 
-test("a wanted schema may add optional fields and widen types", () => {
+test("a table's next schema may add optional fields and widen types", () => {
   for (const after of [
     adding(optional(7, "größe", map(8, "string", list(10, struct(optional(11, "_pos", "date")))))),
     adding(optional(7, "deep", nest(16))),
@@ -222,7 +222,7 @@ const LIES: readonly (readonly [string, unknown])[] = [
   ["4000 fields", many(900, (index) => optional(5 * index + 7, `n${index}`, [1, 2, 3, 4].reduce<unknown>((type, at) => list(5 * index + 7 + at, type), "int")))],
 ];
 
-test("any other wanted schema is refused", () => {
+test("a next schema that does more than add optional fields and widen types is refused", () => {
   for (const [problem, after] of LIES)
     expect(findEvolutionError(BEFORE, after) ?? "", JSON.stringify(after).slice(0, 600)).toContain(problem);
 });

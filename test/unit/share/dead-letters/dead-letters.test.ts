@@ -119,7 +119,7 @@ test("letters have Kafka's headers, share a batch, and are sent only when they a
     world.send(2, 2, "unknown", 4),
   ]);
   await world.pass(0);
-  expect([Bun.peek.status(sent), world.listBatches().length]).toEqual(["pending", 1]);
+  expect({ sending: Bun.peek.status(sent), batches: world.listBatches().length }).toEqual({ sending: "pending", batches: 1 });
   world.api.storage.release();
   expect(await sent).toEqual(["sent", "sent", "sent", "sent"]);
   const letters = world.listLetters();
@@ -199,7 +199,7 @@ test("a target without an owner or out of reach is retried without limit, and a 
   world.peers.loses = "request";
   world.moveTarget(2);
   for (let attempt = 0; attempt < 10; attempt++) await world.pass(5_000);
-  expect([Bun.peek.status(sent), world.listLetters(world.other)]).toEqual(["pending", []]);
+  expect({ sending: Bun.peek.status(sent), letters: world.listLetters(world.other) }).toEqual({ sending: "pending", letters: [] });
   expect(world.api.logger.names()).toContain("share.dead-letters-wait");
   world.peers.loses = "reply";
   await world.pass(5_000);
@@ -241,7 +241,7 @@ test.each<[string, Setup]>([
   ]);
 });
 
-test("the topic's consent is checked at every write", async () => {
+test("every write checks that the target topic accepts dead letters", async () => {
   const world = start();
   expect(await world.send(0)).toBe("sent");
   const { topicId } = world.metadata.image.getTopic("dlq.jobs")!;
@@ -295,7 +295,7 @@ test("copies are split by the target's limit, and one that is too large or gone 
   expect(Math.max(...world.listBatches().map(({ bytes }) => bytes.length))).toBeLessThanOrEqual(2_000);
   expect(world.getCounts()).toEqual({ sent: 3, "sent-without-copy": 2, dropped: 0 });
   const source = world.api.storage.stream(world.key.topicId, 3);
-  expect([source.tryReads, source.slices.map(({ releases }) => releases)]).toEqual([1, [1]]);
+  expect({ reads: source.tryReads, releases: source.slices.map(({ releases }) => releases) }).toEqual({ reads: 1, releases: [1] });
 });
 
 test("decompression is bounded, and tried once for a batch", async () => {
@@ -307,10 +307,10 @@ test("decompression is bounded, and tried once for a batch", async () => {
   const world = start({ group: COPY, parts: { decompress } });
   await world.produce(["a", "b"], 1);
   expect(await world.send(0, 1)).toBe("sent");
-  expect([bounds, world.listLetters().map(({ value }) => value)]).toEqual([[MAX_CONTENT_BYTES], [null, null]]);
+  expect({ bounds, values: world.listLetters().map(({ value }) => value) }).toEqual({ bounds: [MAX_CONTENT_BYTES], values: [null, null] });
 });
 
-test("a copy waits for an unavailable bucket", async () => {
+test("a dead letter that copies its record waits for an unavailable bucket", async () => {
   const world = start({ group: COPY });
   await world.produce(["a"]);
   const source = world.api.storage.stream(world.key.topicId, 3);
@@ -321,5 +321,5 @@ test("a copy waits for an unavailable bucket", async () => {
   expect(world.listLetters()).toEqual([]);
   source.readFailure = undefined;
   await world.pass(5_000);
-  expect([await sent, world.listLetters()[0]?.value]).toEqual(["sent", "a"]);
+  expect({ outcome: await sent, value: world.listLetters()[0]?.value }).toEqual({ outcome: "sent", value: "a" });
 });

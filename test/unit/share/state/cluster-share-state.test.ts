@@ -37,15 +37,18 @@ test("the calls of one turn share a request and a batch, and each gets its own a
   expect([peers.requestCount, world.stream.batches.length - before]).toEqual([1, 1]);
 });
 
-test.each(["request", "reply"] as const)("after a lost %s the write is not-now, and can be repeated", async (loses) => {
-  const { world, version, peers, port, key, inTurn } = await start();
-  const change = { startOffset: 0, ranges: [range(1, 1, 2, 1)] };
-  peers.loses = loses;
-  expect(await inTurn(port.write(key, HOLDER, version, change))).toBe("not-now");
-  peers.loses = "nothing";
-  expect(await inTurn(port.write(key, HOLDER, version, change))).toBe("done");
-  expect(await world.read()).toMatchObject(change);
-});
+test.each(["request", "reply"] as const)(
+  "after a lost %s a write of share state gets a retryable answer, and can be repeated",
+  async (loses) => {
+    const { world, version, peers, port, key, inTurn } = await start();
+    const change = { startOffset: 0, ranges: [range(1, 1, 2, 1)] };
+    peers.loses = loses;
+    expect(await inTurn(port.write(key, HOLDER, version, change))).toBe("not-now");
+    peers.loses = "nothing";
+    expect(await inTurn(port.write(key, HOLDER, version, change))).toBe("done");
+    expect(await world.read()).toMatchObject(change);
+  },
+);
 
 test("the largest state of delayed delivery fits a frame three times, and needs no large batch", async () => {
   const { world, version, peers, port, key, inTurn } = await start();

@@ -33,8 +33,11 @@ test("a group whose state was lost gets a new one, and keeps the state that is t
   expect(await shareState.summarize(kept!)).toMatchObject({ startOffset: -1 });
 });
 
-test("retention leaves the topic alone, also if somebody has created it with a limit", () => {
+test("retention leaves the topic of share state alone, also if somebody has created it with a limit", () => {
   const { metadata, services } = new ApiHarness();
   const isDeleted = (name: string) => services.topicRules.get(metadata.addTopic(name, 1, { "retention.ms": "1" })).isDeleted;
-  expect([isDeleted(SHARE_STATE_TOPIC), isDeleted("t")]).toEqual([false, true]);
+  expect({ isStateDeleted: isDeleted(SHARE_STATE_TOPIC), isOtherDeleted: isDeleted("t") }).toEqual({
+    isStateDeleted: false,
+    isOtherDeleted: true,
+  });
 });

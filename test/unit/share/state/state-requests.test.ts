@@ -49,12 +49,17 @@ test("a range that no window can have is refused, and the count of a lost WAL's 
     const request = about({ stateEpoch: 1, leaderEpoch: 0, startOffset, deliveryCompleteCount: 0, stateBatches });
     return (await api.callOverWire(writeShareGroupStateApi, 1, request)).results[0]?.partitions[0]?.errorMessage;
   };
-  expect([await write(4n, 2), await write(5n, 1), await write(5n, 2, 2n ** 60n), await write(2n ** 32n, 4)]).toEqual([
-    "The state is invalid: offsets 5 to 4 are not a valid range.",
-    "The state is invalid: delivery state 1 cannot be stored.",
-    "The state is invalid: start offset 1152921504606846976 is too large.",
-    null,
-  ]);
+  expect({
+    reversedRange: await write(4n, 2),
+    acquiredState: await write(5n, 1),
+    hugeStart: await write(5n, 2, 2n ** 60n),
+    hugeGap: await write(2n ** 32n, 4),
+  }).toEqual({
+    reversedRange: "The state is invalid: offsets 5 to 4 are not a valid range.",
+    acquiredState: "The state is invalid: delivery state 1 cannot be stored.",
+    hugeStart: "The state is invalid: start offset 1152921504606846976 is too large.",
+    hugeGap: null,
+  });
   const { results } = await api.callOverWire(readShareGroupStateSummaryApi, 1, about({ leaderEpoch: 0 }));
   expect(results[0]?.partitions).toMatchObject([{ startOffset: 0n, deliveryCompleteCount: 2 ** 31 - 1 }]);
 });

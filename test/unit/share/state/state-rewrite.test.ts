@@ -57,7 +57,7 @@ test.each([2, 3])("the log has the whole state after every step of its rewrites 
   expect(world.stream.trimmedTo).toBeGreaterThan(0);
 });
 
-test("an update without a snapshot is ignored, and a record that cannot be changes nothing", () => {
+test("an update without a snapshot is ignored, and a record with an invalid range changes nothing", () => {
   const state = new StoredState(new StateWorld().key, { stateEpoch: 1, createdMs: 5 });
   const update = encodeUpdate(state, [range(1, 1, 2, 1)], false);
   const snapshot = encodeSnapshot(state, [], 5);
@@ -87,5 +87,5 @@ test("a snapshot does not overtake a gathered update of the version before it", 
   log.append([...writer.build([...writer.records()])]);
   await api.clock.endTurn();
   const records = appended.flatMap(({ bytes }) => [...iterateRecords(bytes, 0)]);
-  expect([records.length, replay(records)]).toEqual([3, replay([encodeSnapshot(reset, [], 0)])]);
+  expect({ records: records.length, state: replay(records) }).toEqual({ records: 3, state: replay([encodeSnapshot(reset, [], 0)]) });
 });

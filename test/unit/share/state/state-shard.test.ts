@@ -115,7 +115,10 @@ test("the state of a deleted topic is removed, at once or by the next load", asy
   await world.crash();
   expect(countRecords()).toBe(before + 2);
   expect(world.api.logger.events.filter(({ event }) => event === "share.state-loaded")).toMatchObject([{ fields: { sharePartitions: 1 } }]);
-  expect([await world.port.read(keys[0]!, HOLDER), await world.port.delete(keys[0]!)]).toEqual(["gone", "done"]);
+  expect({ read: await world.port.read(keys[0]!, HOLDER), deletion: await world.port.delete(keys[0]!) }).toEqual({
+    read: "gone",
+    deletion: "done",
+  });
   expect(await world.port.read({ ...world.key, topicId: world.metadata.addTopic("a").topicId }, HOLDER)).toBe("not-initialized");
 });
 
@@ -129,12 +132,15 @@ test("a partition is not called gone before the image has read on", async () => 
   expect(await world.port.initialize(key, 1, 0)).toBe("done");
 });
 
-test("only an initialisation creates the topic, and only from format 9 on", async () => {
+test("only an initialisation creates the topic of share state, and only from format 9 on", async () => {
   const world = new StateWorld();
   world.metadata.formatLevel = FORMAT_LEVELS.queues - 1;
   expect(await world.port.initialize(world.key, 1, 0)).toBe("not-now");
   world.metadata.formatLevel = FORMAT_LEVELS.queues;
-  expect([await world.port.summarize(world.key), await world.port.delete(world.key)]).toEqual(["not-initialized", "done"]);
+  expect({ summary: await world.port.summarize(world.key), deletion: await world.port.delete(world.key) }).toEqual({
+    summary: "not-initialized",
+    deletion: "done",
+  });
   expect(world.metadata.image.getTopic(SHARE_STATE_TOPIC)).toBeUndefined();
   expect(await world.port.initialize(world.key, 1, 0)).toBe("done");
   const { configs } = world.metadata.image.getTopic(SHARE_STATE_TOPIC)!;

@@ -29,12 +29,16 @@ test("any order and repetition of changes gives what a plain array of offsets gi
     for (const order of [changes, changes.toReversed(), [...changes.slice(below(changes.length)), ...changes]]) {
       const stored = new StoredRanges();
       for (const change of order) stored.merge(change.startOffset, [change.added]);
-      expect([stored.startOffset, stored.finishedCount, stored.list()]).toEqual([startOffset, finishedCount, expected]);
+      expect({ startOffset: stored.startOffset, finishedCount: stored.finishedCount, ranges: stored.list() }).toEqual({
+        startOffset,
+        finishedCount,
+        ranges: expected,
+      });
     }
   }
 });
 
-test("behind a start offset that stays, finished ranges stop adding up", () => {
+test("the number of stored ranges stays bounded while the start offset is stuck", () => {
   const stored = new StoredRanges();
   stored.merge(0, []);
   const last = 3 * EXACT_RANGES;

@@ -7,7 +7,7 @@ import type { Lsn } from "../../../../src/storage/types.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
 import { STREAM_A, STREAM_B } from "../storage-harness.ts";
 
-test("M5: random pushes, trims and finds agree with an array, beyond 2^32", () => {
+test("random pushes, trims and finds agree with an array, beyond 2^32 (case M5)", () => {
   const random = new SeededRandom(5);
   const index = new BatchIndex();
   const model: { base: number; last: number; length: number; lsn: number }[] = [];
@@ -38,7 +38,7 @@ test("M5: random pushes, trims and finds agree with an array, beyond 2^32", () =
   expect(() => index.push(next + 1, next + 1, 0, 0, { lsn: 0 as Lsn, ringBlock: 0, offset: 0, length: 1 })).toThrow("contiguous");
 });
 
-test("M1: a release raises just what its commits hold", () => {
+test("a release raises just what its commits hold (case M1)", () => {
   const tracker = new ReleaseTracker();
   const a = new StreamLog(STREAM_A, 1, 0, 0);
   const b = new StreamLog(STREAM_B, 1, 0, 0);

@@ -311,7 +311,7 @@ describe("copies of a cluster", () => {
     await expect(builtIn.readMetadataText(getPointer()!)).rejects.toMatchObject({ code: "table-outside-store" });
     await builtIn.drop("orders");
     await rig.pass(PAST_DUE_MS);
-    expect([rig.store.calls, rig.listNoted()]).toEqual([[], []]);
+    expect({ storeCalls: rig.store.calls, noted: rig.listNoted() }).toEqual({ storeCalls: [], noted: [] });
     expect(rig.logger.names()).toContain("table.folder-left");
   });
 

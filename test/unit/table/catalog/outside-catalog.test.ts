@@ -103,7 +103,7 @@ describe("tables", () => {
     ["a refusal", () => fail(403, "ForbiddenException")],
     ["an overload", () => fail(429, "SlowDown")],
     ["an answer without an end", () => new Response(new Uint8Array(34 * 1024 ** 2))],
-  ])("%s is retryable, and is no missing table", async (_, respond) => {
+  ])("%s is retryable, and is not taken for a missing table", async (_, respond) => {
     await using server = new StandInCatalog();
     const { create, load } = connect(server);
     await create();

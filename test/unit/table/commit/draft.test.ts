@@ -36,7 +36,7 @@ function makeScene(mode: TableMode) {
   return { draft, old, makeFile, convert, merge };
 }
 
-test("by A1 a result must begin at the draft's offset, so a repeated one is dropped", () => {
+test("a job's result must begin at the draft's offset, so a repeated one is dropped", () => {
   const { draft, convert } = makeScene("append");
   const [first, second] = [convert(10, 20), convert(20, 30)];
   const offered = [second, convert(undefined, 20), convert(9, 20), first, first, second, second];
@@ -52,7 +52,7 @@ test("by A1 a result must begin at the draft's offset, so a repeated one is drop
   expect(draft.toChange()).toMatchObject({ offsets: new Map([[0, 30]]), added: [...first.result.added, ...second.result.added] });
 });
 
-test("by A1 one wrong partition, or another table or topic, drops the whole result", () => {
+test("one wrong partition, or another table or topic, drops the whole result", () => {
   const { draft, convert } = makeScene("append");
   const partitions = [0, 1].map((partition) => ({ partition, from: 10, to: 20, hasMore: false }));
   const offered = [convert(10, 20, { partitions }), convert(10, 20, {}, { uuid: "other" }), convert(10, 20, {}, { topicId: "other" })];
@@ -60,7 +60,7 @@ test("by A1 one wrong partition, or another table or topic, drops the whole resu
   expect(draft.toChange()).toMatchObject({ offsets: undefined, added: [] });
 });
 
-test("by A4 two jobs that did not know of each other may add only the same forms of keys", () => {
+test("two jobs that did not know of each other may add only the same forms of keys", () => {
   const { draft, convert } = makeScene("upsert");
   const toKeys = (layout: string) => ({ forms: [{ name: "Key", layout, before: "", after: "" }] });
   expect(draft.offer(convert(10, 20, { keys: toKeys("a") }))).toBe("accepted");
@@ -68,12 +68,12 @@ test("by A4 two jobs that did not know of each other may add only the same forms
   expect([draft.offer(convert(30, 40)), draft.toChange().keys]).toEqual(["accepted", toKeys("a")]);
 });
 
-test("by A2 a file is replaced once", () => {
+test("of two merges that replace the same file, the second is dropped", () => {
   const { draft, old, merge } = makeScene("append");
   expect([merge([old]), merge([old])].map((ended) => draft.offer(ended))).toEqual(["accepted", "files"]);
 });
 
-test("by A2 a merge and a conversion that have read the same files of an upsert table exclude each other", () => {
+test("a merge and a conversion that have read the same files of an upsert table exclude each other", () => {
   for (const isMergeFirst of [true, false]) {
     const { draft, old, convert, merge } = makeScene("upsert");
     const both = [convert(10, 20), merge([old])];
@@ -81,7 +81,7 @@ test("by A2 a merge and a conversion that have read the same files of an upsert 
   }
 });
 
-test("by A3 a file below the floor is dropped", () => {
+test("a result is dropped if the sweep may have deleted its file, which is below the table's floor", () => {
   const { draft, convert, makeFile } = makeScene("append");
   expect([4, 5].map((sequenceNumber) => draft.offer(convert(10, 20, { added: [makeFile(sequenceNumber)] })))).toEqual([
     "floor",

@@ -49,7 +49,7 @@ test("a name that has become a tenant's meanwhile stops a new table, and none th
   expect(["shop_early", "shop.own"].map((name) => rig.describe(name)?.problem)).toEqual([null, null]);
 });
 
-describe("the name of a table", () => {
+describe("conflicts over a table's name, mode or catalog", () => {
   test("of two topics that derive one name, the first keeps it, also while it is off", () => {
     const rig = startTable();
     rig.cluster.configure(TOPIC, { "weir.table": "off" });
@@ -66,7 +66,10 @@ describe("the name of a table", () => {
     rig.createTopic([2], {}, "a-b");
     rig.run(SECOND);
     expect(["a.b", "a-b"].map((topicId) => rig.describe(topicId)?.state).sort()).toEqual(["current", "stopped"]);
-    expect([rig.catalog.calls.create, TABLE_BINDINGS.resources(rig.cluster.image).toArray().length]).toEqual([2, 1]);
+    expect({ creates: rig.catalog.calls.create, bindings: TABLE_BINDINGS.resources(rig.cluster.image).toArray().length }).toEqual({
+      creates: 2,
+      bindings: 1,
+    });
   });
 
   const changes = [
@@ -109,7 +112,10 @@ describe("the name of a table", () => {
     rig.cluster.move(TOPIC, 0, 2);
     rig.run(SECOND);
     follow(rig, "table drop");
-    expect([rig.describe()?.state, TABLE_BINDINGS.get(rig.cluster.image, TOPIC)?.catalog]).toEqual(["current", "another"]);
+    expect({ state: rig.describe()?.state, catalog: TABLE_BINDINGS.get(rig.cluster.image, TOPIC)?.catalog }).toEqual({
+      state: "current",
+      catalog: "another",
+    });
   });
 });
 
@@ -154,10 +160,13 @@ describe("a topic that is created again", () => {
     const rig = createAgain({ isOutside: true });
     expectStop(rig, "table-name-taken", "second");
     follow(rig, "config set", "second");
-    expect([rig.getOffsets("orders_2"), rig.readRows()]).toEqual([[10], [[0, 0, 10]]]);
+    expect({ newTableOffsets: rig.getOffsets("orders_2"), formerTableRows: rig.readRows() }).toEqual({
+      newTableOffsets: [10],
+      formerTableRows: [[0, 0, 10]],
+    });
   });
 
-  test("or any topic is stopped by a table that Weir has not created", () => {
+  test("is stopped, like any topic, by a table that Weir has not created", () => {
     const rig = new CommitRig({ isOutside: true });
     rig.wait(rig.catalog.create(TOPIC, "", { schema: FIRST_SCHEMA, spec: { "spec-id": 0, fields: [] }, properties: {} }));
     rig.createTopic([1]);
@@ -220,7 +229,7 @@ describe("a cluster in another place", () => {
     rig.run(120 * MINUTE);
     expect(rig.sweepsMs).toEqual([]);
     follow(rig, "config set");
-    expect([rig.getOffsets(), rig.getOffsets("orders_2")]).toEqual([[10], [20]]);
+    expect({ formerTable: rig.getOffsets(), newTable: rig.getOffsets("orders_2") }).toEqual({ formerTable: [10], newTable: [20] });
   });
 
   test("continues the table when its property says that the cluster has moved", () => {

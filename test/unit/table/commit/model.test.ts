@@ -89,12 +89,12 @@ function runSeed(seed: number): CommitRig {
 
 const outcomes: string[] = [];
 
-test.each(Array.from({ length: SEEDS }, (_, seed) => seed))("each record is there exactly once, seed %d", (seed) => {
+test.each(Array.from({ length: SEEDS }, (_, seed) => seed))("the table has each record exactly once, seed %d", (seed) => {
   const rig = runSeed(seed);
   outcomes.push(...rig.listLogged("table.result-dropped").map(({ fields }) => `dropped for ${fields.cause}`));
   outcomes.push(...rig.commits.map(({ change, outcome }) => `${change.offsets ? "rows" : "merge"} ${outcome}`));
 });
 
-test("the seeds have conflicts, lost answers of both kinds of commits, and results that A1 and A2 drop", () => {
+test("the seeds have conflicts, lost answers of both kinds of commits, and results that are dropped for their offsets or files", () => {
   expect([...new Set(outcomes)]).toContainValues(["rows conflict", "rows lost", "merge lost", "dropped for offsets", "dropped for files"]);
 });

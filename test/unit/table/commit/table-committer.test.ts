@@ -120,7 +120,10 @@ describe("a commit whose outcome is unknown", () => {
     expect(rig.commits[1]?.outcome).toBe("catalog-unavailable");
     expect(rig.readRows()).toEqual([[0, 0, 500_000]]);
     expect(rig.jobs.conversions.length).toBe(50);
-    expect([rig.describe()?.errorRows, rig.broker().readMetric("weir_table_error_rows_total")]).toEqual([50, 50]);
+    expect({ described: rig.describe()?.errorRows, metric: rig.broker().readMetric("weir_table_error_rows_total") }).toEqual({
+      described: 50,
+      metric: 50,
+    });
   });
 });
 

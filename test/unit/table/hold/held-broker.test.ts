@@ -17,10 +17,16 @@ test("records that arrive past their retention wait for a table that does not ex
     await broker.createTopic("t", { "weir.table": "append", "retention.ms": "1000" });
     await broker.produce("t", { values: ["a", "b"], timestampMs: Math.floor(broker.clock.wallMs()) - 400 * DAY_MS });
     await broker.clock.sleep(12 * MINUTE_MS);
-    expect([stateOf(broker, "t").logStartOffset, broker.running.logger.names()]).toEqual([0, expect.arrayContaining(["table.holding"])]);
+    expect({ logStartOffset: stateOf(broker, "t").logStartOffset, events: broker.running.logger.names() }).toEqual({
+      logStartOffset: 0,
+      events: expect.arrayContaining(["table.holding"]),
+    });
     broker.isStoreAway = false;
     await broker.clock.sleep(3 * MINUTE_MS);
-    expect([stateOf(broker, "t").logStartOffset, await broker.describe()]).toMatchObject([2, { state: "current", rows: 2, gaps: [] }]);
+    expect({ logStartOffset: stateOf(broker, "t").logStartOffset, table: await broker.describe() }).toMatchObject({
+      logStartOffset: 2,
+      table: { state: "current", rows: 2, gaps: [] },
+    });
     expect([...TABLE_HOLDS.resources(broker.running.metadata.image)]).toEqual([]);
   }));
 
@@ -52,7 +58,7 @@ test("retention stops inside a page, goes on after table.hold.ms in spite of res
     expect([...TABLE_HOLDS.resources(broker.running.metadata.image)]).toEqual([]);
   }));
 
-test("DeleteRecords does not wait, and becomes a gap", () =>
+test("DeleteRecords does not wait for the table, which records a gap", () =>
   run(async (broker) => {
     await broker.createTopic("t", { "weir.table": "append" });
     await broker.put("a", "1");
@@ -68,7 +74,7 @@ test("DeleteRecords does not wait, and becomes a gap", () =>
 test.each([
   [6, { state: "current", rows: 1 }],
   [25, { state: "stopped", problem: { code: "table-changes-lost" } }],
-])("a tombstone that the table cannot read for %d of 16 minutes", (minutes, expected) =>
+])("an upsert table stops only if a tombstone expires before the table can read it (outage of %d minutes)", (minutes, expected) =>
   run(async (broker) => {
     await broker.createTopic("t", { ...COMPACTED, "weir.table": "upsert" });
     for (const key of "ab") await broker.put(key, "1");
@@ -80,7 +86,7 @@ test.each([
     expect(await broker.readOffsets()).toEqual(minutes < 16 ? [0, 1, 2, 3] : [3]);
     broker.isStoreAway = false;
     await broker.clock.sleep(6 * MINUTE_MS);
-    expect([await broker.readOffsets(), await broker.describe()]).toMatchObject([[3], expected]);
+    expect({ offsets: await broker.readOffsets(), table: await broker.describe() }).toMatchObject({ offsets: [3], table: expected });
   }),
 );
 
@@ -96,5 +102,8 @@ test("no tombstone expires while a new table is below the compacted end", () =>
     expect(await broker.readOffsets()).toEqual([1, 2]);
     broker.isStoreAway = false;
     await broker.clock.sleep(3 * MINUTE_MS);
-    expect([await broker.readOffsets(), await broker.describe()]).toMatchObject([[2], { state: "current", rows: 1 }]);
+    expect({ offsets: await broker.readOffsets(), table: await broker.describe() }).toMatchObject({
+      offsets: [2],
+      table: { state: "current", rows: 1 },
+    });
   }));

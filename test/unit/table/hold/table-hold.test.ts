@@ -58,7 +58,7 @@ class Rig {
   }
 }
 
-test("everything is held while the table is missing, foreign, unavailable or silent", async () => {
+test("retention deletes nothing while the table is missing, foreign, unavailable or silent", async () => {
   const rig = new Rig();
   expect(await rig.ask(50)).toBe(0);
   rig.setOffset(100, "another topic");
@@ -67,10 +67,14 @@ test("everything is held while the table is missing, foreign, unavailable or sil
   expect(await rig.ask(50)).toBe(0);
   const late = Promise.withResolvers<TableVersion>();
   rig.load = () => late.promise;
-  expect([await rig.ask(50), await rig.ask(50), rig.loads]).toEqual([0, 0, 4]);
+  expect({ firstLimit: await rig.ask(50), nextLimit: await rig.ask(50), loads: rig.loads }).toEqual({
+    firstLimit: 0,
+    nextLimit: 0,
+    loads: 4,
+  });
   late.resolve({ origin: { topicId: rig.topic.topicId }, offsets: new Map([[0, 60]]) } as unknown as TableVersion);
   await rig.clock.endTurn();
-  expect([await rig.ask(50), rig.loads]).toEqual([60, 4]);
+  expect({ limit: await rig.ask(50), loads: rig.loads }).toEqual({ limit: 60, loads: 4 });
 });
 
 test("a known offset costs no request until the table is dropped", async () => {
@@ -91,7 +95,7 @@ test("a table that keeps up leaves no note and no log line", async () => {
   expect([rig.stored, rig.logger.names()]).toEqual([undefined, []]);
 });
 
-test("the hold ends after table.hold.ms, also if each check is made by another process", async () => {
+test("retention stops waiting for a table after table.hold.ms, also if each check is made by another process", async () => {
   const rig = new Rig();
   rig.setOffset(5);
   await rig.ask(10);
@@ -104,7 +108,7 @@ test("the hold ends after table.hold.ms, also if each check is made by another p
   expect(rig.logger.names()).toEqual(["table.holding", ...Array(4).fill("table.hold-lapsed")]);
 
   rig.setOffset(200);
-  expect([await rig.ask(130), rig.stored]).toEqual([200, undefined]);
+  expect({ limit: await rig.ask(130), stored: rig.stored }).toEqual({ limit: 200, stored: undefined });
 });
 
 test("a table that is dropped and begins again gets the whole time", async () => {
@@ -114,24 +118,27 @@ test("a table that is dropped and begins again gets the whole time", async () =>
   expect([await rig.ask(10), await rig.ask(10, HOLD_MS - HOUR_MS), await rig.ask(10, HOUR_MS)]).toEqual([0, 0, 10]);
 });
 
-test.each([1, 2, 3, 4, 5])("a record waits for 7/8 to 8/8 of the time, with few marks (seed %d)", (seed) => {
-  const random = new SeededRandom(seed);
-  const below = (limit: number): number => random.nextInt(limit);
-  const dueAtMs: number[] = [];
-  let [nowMs, tableOffset] = [0, 0];
-  let marks: readonly HoldMark[] = [];
-  for (let step = 0; step < 2_000; step++) {
-    nowMs += below(HOLD_MS / 20);
-    for (let count = below(3); count > 0; count--) dueAtMs.push(nowMs);
-    if (below(30) === 0) tableOffset += below(dueAtMs.length - tableOffset + 1);
-    const times = { holdMs: HOLD_MS, latestMs: nowMs, earliestMs: nowMs };
-    marks = updateMarks(marks, tableOffset, dueAtMs.length, times);
-    const limit = Math.max(tableOffset, findLapsedEnd(marks, times));
-    expect(marks.length).toBeLessThanOrEqual(10);
-    expect(nowMs - (dueAtMs[limit] ?? nowMs)).toBeLessThan(HOLD_MS);
-    if (limit > tableOffset) expect(nowMs - dueAtMs[limit - 1]!).toBeGreaterThan((HOLD_MS * 7) / 8);
-  }
-});
+test.each([1, 2, 3, 4, 5])(
+  "retention waits for a record between 7/8 and all of table.hold.ms, and stores at most 10 marks (seed %d)",
+  (seed) => {
+    const random = new SeededRandom(seed);
+    const below = (limit: number): number => random.nextInt(limit);
+    const dueAtMs: number[] = [];
+    let [nowMs, tableOffset] = [0, 0];
+    let marks: readonly HoldMark[] = [];
+    for (let step = 0; step < 2_000; step++) {
+      nowMs += below(HOLD_MS / 20);
+      for (let count = below(3); count > 0; count--) dueAtMs.push(nowMs);
+      if (below(30) === 0) tableOffset += below(dueAtMs.length - tableOffset + 1);
+      const times = { holdMs: HOLD_MS, latestMs: nowMs, earliestMs: nowMs };
+      marks = updateMarks(marks, tableOffset, dueAtMs.length, times);
+      const limit = Math.max(tableOffset, findLapsedEnd(marks, times));
+      expect(marks.length).toBeLessThanOrEqual(10);
+      expect(nowMs - (dueAtMs[limit] ?? nowMs)).toBeLessThan(HOLD_MS);
+      if (limit > tableOffset) expect(nowMs - dueAtMs[limit - 1]!).toBeGreaterThan((HOLD_MS * 7) / 8);
+    }
+  },
+);
 
 test("a mark from a clock that was far ahead does not prolong the hold", () => {
   const at = (nowMs: number) => ({ holdMs: HOLD_MS, latestMs: nowMs, earliestMs: nowMs });

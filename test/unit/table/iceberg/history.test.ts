@@ -4,7 +4,7 @@ import { HOUR, LATER, Lake, MINUTE, troubleOf } from "./lake.ts";
 
 const listSequenceNumbers = (lake: Lake) => lake.metadata.snapshots.map((snapshot) => snapshot["sequence-number"]);
 
-test("history counts from a snapshot's replacement", async () => {
+test("a snapshot expires by the time since it was replaced, not since it was committed", async () => {
   const lake = await Lake.create();
   const small = [await lake.append(), await lake.append()];
   lake.clock.standStill(100 * HOUR);

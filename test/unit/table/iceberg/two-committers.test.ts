@@ -69,7 +69,7 @@ async function actOutside(lake: Lake, schedule: Schedule): Promise<void> {
   schedule.isOver = false;
 }
 
-test("every file of every snapshot exists, and at the end no other is below the floor", async () => {
+test("with two committers, the sweep deletes no file of a snapshot, and in the end every unused file below its floor", async () => {
   let [deleted, refused] = [0, 0];
   for (let seed = 1; seed <= SEEDS; seed++) {
     const lake = await Lake.create("append", seed);

@@ -84,14 +84,14 @@ test("at most 16 calls are open to a peer, and one table leaves some to others",
   await pass(rig, 2 * LEASE_MS);
   expect(line.tables.slice(-5)).toEqual(["backlog", ..."abcd"]);
   release();
-  expect([(await running).length, line.mostCalls]).toEqual([38, MAX_OPEN_CALLS]);
+  expect({ results: (await running).length, mostCalls: line.mostCalls }).toEqual({ results: 38, mostCalls: MAX_OPEN_CALLS });
 });
 
 test("tables take turns at the workers", async () => {
   const rig = await prepare();
   const order: string[] = [];
   await Promise.all([..."aaaabbc"].map((uuid) => rig.jobs.run(1, ofTable(rig, uuid), NEVER).then(() => order.push(uuid))));
-  expect([order.join(""), rig.startCount]).toEqual(["abcabaa", 1]);
+  expect({ order: order.join(""), starts: rig.startCount }).toEqual({ order: "abcabaa", starts: 1 });
 });
 
 test("a long job ends early only if another table waits", async () => {
@@ -105,7 +105,7 @@ test("a long job ends early only if another table waits", async () => {
   }
 });
 
-test("a drain waits for no job, wherever it is", async () => {
+test("a broker's drain waits for no table job, wherever that job runs", async () => {
   const rig = await prepare();
   holdUploads(rig);
   const { caller } = connect(rig);
@@ -113,7 +113,7 @@ test("a drain waits for no job, wherever it is", async () => {
   await quiesce();
   rig.jobs.close();
   for (const job of [...jobs, catchCode(rig.run())]) expect(await job).toBe("table-job-cancelled");
-  expect([rig.startCount, rig.killCount]).toEqual([1, 1]);
+  expect({ starts: rig.startCount, kills: rig.killCount }).toEqual({ starts: 1, kills: 1 });
 });
 
 test("workers start on demand up to their number, and end when they are idle", async () => {

@@ -70,7 +70,10 @@ test("memory that earlier records have left is not counted against a record", as
   await rig.produce([..."abcdefgh"]);
   for (const value of "ijklm") await rig.produce([large(value)]);
   await rig.catchUp();
-  expect([rig.values.map(strip).join(""), listErrorOffsets(rig)]).toEqual(["abcdefghijklm", []]);
+  expect({ values: rig.values.map(strip).join(""), errorOffsets: listErrorOffsets(rig) }).toEqual({
+    values: "abcdefghijklm",
+    errorOffsets: [],
+  });
 });
 
 test("many costly records need few processes, and other schemas and later records are still decoded", async () => {
@@ -140,7 +143,7 @@ test("a kill from outside and a starved worker blame no record", async () => {
     await strike();
     expect(await failing).toMatchObject({ code: "table-worker-failed", retryable: true });
   }
-  expect([(await rig.run()).errorRows, rig.startCount]).toEqual([0, 3]);
+  expect({ errorRows: (await rig.run()).errorRows, starts: rig.startCount }).toEqual({ errorRows: 0, starts: 3 });
 });
 
 test("a worker that always fails outside the records makes the table wait, with a remedy", async () => {

@@ -57,11 +57,11 @@ test.each<[string, Lie]>([
   ["a file that is not Parquet", (kind, body) => (kind === "piece" ? Buffer.alloc(body.length) : undefined)],
   ["a range of another file", inRanges([1, 0, 4])],
   ["a range beyond a file", inRanges([0, 0, 99_999])],
-])("a worker that tells of %s is ended, and the job is repeated", async (_, lie) => {
+])("a worker that reports %s is ended, and the job is repeated", async (_, lie) => {
   const rig = await prepare();
   interceptMessages(rig, lie);
   expect(await rig.fail()).toMatchObject({ code: "table-worker-failed", retryable: true });
-  expect([rig.killCount, rig.stored.size]).toEqual([2, 1]);
+  expect({ kills: rig.killCount, storedFiles: rig.stored.size }).toEqual({ kills: 2, storedFiles: 1 });
   interceptMessages(rig, () => undefined);
   await rig.run();
   expect(rig.values).toEqual(["1", "2", "2", "2"]);
@@ -75,13 +75,13 @@ test("the broker chooses the path and the partition of a file", async () => {
   expect(file).not.toHaveProperty("extra");
 });
 
-test("a merge must have the live rows of its files", async () => {
+test("the result of a merge must have as many rows as are live in the merged files", async () => {
   const rig = await prepare();
   interceptMessages(rig, inFile({ rowCount: 1 }));
   expect(await rig.merge(rig.files).catch((error: unknown) => error)).toMatchObject({ code: "table-worker-failed" });
 });
 
-test("any value in any place of a message gives a result or a retryable Trouble", async () => {
+test("any value in any place of a worker's message gives a result or a retryable Trouble", async () => {
   const random = new SeededRandom(1);
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random.nextFloat() * items.length)]!;
   const spoil = (value: unknown): unknown => {

@@ -117,7 +117,7 @@ describe("parcels", () => {
   test("a slow PUT is not hedged where a key takes one write a second", async () => {
     const { faults, requests, add } = setUp(true);
     faults.push("hang");
-    expect([await add(1, "one", 900), requests.puts]).toEqual(["pending", 1]);
+    expect({ status: await add(1, "one", 900), puts: requests.puts }).toEqual({ status: "pending", puts: 1 });
   });
 
   test("after a failure nothing waits for the bucket, until an empty parcel is stored", async () => {

@@ -76,7 +76,7 @@ test("no hedge is sent to a store that allows one write a second to a key", asyn
   world.bucket.decide = () => 900;
   await world.write(1);
   await world.pass(2_000);
-  expect([world.bucket.requests.length, world.acknowledged]).toEqual([1, [0]]);
+  expect({ requests: world.bucket.requests.length, acknowledged: world.acknowledged }).toEqual({ requests: 1, acknowledged: [0] });
 });
 
 test("no hedge is sent within 10 s of a 503", async () => {
