@@ -42,9 +42,12 @@ export interface ControllerDependencies extends CatchUpDependencies {
   readonly metrics: Metrics;
   /** Whether more than one node id may use the cluster. The default is false, as with `cluster.brokers=one` (`sole-broker.ts`). */
   readonly allowSeveralBrokers?: boolean;
-  /** The cluster format that is written if this controller creates the cluster (`metadata/cluster-format.ts`). */
+  /** The version of the metadata format that a new cluster starts with (`metadata/cluster-format.ts`). An existing cluster ignores it. */
   readonly firstFormat: number;
-  /** Checks that another broker is alive before it is given partitions. Without this check, no other broker is given any. */
+  /**
+   * Checks that another broker is alive before partitions are assigned to it. If this option is left out, all other brokers count as absent
+   * and get no partitions.
+   */
   readonly checkPresence?: CheckPresence;
   /** Whether this broker is shutting down, and so must not be given the partitions of other brokers. */
   readonly isDraining?: () => boolean;
@@ -58,7 +61,7 @@ interface Pending {
   readonly reject: (reason: unknown) => void;
 }
 
-/** A log entry takes no more requests above this estimated size, so that entries stay small however much is requested. */
+/** The controller batches requests into one metadata log entry up to this estimated size. Further requests wait for the next entry. */
 const TARGET_BATCH_BYTES = 1_048_576;
 const BACKOFF = { firstPauseMs: 40, maxPauseMs: 1_000 };
 const READ_AGAIN_FROM_LOSSES = 2;
@@ -136,7 +139,10 @@ export class Controller {
     this.#getLoads = getLoads;
   }
 
-  /** Rejects all requests, and aborts the write in flight. That write may still succeed. */
+  /**
+   * Stops the controller: rejects all queued and future requests, and aborts the PUT of a metadata log entry that is in flight. That PUT
+   * may still succeed.
+   */
   abort(reason: unknown): void {
     this.#onFailed = undefined;
     this.#fail(reason);
@@ -162,9 +168,11 @@ export class Controller {
 
   async #writeBatch(): Promise<void> {
     const { log, nodeId, allowSeveralBrokers = false, checkPresence = async () => false } = this.#deps;
-    // A sender may have seen newer log entries than this broker. The log is read first, or that sender would wrongly be told it is fenced.
+    // A broker that sent a request may have seen newer metadata log entries than this controller, such as its own registration. The
+    // controller then reads the log first. Otherwise it would wrongly reject the request as coming from a fenced broker.
     if (this.#pending.some(({ request }) => isAhead(request, log.image))) await catchUp(this.#deps, this.#abort.signal);
-    // Only the requests that are queued now go into this entry. Later ones may need other brokers to be pinged, so they wait for the next.
+    // The next metadata log entry takes only the requests that are queued now. For these, the controller first pings the brokers that might
+    // be assigned partitions. A request that arrives meanwhile may need other brokers pinged, so it waits for the entry after.
     const asked = new Set(this.#pending);
     const requests = this.#pending.map(({ request }) => request);
     const finding = allowSeveralBrokers ? findPresent(requests, log, { nodeId, checkPresence }) : undefined;
@@ -189,8 +197,8 @@ export class Controller {
   }
 
   /**
-   * Rejects queued requests with NOT_CONTROLLER. Another controller has made changes since they were sent, and only each sender knows
-   * whether its request is still wanted.
+   * Rejects the queued requests that `isReturned` selects with NOT_CONTROLLER, because another broker has become the controller. That
+   * controller may have changed the metadata since, so each sender must decide whether to send its request again.
    */
   #returnToAskers(isReturned: (pending: Pending) => boolean): void {
     const { controllerNodeId } = this.#deps.log.image;
@@ -219,7 +227,8 @@ export class Controller {
       verdicts.push(watchRequest(events, request, () => this.#answer(evaluation, request)));
     }
     events.trim();
-    // If no request adds a record, no log entry is written. An election alone is not worth an entry.
+    // The controller writes no metadata log entry if none of the queued requests changes the metadata. That also holds if the entry would
+    // have made this broker the controller, because an election alone is not worth a PUT.
     if (evaluation.records.length === recordsBefore) evaluation.records.length = 0;
     return { evaluation, verdicts };
   }
@@ -268,7 +277,8 @@ export class Controller {
     if (this.#controllerEpoch !== undefined) this.#stepDown();
     if (wasOverdue) this.#returnToAskers(({ mayReturn }) => mayReturn);
     await clock.sleep(drawPauseMs(BACKOFF, this.#lossesInARow, random), this.#abort.signal);
-    // The log is read again after a long pause. A busy log grows during the pause, so the next PUT would be certain to fail too.
+    // This broker has repeatedly lost the race to write the next metadata log entry, and has just backed off. It reads the log again,
+    // because other brokers may have added entries during the backoff. Its next conditional PUT would then be certain to fail too.
     if (this.#lossesInARow >= READ_AGAIN_FROM_LOSSES) await catchUp(this.#deps, this.#abort.signal);
   }
 
@@ -299,8 +309,9 @@ function isAhead(request: Request, image: ClusterImage): boolean {
 }
 
 /**
- * Whether the node id has already registered in this log entry. A broker's epoch is the number of its entry. So a second registration would
- * get the same epoch, and the first process would not notice that it was replaced.
+ * Whether the request registers a node id that has already registered in the metadata log entry that is being built. Such a request must
+ * wait for the next entry, because a broker's epoch is the number of the entry that registers it. Two processes would otherwise get the
+ * same epoch, and the first would not notice that it was replaced.
  */
 function isSecondRegistration(draft: ImageDraft, request: Request): boolean {
   return request.kind === "register" && draft.getBroker(request.registration.nodeId)?.brokerEpoch === draft.slot;

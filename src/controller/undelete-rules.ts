@@ -42,8 +42,9 @@ export function noteFirstRetention(editor: DraftEditor, topicId: string, retenti
 }
 
 /**
- * Records a topic's retention. If the retention got shorter, it first clones the topic for `weir topic undelete`. The leaders of several
- * partitions may report the same change, and only the first report makes a clone.
+ * Records a topic's retention settings in the metadata. If the retention got shorter, the topic is cloned first, so that
+ * `weir topic undelete` can bring back the records that now expire. The leaders of several partitions may report the same change, and only
+ * the first report makes a clone.
  */
 export function noteRetention(editor: DraftEditor, { topicId, retention, fork }: RetentionNote): void {
   const { draft } = editor;

@@ -10,7 +10,10 @@ export type ResourceConfigs = ReadonlyMap<number, ReadonlyMap<string, ResourceCo
 
 export interface ChangedResource {
   readonly configs: ResourceConfigs;
-  /** The resource before the change, or undefined if it had no settings. Likewise, `after` is undefined if no setting is left. */
+  /**
+   * The settings of the changed resource, such as a broker or group, before the change. It is undefined if there were none. `after` has the
+   * settings after the change, and is undefined if none is left.
+   */
   readonly before: ResourceConfig | undefined;
   readonly after: ResourceConfig | undefined;
 }

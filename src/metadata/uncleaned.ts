@@ -39,8 +39,8 @@ export function undoSteps(partition: PartitionState): PartitionState {
   const { committedEndOffset } = partition;
   let ranges = RangeRun.EMPTY;
   for (let offset = partition.ranges.find(0)?.baseOffset ?? committedEndOffset; offset < committedEndOffset; ) {
-    // Offsets may be missing here if a lost list of old objects (a metadata page) could only partly be rebuilt. The next offset range above
-    // the gap is used then.
+    // A partition's offset ranges normally follow each other without a gap. A gap can remain if a bucket object that indexed some of the
+    // ranges (a metadata page) was lost and only partly rebuilt. The loop then continues with the first range above the gap.
     const range = byBase.get(offset) ?? byBase.get(Math.min(...byBase.keys().filter((base) => base > offset)));
     if (range === undefined) break;
     ranges = ranges.append(range);
@@ -49,7 +49,10 @@ export function undoSteps(partition: PartitionState): PartitionState {
   return { ...withSteps(partition, []), ranges, compactedEndOffset: oldest.compactedEndOffset, forkLimitOffset: oldest.forkLimitOffset };
 }
 
-/** Returns the offset below which no aborted record is left, even in ranges that are kept to undo compaction. It never decreases. */
+/**
+ * Returns the offset below which log compaction has removed a partition's records of aborted transactions for good. A compaction that can
+ * still be undone does not count, because undoing it would bring those records back. The offset never decreases.
+ */
 export function findPurgedEnd({ uncleaned, compactedEndOffset = 0 }: PartitionState): number {
   return uncleaned?.[0]?.compactedEndOffset ?? compactedEndOffset;
 }

@@ -16,8 +16,9 @@ import { checkFromOutside } from "./outside-presence.ts";
 const startRetries = new WeakMap<World, StartRetry>();
 
 /**
- * Returns this process's policy for retrying failed object store requests. Pass `isStoreKnown` if a running broker uses the same store
- * settings. An unreachable store then counts as an outage, not as a wrong setting. Only the value in the first call counts.
+ * Returns this process's policy for retrying failed object store requests. Set `isStoreKnown` if the store's settings are known to work,
+ * because a running broker uses them. An unreachable store then counts as an outage, not as a misconfiguration. The policy is created once,
+ * so later calls ignore `isStoreKnown`.
  */
 export function getStartRetry(world: World, isStoreKnown = false): StartRetry {
   const events = { failing: "recovery.waiting", working: "recovery.resumed" } as const;
@@ -25,8 +26,9 @@ export function getStartRetry(world: World, isStoreKnown = false): StartRetry {
 }
 
 /**
- * Finds the cluster in the bucket, and returns a function that opens its metadata for acting as a given broker. It never creates a cluster.
- * Rejects if the bucket has none, or if its id differs from `askedId`, the configured `cluster.id`. Running `undo` closes the object store.
+ * Finds the existing cluster in the bucket. Returns a function that opens the cluster's metadata log under a given broker's node id, so
+ * that a recovery command can make changes in that broker's name. Rejects if the bucket has no cluster, or if the cluster's id differs from
+ * `askedId`, the configured `cluster.id`. The object store stays open until the caller runs `undo`, its list of cleanup steps.
  */
 export async function findCluster(world: World, undo: Undo, askedId?: string): Promise<(nodeId: number) => Promise<OpenedCluster>> {
   const store = undo.add(await world.openObjectStore());
@@ -35,14 +37,17 @@ export async function findCluster(world: World, undo: Undo, askedId?: string): P
   if (!found.exists) throw mistake("cluster-missing", `${store.description} holds no cluster`, "check object.store");
   if (askedId !== undefined)
     await startRetry.run("reading the cluster's id", () => confirmAskedId(store, found.clusterId, askedId, world.crc32c));
-  // Objects that were replaced by rewritten ones must be kept for replaced.object.retention.ms. This process may not know the brokers'
-  // value of that setting, so it never deletes such objects.
+  // After merging or compaction has rewritten an object, the old one must stay in the bucket for replaced.object.retention.ms. A recovery
+  // command may not know the brokers' value of that setting, so it never deletes such old objects.
   const replacedRetentionMs = Number.POSITIVE_INFINITY;
   const options = { ...world, store, found, allowSeveralBrokers: true, replacedRetentionMs, checkPresence: checkFromOutside(world) };
   return (nodeId) => startRetry.run("opening the metadata log", () => openClusterMetadata({ ...options, nodeId }));
 }
 
-/** Returns a promise that rejects when this process is fenced, for example by a restart of the broker. Nobody has to await it. */
+/**
+ * Returns a promise that rejects when a recovery command may no longer change the metadata in a failed broker's name, for example because
+ * that broker has started again. The promise causes no unhandled rejection if nobody awaits it.
+ */
 export function watchFence(metadata: Pick<BrokerMetadata, "onFenced">): Promise<never> {
   const { promise, reject } = Promise.withResolvers<never>();
   promise.catch(() => undefined);

@@ -28,7 +28,10 @@ export interface LostWal {
 
 export interface ClusterLoss {
   readonly clusterId: string;
-  /** The WALs that the restore gives up. If the list is empty, no record is lost. */
+  /**
+   * The WALs that were lost with their brokers' machines and cannot be recovered from a replica. `weir restore` continues without their
+   * records that had not been uploaded. If the list is empty, no record is lost.
+   */
   readonly wals: readonly LostWal[];
   /** The WALs that are recovered from their remote replicas, without any loss. */
   readonly recoverable: readonly RecoverableWal[];
@@ -38,9 +41,9 @@ export interface ClusterLoss {
 const REMEDY = "to continue without the write-ahead log of one broker, use `weir wal abandon`; to restore, stop all brokers first";
 
 /**
- * Restores the cluster. `accept` is shown what would be lost, and nothing is changed if it returns false.
- * Rejects with a Trouble, for example when a broker is alive or its WAL is on this machine.
- * `isForced` is `--force`, which skips the checks that cannot tell whether a broker or its WAL still exists.
+ * Runs `weir restore`, which makes a cluster usable again from its bucket after all its machines were lost. `accept` is shown which records
+ * would be lost, and nothing is changed if it returns false. Rejects if, for example, a broker is still alive or a supposedly lost WAL is
+ * on this machine. With `isForced` (`--force`), the restore goes on even if a check cannot tell whether a broker or its WAL still exists.
  */
 export async function restoreCluster(
   config: Config,
@@ -58,11 +61,12 @@ export async function restoreCluster(
     const transactions = await listOpenTransactions({ config, world, cluster, walIds: wals.map(({ walId }) => walId) });
     if (!accept({ clusterId: image.clusterId, wals, recoverable, transactions })) return;
     await liveness.refuseWriting();
-    // The recoveries run in parallel, because each may wait 10 s for its broker to show a sign of life.
+    // The lost brokers' WALs are recovered from their replicas in parallel, because each recovery may first wait 10 s to see whether its
+    // broker is still alive.
     const evacuations = await Promise.allSettled(recoverable.map(({ nodeId }) => evacuate(config, world, { nodeId })));
     for (const evacuation of evacuations) if (evacuation.status === "rejected") throw evacuation.reason;
-    // The broker that registered last is handled first. In version 1 of the cluster's metadata format, no other broker can register again
-    // until that one is recorded as stopped.
+    // The brokers are recorded as stopped in reverse order of their registration. In version 1 of the cluster's metadata format, no other
+    // broker can register while the one that registered last still counts as running.
     const brokers = image.brokers().toSorted((left, right) => right.brokerEpoch - left.brokerEpoch);
     const troubles: Trouble[] = [];
     for (const { nodeId, brokerEpoch } of brokers) {
@@ -100,7 +104,8 @@ async function findLostWals(step: RemainsStep, liveness: Liveness): Promise<Pick
         continue;
       }
       const partitions = listPartitions(image, walId);
-      // A WAL that is on this machine and has no partitions need not be given up. Its broker created it when started without the lost WAL.
+      // A WAL that is on this machine and has no partitions is not reported as lost. A broker creates such an empty WAL when it is started
+      // after the loss of its previous one.
       if (partitions.length === 0 && (await liveness.isPresent(walId))) continue;
       await liveness.refusePresent(walId, nodeId);
       wals.push({ walId, nodeId, partitions });
@@ -110,8 +115,8 @@ async function findLostWals(step: RemainsStep, liveness: Liveness): Promise<Pick
 }
 
 /**
- * Lists the broker's WALs that a restore must deal with. These may have records that exist nowhere else, or belong to a broker that has not
- * recorded a clean stop.
+ * Lists the ids of a broker's WALs that `weir restore` must either recover or declare lost. A WAL is listed if it may hold records that
+ * were not uploaded to the bucket, or if the broker was using it and has not recorded a clean stop.
  */
 function listUnreleased(image: ClusterImage, broker: BrokerState): readonly string[] {
   const isNeeded = (walId: string): boolean => {

@@ -21,9 +21,9 @@ export type Contact =
   | "silent"
   /** The connection to the broker has closed, and the attempt to reconnect has failed. */
   | "lost"
-  /** There has been no connection to the broker since it registered. Either broker may still be starting. */
+  /** This broker has had no connection to the other broker since that one registered in the cluster. Either may still be starting. */
   | "unreached"
-  /** The broker has recorded its stop in the metadata log, or has no peer listener. */
+  /** The other broker cannot be pinged: the metadata log records it as stopped, or it has no listener for connections between brokers. */
   | "none";
 
 export interface PeerReport {
@@ -31,7 +31,10 @@ export interface PeerReport {
   readonly contact: Contact;
   /** For how long a ping to the broker has been waiting for its response. It is infinite without a connection. */
   readonly silentMs: number;
-  /** The newest metadata log entry at the time when the broker last responded promptly. It is undefined if the broker never has. */
+  /**
+   * The number of the newest metadata log entry that this broker had applied when it last saw the other broker answer pings in time. It is
+   * undefined if that has not happened since the other broker registered.
+   */
   readonly heardSlot: number | undefined;
   /** True if the broker's network was recently full, so that its responses may be late. */
   readonly isBusy?: boolean;
@@ -47,8 +50,8 @@ interface History {
 /** A ping is overdue when it has had no response for this long. */
 export const LATE_MS = 250;
 /**
- * A broker counts as reachable if it has been silent for less than this. The limit is below the 1 s of silence that raises a suspicion. So
- * when several brokers are cut off almost at once, none is still counted as reachable when the first one is suspected.
+ * Another broker counts as reachable while its ping has been unanswered for less than this. A broker is suspected of having failed only
+ * after 1 s. So if this broker loses contact with several brokers at once, all count as unreachable by the time it suspects the first.
  */
 const REACHED_MS = 500;
 
@@ -74,7 +77,7 @@ export function isMajority(count: number, reports: readonly PeerReport[]): boole
 export class FailureDetector {
   readonly #options: FailureDetectorOptions;
   readonly #lossListeners: (() => void)[] = [];
-  /** What is remembered about each other broker, by node id. */
+  /** For each other broker, by node id: whether the connection to it was lost, and when it last answered pings in time. */
   #histories = new Map<number, History>();
 
   constructor(options: FailureDetectorOptions) {

@@ -20,16 +20,16 @@ interface Search {
 }
 
 /**
- * The pauses before each look into the bucket for an uploaded replica of a failed broker's WAL. Normally no look is needed, because the
- * broker that stores the replica finishes the failover within the first pause.
+ * The backoff for polling the bucket for an uploaded replica of a failed broker's WAL. Normally the bucket is never polled, because the
+ * broker that has the replica on its disk finishes the failover before the first poll is due.
  */
 const PAUSE = { firstPauseMs: 2_000, maxPauseMs: 10_000 };
 
 export class UploadWatch {
   readonly #options: UploadWatchOptions;
   /**
-   * For each WAL replica, the state of polling the bucket for an uploaded copy. The key is the metadata's object for that replica, which
-   * stays the same object for as long as the replica is in use.
+   * For each replica of a failed broker's WAL: whether an uploaded copy was found in the bucket, and when to look again. The key is the
+   * JavaScript object that describes the replica in the cluster metadata. Its identity does not change while the replica is in use.
    */
   readonly #searches = new WeakMap<RemoteWal["side"], Search>();
 
@@ -37,7 +37,10 @@ export class UploadWatch {
     this.#options = options;
   }
 
-  /** Whether the last search has found the WAL's replica in the bucket. Starts the next search in the background when it is due. */
+  /**
+   * Returns whether a replica of a failed broker's WAL is known to have been uploaded to the bucket. The answer comes from the last LIST
+   * request. If that found nothing and the polling interval has passed, the call starts another one in the background.
+   */
   isUploaded({ walId, side }: RemoteWal): boolean {
     const { clock, onBug } = this.#options;
     const search = this.#searches.getOrInsert(side, { isFound: false, count: 0, nextMs: clock.monotonicMs() + PAUSE.firstPauseMs });

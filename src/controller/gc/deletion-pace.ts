@@ -9,13 +9,16 @@ const MIN_PER_SECOND = 1;
 const FIRST_LIMIT = 3;
 const MAX_LIMIT = 5;
 const LIMIT_STEP = 0.5;
-/** A pass of deletions aims to finish in this time. That is less than the minute in which its garbage has accumulated. */
+/**
+ * The garbage collector aims to finish one round of object deletions in this time. That is less than the minute in which those objects have
+ * accumulated, so that it keeps up.
+ */
 const FINISH_WITHIN_SECONDS = 50;
 
 export class DeletionPace {
   #limit = FIRST_LIMIT;
 
-  /** Returns the number of delete requests a second for a pass that has this many objects to delete. */
+  /** Returns how many bulk delete requests a second the garbage collector should send to the bucket to delete `objectCount` objects. */
   choose(objectCount: number): number {
     return Math.max(MIN_PER_SECOND, Math.min(this.#limit, objectCount / MAX_KEYS_PER_REQUEST / FINISH_WITHIN_SECONDS));
   }

@@ -18,8 +18,9 @@ export interface ReplacedPaging {
 }
 
 /**
- * Yields groups of rewritten objects, oldest first. Each group has `width` objects, whose metadata moves into one list in the bucket (a
- * page). Such lists are objects too, and those with equally deep nesting are grouped in the same way.
+ * Objects that merging or compaction has replaced stay in the bucket for `retentionMs` before they are deleted. To save memory meanwhile,
+ * their metadata is moved to index objects in the bucket (pages). This function yields the objects for each new page: `width` objects that
+ * were replaced at about the same time. Pages are grouped in the same way, so one page can index `width` other pages.
  */
 export function* chooseReplaced(kept: Iterable<ObjectState>, { width, retentionMs, nowMs }: ReplacedPaging): Generator<ObjectState[]> {
   const spanMs = RETENTION_SHARE * retentionMs;

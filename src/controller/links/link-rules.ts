@@ -54,7 +54,10 @@ export function editLinks(editor: DraftEditor, edit: LinkEdit, maker: TopicMaker
   }
 }
 
-/** Sets the initial leader epoch of a linked topic's new partitions, from index `first` on, to the one that its link has chosen. */
+/**
+ * Sets the first leader epoch of new partitions of a topic that a cluster link replicates from another cluster. The link chose that epoch
+ * for the whole topic (`firstTerm`). The new partitions are those from index `first` on.
+ */
 export function raiseFirstLeaderEpochs(editor: DraftEditor, topicId: string, first: number): void {
   const leaderEpoch = findCopy(editor.draft, topicId)?.firstTerm;
   if (leaderEpoch === undefined) return;
@@ -63,7 +66,10 @@ export function raiseFirstLeaderEpochs(editor: DraftEditor, topicId: string, fir
   }
 }
 
-/** Flags the topics of cluster links that may have lost records with this WAL. Call it before the WAL's partitions move to another WAL. */
+/**
+ * Handles the loss of a WAL for topics that a cluster link replicates or has replicated. Each such topic with a partition in the WAL is
+ * updated in the metadata, because it may have lost records. Call it before those partitions are assigned to another WAL.
+ */
 export function noteLostWal(editor: RecordEditor, walId: string): void {
   const afterLoss = (entry: LinkedTopic): LinkedTopic => {
     const { followingAtMs: _, resync, ...kept } = entry;
@@ -93,7 +99,10 @@ export function failOverAndDeleteLinks(editor: RecordEditor, nowMs: number): voi
   for (const { name } of listLinks(draft)) assert(deleteLink(editor, name).kind === "done", "a link without copies can be deleted", name);
 }
 
-/** Removes the link state of a topic that is being deleted. If the topic was promoted or failed over, its link remembers the deletion. */
+/**
+ * Removes the record that a cluster link replicates, or has replicated, a topic that is being deleted. If the topic was already promoted or
+ * failed over, the record is kept with the link instead, so that `weir topic undelete` can restore it.
+ */
 export function forgetLinkedTopic(editor: DraftEditor, topicId: string, topic: string): void {
   const entry = LINKED_TOPICS.get(editor.draft, topicId);
   if (entry === undefined) return;
@@ -106,17 +115,19 @@ export function forgetLinkedTopic(editor: DraftEditor, topicId: string, topic: s
 }
 
 /**
- * When a deleted topic is undeleted under its old name, this restores the record that it was promoted or failed over from a cluster link.
+ * Called when `weir topic undelete` restores a deleted topic. If a cluster link had replicated a topic of that name until its promotion or
+ * failover, this gives the restored topic the replication state that the deleted one had.
  */
 export function restoreLinkedTopic(editor: DraftEditor, topicId: string, topic: string, fork: TopicFork): void {
   for (const { name: link } of fork.hiddenSource === undefined ? [] : listLinks(editor.draft)) {
     const deleted = DELETED_ENTRIES.get(editor.draft, { link, topic });
     if (deleted?.topicId !== fork.sourceTopicId) continue;
-    // If the undeleted topic ends before the offsets at which it was promoted or failed over from its cluster link, it becomes an ordinary
-    // topic. The records up to those offsets were not uploaded before the deletion, and new records will get their offsets.
+    // A topic that is restored after its deletion lacks the records that had not been uploaded to the bucket. If some of those were
+    // replicated by a cluster link, new records will reuse their offsets. The topic then no longer matches the link's source topic, so its
+    // connection to the link is not restored.
     if (deleted.entry.endOffsets?.some((offset, partition) => offset > (fork.endOffsets[partition] ?? 0))) return;
-    // The initial leader epoch from the cluster link is reset to 0. The undeleted topic's partitions are then opened like those of any
-    // other cloned topic.
+    // `weir topic undelete` brings a deleted topic back as a clone. The first leader epoch that a cluster link chose for the deleted topic
+    // (`firstTerm`) is reset to 0 for the clone, so that its partitions are opened like those of any other clone.
     editor.add(LINKED_TOPICS.record(topicId, { ...deleted.entry, firstTerm: 0 }));
     for (const table of [DELETED_AFTER_SWITCH, DELETED_ENTRIES]) table.remove(editor, { link, topic });
   }
@@ -156,8 +167,8 @@ function deleteLink(editor: RecordEditor, name: string): ChangeOutcome {
   for (const [topicId, entry] of topics) {
     const { partitions = [] } = draft.getTopic(topicId) ?? {};
     const isStartDue = partitions.some(({ logStartOffset }, partition) => logStartOffset < (entry.startOffsets?.[partition] ?? 0));
-    // The topic's cluster link is deleted, but the topic keeps its state from that link. Its partitions need the state to finish the
-    // failover or promotion when they are next opened. An empty link name says that the link is gone.
+    // When a cluster link is deleted, a topic that it replicated may still need its replication state. The topic's partitions use the state
+    // to finish their failover or promotion when they are next opened. So the state is kept, with an empty link name.
     if (entry.state === "failed-over" || isStartDue) editor.add(LINKED_TOPICS.record(topicId, { ...entry, link: "" }));
     else LINKED_TOPICS.remove(editor, topicId);
   }

@@ -33,8 +33,9 @@ export function sumHeadroom(loads: ReadonlyMap<number, Load>, nodeIds: readonly 
 }
 
 /**
- * Splits the load of the leaving brokers, and prefers the brokers of their own zone (`nearIds`) until those are full. The brokers of other
- * zones (`farIds`) get the rest. If that would fill them too, all end with an equal utilization.
+ * Returns how much of the load of leaving brokers each remaining broker should take, by node id. The brokers in the same availability zone
+ * (`nearIds`) are filled first, up to 80 % of their capacity (FULL_USE). The brokers of other zones (`farIds`) get the rest. If that would
+ * take them above 80 % too, the load is split so that the brokers of all zones end with an equal utilization.
  */
 export function findRoomInZone(
   loads: ReadonlyMap<number, Load>,

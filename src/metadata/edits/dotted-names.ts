@@ -7,7 +7,7 @@ import type { TopicState } from "../entities.ts";
 
 type Indexed = Pick<TopicState, "name" | "partitionCount" | "hidden">;
 
-/** These indexes of topic names leave out the deleted topics that are kept for undeletion. */
+/** Two indexes over the names of all topics. Deleted topics are left out, even while `weir topic undelete` can still restore them. */
 export interface DottedNames {
   /**
    * Maps a name whose dots are replaced by underscores to the sorted real names. For example, `a_b_c` may map to `a.b.c` and `a.b_c`. There

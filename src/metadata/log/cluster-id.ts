@@ -58,8 +58,9 @@ export function findClusterId({ store, random, crc32c }: FindClusterIdOptions): 
 }
 
 /**
- * Returns the id of the cluster in the bucket, and founds a cluster if there is none. Rejects with the Trouble "cluster-missing",
- * "cluster-object-missing" or "wal-foreign-cluster", or with the object store's.
+ * Returns the id of the cluster in the bucket, and creates a cluster if there is none. Rejects if the object store fails, or if the bucket
+ * does not fit this broker, for example because the broker's WAL belongs to another cluster. The error codes for a bucket that does not fit
+ * are "cluster-missing", "cluster-object-missing" and "wal-foreign-cluster".
  */
 export async function readOrCreateClusterId(options: ClusterIdOptions): Promise<{ clusterId: string; isNew: boolean }> {
   const { store, crc32c } = options;

@@ -37,7 +37,10 @@ export interface MetadataLogDependencies {
   readonly crc32c: Crc32c;
 }
 
-/** Receives each new image, with the ids of the changed topics. After a reload from a snapshot the set is "*", which means all topics. */
+/**
+ * Receives the new cluster metadata (the image) after each change, with the ids of the changed topics. If the metadata was reloaded from a
+ * snapshot, the set holds only "*", which means all topics.
+ */
 export type ImageListener = (image: ClusterImage, changedTopicIds: ReadonlySet<string>) => void;
 
 /** A committed entry of the metadata log, with its number and the bytes of its object. */
@@ -46,7 +49,7 @@ export interface SlotCopy {
   readonly bytes: Uint8Array;
 }
 
-/** The records that the controller wants to write as the next log entry. `draft` is the image with those records applied. */
+/** The records that the controller wants to write as the next metadata log entry. `draft` is the metadata with those records applied. */
 export interface Proposal {
   readonly draft: ImageDraft;
   readonly records: readonly MetadataRecord[];
@@ -93,8 +96,8 @@ export class MetadataLog {
   }
 
   /**
-   * Loads the newest snapshot and the log entries after it. Rejects with a Trouble. If `isNew` is true, the cluster was just created, and
-   * the search for a snapshot is skipped.
+   * Opens the metadata log: loads the newest snapshot from the bucket and applies the log entries after it. If `isNew` is true, the cluster
+   * was just created, and the search for a snapshot is skipped.
    */
   static async open(clusterId: string, isNew: boolean, dependencies: MetadataLogDependencies): Promise<MetadataLog> {
     const log = new MetadataLog(clusterId, dependencies);
@@ -113,7 +116,8 @@ export class MetadataLog {
   }
 
   /**
-   * The last applied log entry, which can be sent to other brokers. It is undefined if it is large, or if the image came from a snapshot.
+   * The last applied metadata log entry, for sending to other brokers so that they need not read it from the bucket. It is undefined if the
+   * entry is larger than 256 KiB (MAX_COPY_BYTES), or if no entry was applied since a snapshot was loaded.
    */
   get newestSlot(): SlotCopy | undefined {
     return this.#newest;
@@ -135,7 +139,7 @@ export class MetadataLog {
     return (await this.#store.head(key)) === undefined ? key : undefined;
   }
 
-  /** Calls `listener` with each new image, until the returned handle is disposed. */
+  /** Calls `listener` with the new cluster metadata (the image) after each change, until the returned handle is disposed. */
   onImage(listener: ImageListener): Disposable {
     this.#listeners.push(listener);
     return { [Symbol.dispose]: () => void this.#listeners.splice(this.#listeners.indexOf(listener), 1) };
@@ -146,7 +150,10 @@ export class MetadataLog {
     return this.#reads.run(() => this.#readToEnd(firstWindow));
   }
 
-  /** Waits until the image includes the log entry `slot`, and reads the log if necessary. The caller must know that the entry exists. */
+  /**
+   * Waits until this broker has applied the metadata log entry with the number `slot`, and reads the log from the bucket if necessary. The
+   * caller must know that the entry exists.
+   */
   async reach(slot: number): Promise<void> {
     if (this.#image.slot >= slot) return;
     const { promise: reached, resolve } = Promise.withResolvers<void>();
@@ -163,8 +170,9 @@ export class MetadataLog {
   }
 
   /**
-   * Catches up to a log entry whose bytes another broker has sent. If it is the next entry, it is applied without any request to the object
-   * store. That is safe because the sender has applied the entry, and so has checked that it is not obsolete. Otherwise the log is read.
+   * Brings this broker's metadata up to a metadata log entry that another broker has sent. If it directly follows the last applied entry,
+   * it is applied without any request to the bucket. That is safe because the sender has already validated and applied it. If entries are
+   * missing in between, the log is read from the bucket.
    */
   async accept({ slot, bytes }: SlotCopy): Promise<void> {
     if (this.#image.slot >= slot) return;
@@ -182,25 +190,27 @@ export class MetadataLog {
   }
 
   /**
-   * Polls the metadata log when the object store is slow. It uses GET instead of HEAD, which saves a round trip. If this broker is writing
-   * a log entry itself, applying the newest fetched entry can take several more round trips. So `onEnd` first receives a preview of the
-   * resulting metadata.
+   * Polls for new metadata log entries when the object store is slow. It fetches them with GET at once instead of checking with HEAD first,
+   * which saves a round trip. A fetched entry cannot be applied while this broker's own PUT of an entry is in flight. So that the caller
+   * need not wait for that, `onEnd` first receives a preview of the metadata with the newest entry applied.
    */
   pollSlowStore(onEnd: (preview: ImageDraft) => void): Promise<void> {
     return this.#readToEnd(SLOW_POLL_WINDOW, onEnd);
   }
 
   /**
-   * Checks with one request whether the next log entry is already obsolete. Such an entry may have been deleted, so `pollSlot` would never
-   * find it. In that case the broker loads a snapshot and reads on.
+   * Checks with one request whether this broker is so far behind that the next metadata log entry it needs may have been deleted after a
+   * snapshot. Polling for that entry (`pollSlot`) would then never find it. In that case the broker loads the newest snapshot and the
+   * entries after it.
    */
   async pollFloor(): Promise<void> {
     if ((await this.#floor.read()) > this.#image.slot + 1) await this.readToEnd(FIRST_READ_WINDOW);
   }
 
   /**
-   * Tries to write the proposal as the next log entry. After "won", the entry is committed and `image` includes it. After "lost", the
-   * caller must read the log to its end and evaluate its changes again. An unavailable object store is retried until `signal` aborts.
+   * Tries to write the controller's proposed records as the next entry of the metadata log. Returns "won" if the entry is committed and
+   * applied to `image`. Returns "lost" if another writer came first. The caller must then read the log to its end and evaluate its changes
+   * again. While the object store is unavailable, the write is retried until `signal` aborts.
    */
   propose(proposal: Proposal, signal: AbortSignal): Promise<SlotOutcome> {
     return this.#inTurn(async () => {
@@ -244,11 +254,11 @@ export class MetadataLog {
       const first = this.#image.slot + 1;
       const keys = Array.from({ length: window }, (_, index) => slotKey(first + index));
       const found = await Promise.all(keys.map((key) => this.#store.get(key)));
-      // A poll that has found no new log entry skips the request that checks for obsolete entries. A separate poll (`pollFloor`) makes that
-      // check.
+      // A poll that has found no new metadata log entry ends here, which saves a request. The entry might be missing only because it was
+      // deleted after a snapshot, but `pollFloor` checks for that separately.
       if (onEnd !== undefined && found[this.#image.slot + 1 - first] === undefined && found.includes(undefined)) return;
-      // The number below which log entries are obsolete must be read after the entries themselves. Only that order proves that they were
-      // still valid when they were fetched.
+      // The floor is a number in the bucket. Metadata log entries below it are replaced by a snapshot and must not be applied. It must be
+      // read after the entries were fetched, because only that order proves that they were still valid at the time of the fetch.
       const floor = await this.#floor.read();
       if (floor > first) {
         await this.#inTurn(async () => {

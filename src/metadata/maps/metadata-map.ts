@@ -20,8 +20,8 @@ export interface ResourceSource extends ConfigSource {
 }
 
 /**
- * A source of stored settings that can also tell caches whether the settings have changed. A finished metadata image can, but the draft of
- * the next image cannot.
+ * Read access to the configs in the cluster metadata, plus a token by which a cache can tell whether they have changed. Committed metadata
+ * provides this. The draft in which the next metadata log entry is being applied does not.
  */
 export interface MapSource extends ResourceSource {
   getConfigsToken(resourceType: number): object;
@@ -30,7 +30,7 @@ export interface MapSource extends ResourceSource {
 /** Converts a map's values to text and back. Other releases read that text from the metadata log, so its format must stay compatible. */
 export interface Codec<Value> {
   format(value: Value): string;
-  /** Parses a stored value. If the result is undefined, the entry counts as absent. */
+  /** Parses the text that the metadata log stores for a key of a map. If the result is undefined, the map treats the key as absent. */
   parse(text: string): Value | undefined;
 }
 
@@ -43,7 +43,7 @@ export interface MapLayout<Key, Value> {
   readonly keepsParsed?: boolean;
 }
 
-/** A key and its new value. An undefined value removes the entry. */
+/** One change to a key-value map in the cluster metadata: a key and its new value. An undefined value removes the key. */
 export type MapEdit<Key, Value> = readonly [key: Key, value: Value | undefined];
 
 export const TEXT: Codec<string> = { format: (text) => text, parse: (text) => text };
@@ -68,7 +68,10 @@ export class MetadataMap<Key, Value> {
     return layout.keepsParsed ? this.#parseOnce(texts).get(layout.name(key)) : this.#parse(texts.get(layout.name(key)));
   }
 
-  /** Reads a value without the cache of parsed values. Use it on the draft of an image, whose entries change in place. */
+  /**
+   * Reads the value of `key` and bypasses the cache of parsed values. Use it on metadata that the controller is still changing (a draft). A
+   * draft is modified in place, so the cache could return an old value.
+   */
   getUncached(source: ConfigSource, key: Key): Value | undefined {
     return this.#parse(this.getText(source, key));
   }
@@ -77,7 +80,7 @@ export class MetadataMap<Key, Value> {
     return text === undefined ? undefined : this.layout.codec.parse(text);
   }
 
-  /** Returns the stored text of an entry without parsing it. */
+  /** Returns the value of `key` as the text that the cluster metadata stores, without parsing it. */
   getText(source: ConfigSource, key: Key): string | undefined {
     return this.getTexts(source, this.layout.resource(key)).get(this.layout.name(key));
   }
@@ -87,7 +90,7 @@ export class MetadataMap<Key, Value> {
     return source.getConfigs(this.layout.type, resource) ?? NO_TEXTS;
   }
 
-  /** Lists the resources of this map's type that have at least one entry. */
+  /** Lists the names of the config resources under which the metadata stores keys of this map, or of another map with its resource type. */
   resources(source: ResourceSource): IteratorObject<string> {
     return Iterator.from(source.configuredResources(this.layout.type));
   }
@@ -101,7 +104,10 @@ export class MetadataMap<Key, Value> {
     if (this.getText(editor.draft, key) !== undefined) editor.add(this.record(key, undefined));
   }
 
-  /** Returns the records that remove all entries of the chosen resources, including entries whose names this release does not know. */
+  /**
+   * Returns the metadata records that delete every key stored under the config resources that `isChosen` selects. That includes keys that
+   * another release has written and this release does not know.
+   */
   listRemovals(source: ResourceSource, isChosen: (resource: string) => boolean): MetadataRecord[] {
     return [...this.resources(source).filter(isChosen)].flatMap((resource) =>
       Array.from(this.getTexts(source, resource).keys(), (name) => this.#record(resource, name, undefined)),
@@ -109,8 +115,9 @@ export class MetadataMap<Key, Value> {
   }
 
   /**
-   * Returns a request that edits several entries of one resource as an atomic compare-and-set. The controller rejects it as a conflict if
-   * any of those entries no longer has the value that it has in `source`. That also applies to an edit that leaves its value unchanged.
+   * Returns a request to the controller that sets several keys of this map in one atomic compare-and-set. All the keys must be stored under
+   * the same config resource, `resource`. The controller rejects the request if any of the keys no longer has the value that it has in
+   * `source`, even a key whose value the request would not change.
    */
   change(source: ConfigSource, resource: string, edits: readonly MapEdit<Key, Value>[]): ConfigChange {
     const texts = this.getTexts(source, resource);
@@ -131,16 +138,16 @@ export class MetadataMap<Key, Value> {
   }
 
   /**
-   * Returns an object that stays the same until this map, or another map of the same resource type, changes. A cache compares it to see if
-   * it is stale.
+   * Returns a token by which a cache can tell whether this map has changed. The token is the same object until a config record of the map's
+   * resource type changes. That record may belong to another map with the same type.
    */
   getToken(source: MapSource): object {
     return source.getConfigsToken(this.layout.type);
   }
 
   /**
-   * Returns a memoized version of `compute`. The result is computed again only after a change to this map, or to another map that is stored
-   * under the same resource type.
+   * Returns a memoized version of `compute`, which derives a value from this map in the cluster metadata. The value is computed again only
+   * after a config record of the map's resource type has changed. That record may belong to another map with the same type.
    */
   derive<Result>(compute: (source: MapSource, before: Result | undefined) => Result): (source: MapSource) => Result {
     let last: { readonly token: object; readonly result: Result } | undefined;

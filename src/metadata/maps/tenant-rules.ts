@@ -15,11 +15,11 @@ const GROUP_SETTINGS = 32;
 
 /** An existing topic, group or principal that blocks the creation of a tenant, because its name already has the tenant's prefix. */
 export interface Obstacle {
-  /** Describes the obstacle for an error message, such as `the topic "shop.orders"`. */
+  /** Names the existing topic, group or principal that blocks a new tenant, for an error message. Example: `the topic "shop.orders"`. */
   readonly what: string;
   /**
-   * If true, the new tenant may take over this existing topic or group. An existing principal can never be taken over, because it would
-   * lose its permissions and see other names.
+   * True if the name that blocks a new tenant is that of a topic or group, which the tenant can adopt on request. False for a principal. An
+   * existing principal cannot join a tenant, because it would lose its permissions and see topics and groups under other names.
    */
   readonly isAdoptable: boolean;
 }
@@ -35,7 +35,11 @@ export function findPartitionExcess(source: RuleSource, topic: string, addedCoun
   return `The tenant ${tenant.name} has ${count} of at most ${limit} partitions, so ${addedCount} more cannot be created. ${remedy}`;
 }
 
-/** Returns whether the change would create a tenant whose prefix an existing topic, group or principal already uses in a forbidden way. */
+/**
+ * Returns whether a config change would create a tenant although existing names already begin with the tenant's prefix, such as `shop.` for
+ * the tenant `shop`. A principal with such a name always blocks the creation. A topic or group blocks it unless the tenant is set to adopt
+ * existing ones.
+ */
 export function isTenantObstructed(source: RuleSource, { resource, sets }: ConfigChange): boolean {
   if (resource.kind === "topic" || resource.type !== OwnResourceType.TENANT) return false;
   const created = sets.flatMap(({ expected, value }) => (expected === undefined && value ? (TENANTS.layout.codec.parse(value) ?? []) : []));
@@ -53,8 +57,8 @@ export function findObstacle(source: RuleSource, { name, adopts }: Tenant): Obst
 }
 
 /**
- * Yields every principal that has a stored password, ACL or delegation token, or that administers another tenant. Each comes with a phrase
- * for an error message.
+ * Yields every principal that has a stored password, ACL or delegation token, or that administers a tenant other than `tenant`. Each comes
+ * with words that say in an error message where it was found, such as "an ACL of".
  */
 function* listPrincipals(source: RuleSource, tenant: string): Generator<readonly [what: string, principal: string]> {
   const { USER, ACL, DELEGATION_TOKEN } = OwnResourceType;
@@ -71,7 +75,8 @@ function* listPrincipals(source: RuleSource, tenant: string): Generator<readonly
 
 function* listNames(source: RuleSource): Generator<readonly [what: string, name: string]> {
   for (const { name } of source.topics()) yield ["the topic", name];
-  // A deleted topic with the tenant's prefix also blocks the tenant's creation, because a user of the new tenant could undelete it.
+  // A deleted topic can still be restored for a while (`weir topic undelete`). If its name has a new tenant's prefix, it blocks the
+  // creation of that tenant, because the tenant's users could restore it.
   for (const { name } of source.hiddenTopics()) yield ["the deleted topic", name];
   for (const groupId of source.configuredResources(GROUP_SETTINGS)) yield ["the group", groupId];
 }

@@ -25,16 +25,17 @@ const PAGE_MEMBER = struct({
 });
 
 /**
- * One object that a metadata page lists, with its single offset range. If merging or compaction has replaced the object, the range is empty
- * and `replacedAtMs` is the time of that replacement.
+ * One entry of a metadata page, which is an index of data objects that is kept in the bucket to save memory. The entry names an object and
+ * the offsets that it holds. If merging or compaction has replaced the object, the offset range is empty and `replacedAtMs` is the time of
+ * the replacement.
  */
 export interface PageMember extends RangeEntry {
   readonly replacedAtMs?: number | undefined;
 }
 
 /**
- * The encoding of a list of old objects that is kept in the bucket instead of in memory (a metadata page). The cast is safe, because an
- * absent optional property is encoded like an undefined one.
+ * The binary encoding of a metadata page, an object in the bucket that lists data objects with their offset ranges. The cast is safe,
+ * because an absent optional property is encoded like an undefined one.
  */
 export const PAGE_LIST = list(PAGE_MEMBER) as Layout<readonly PageMember[]>;
 
@@ -61,16 +62,16 @@ export function describePage(members: readonly PageMember[]): PageNote {
 }
 
 /**
- * Returns the nesting depth of an object. It is 0 for an object with records, 1 for a list of such objects (a metadata page), 2 for a list
- * that includes such a list, and so on.
+ * Returns how many levels of index lie between a bucket object and the records. It is 0 for an object that holds records. It is 1 for an
+ * index object (a metadata page) that lists such objects, 2 for an index object that lists an index of level 1, and so on.
  */
 export function depthOf({ page }: SegmentObject): number {
   return page?.depth ?? 0;
 }
 
 /**
- * Returns one offset range that spans these consecutive ranges. It replaces them in memory when they move to `object`, a list in the bucket
- * (a metadata page).
+ * Returns one offset range that covers the consecutive ranges `members`: [0, 50) and [50, 80) give [0, 80). To save memory, the single
+ * ranges are written to an index object in the bucket (`object`). Brokers then keep only the returned range, which points to that object.
  */
 export function spanMembers(members: readonly RangeEntry[], object: SegmentObject): RangeEntry {
   return {
@@ -83,8 +84,8 @@ export function spanMembers(members: readonly RangeEntry[], object: SegmentObjec
 }
 
 /**
- * Returns the offset ranges of these objects, truncated at `endOffset`. A cloned topic may end in the middle of them, and the later records
- * belong only to the topic that it was cloned from.
+ * Returns the offset ranges of `members`, which are objects with a partition's records, truncated at `endOffset`. A cloned topic shares
+ * such objects with its original, and must not see the records that the original got after the cloning.
  */
 export function cutMembers(members: readonly PageMember[], endOffset: number): readonly RangeEntry[] {
   return members.filter(({ baseOffset }) => baseOffset < endOffset).map((member) => cutRange(member, endOffset));

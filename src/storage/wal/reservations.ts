@@ -21,8 +21,8 @@ const MAX_LARGE_BATCHES = 2;
 
 export interface RoomLimits {
   /**
-   * The most blocks that appended data and reservations together may take in the WAL's ring buffer. The next method is the same limit for
-   * the device.
+   * The most blocks of the WAL's in-memory ring buffer that appended data and space reserved for future appends may take together.
+   * `deviceBlocks` is the same limit for the WAL's disk.
    */
   ringBlocks(): number;
   deviceBlocks(): number;

@@ -42,8 +42,8 @@ export interface WalLocation {
   /** The LSN (block number in the WAL) at which the entry's commit begins. */
   readonly lsn: Lsn;
   /**
-   * The commit's position in the WAL's in-memory ring buffer, in blocks. Positions keep rising when the buffer wraps. -1 means that only
-   * the device has the commit.
+   * The position, in blocks, of the write (commit) that holds this WAL entry in the WAL's in-memory ring buffer. Positions keep rising when
+   * the buffer wraps. -1 means that the entry is only on disk.
    */
   readonly ringBlock: number;
   /** The payload's byte offset within its commit. The entry's header lies directly before the payload. */
@@ -75,7 +75,7 @@ export type TakePayload = (index: number, bytes: Uint8Array) => void;
  */
 export type ReadPurpose = "upload" | "catch-up";
 
-/** An entry that the recovery scan has found. The payload is not included, and can be read with `Wal.readAll`. */
+/** A WAL entry that was found when the WAL was scanned on opening. Its payload is not included, and can be read with `Wal.readAll`. */
 export interface RecoveredEntry extends EntryFields {
   readonly location: WalLocation;
 }

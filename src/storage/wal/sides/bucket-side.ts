@@ -40,8 +40,8 @@ export interface BucketSideOptions extends BucketWriterOptions, SidePace {
   readonly walId: string;
   readonly listing: SideListing;
   /**
-   * Reads the metadata log to its end, and rejects if this broker is fenced. That check is enough, because a failover is recorded in the
-   * log before it fences the replica in the bucket.
+   * Checks that no other broker has taken over this broker's WAL, by reading the metadata log to its end. Rejects if one has. The WAL's
+   * replica in the bucket need not be checked, because a failover is recorded in the log before it blocks writes to that replica.
    */
   readonly confirmByLog: () => Promise<void>;
   /** True if the WAL switches to another replica when this one fails. */
@@ -49,8 +49,9 @@ export interface BucketSideOptions extends BucketWriterOptions, SidePace {
   /** Whether this broker still holds its lease. No new WAL object is sent while this returns false. */
   readonly hasLease: () => boolean;
   /**
-   * Returns true if a failover may be trying to fence this broker, by creating the broker's next object key first. Objects are then sent
-   * only every 50 ms or when full (`DOUBTED_PACE`), so that the failover can win that race.
+   * Returns true if another broker may be trying to take over this broker's WAL in the bucket. That broker stops further WAL writes by
+   * creating the WAL's next object before this broker does. While this is true, WAL objects are sent only every 50 ms or when they reach
+   * 4 MiB (`DOUBTED_PACE`), so that the other broker can win that race.
    */
   readonly mayBeTakenOver?: () => boolean;
   readonly crc32c: Crc32c;
@@ -60,13 +61,14 @@ const OBJECT_BYTES = 4 * 1024 * 1024;
 const DOUBTED_PACE = { intervalMs: 50, sendBytes: OBJECT_BYTES };
 const MAX_OPEN_OBJECTS = 16;
 /**
- * The WAL keeps collecting appends in one commit until the next PUT is due. The PUT waits this much longer, so that it includes that
- * commit.
+ * A PUT of WAL data to the bucket is sent this long after it is due. The WAL collects appends into one write until the due time, and the
+ * delay lets that write still get into the PUT.
  */
 const WAIT_FOR_OPEN_COMMIT_MS = 2;
 /**
- * The timer tolerance if the interval between PUTs is to be met on average (`keepsRate`). A PUT may be sent up to `early` ms before it is
- * due. If it is up to `late` ms late, the next interval is shorter by that much.
+ * How far the PUTs of WAL objects may deviate from their schedule when `keepsRate` is set. A PUT may be sent up to `early` ms before it is
+ * due. If it is up to `late` ms late, the next one stays on schedule. With an interval of 5 ms, a PUT that is 1 ms late is followed by the
+ * next after 4 ms.
  */
 const SLACK_MS = { early: 0.5, late: 1 };
 const LEASE_CHECK_MS = 50;
@@ -84,8 +86,9 @@ export class BucketSide implements WalSide {
   readonly #trimmer: BucketTrimmer;
   readonly #pool: BufferPool;
   /**
-   * The LSNs ahead at which an upload of the WAL to segment objects may end. Recovery may later start at any of them, so a new WAL object
-   * must begin at each.
+   * The WAL positions (LSNs) at which this replica must begin a new object in the bucket. Each is a position up to which the WAL's records
+   * may get uploaded to long-term storage. Crash recovery starts reading at such a position, and needs an object whose key has exactly that
+   * LSN.
    */
   readonly #cuts = new Set<Lsn>();
   readonly #waiting: Waiting[] = [];
@@ -207,7 +210,9 @@ export class BucketSide implements WalSide {
     else logger.info("wal.side-resumed", `${this.description} is written at its usual pace again`);
   }
 
-  /** Sends at the end of the current event-loop turn, so that all commits of that turn share one object. */
+  /**
+   * Sends the waiting WAL writes to the bucket at the end of the current event-loop turn, so that all writes of that turn share one PUT.
+   */
   #deferSend(): void {
     if (this.#isSendDeferred) return;
     this.#isSendDeferred = true;

@@ -10,7 +10,10 @@ export function rescuedKey(walId: string, topic: string, partition: number, base
   return `${RESCUED_PREFIX}${walId}/topic=${topic}/partition=${partition}/${String(baseOffset).padStart(20, "0")}.log`;
 }
 
-/** Returns the topic name from the key of an object with rescued records, or undefined for a key of any other form. */
+/**
+ * Returns the topic name from an object key under `rescued/`, or undefined for any other key. Those objects hold records that a failover
+ * missed and that were later found in a replica of the failed broker's WAL.
+ */
 export function tryParseRescuedTopic(key: string): string | undefined {
   return /^rescued\/[\w-]+\/topic=([^/]+)\/partition=\d+\/\d{20}\.log$/.exec(key)?.[1];
 }

@@ -17,15 +17,19 @@ export interface WalEnd {
 
 const PREFIX = "wal-ends/";
 
-/** Records in the bucket where a recovery has ended the WAL. `store` is the cluster's folder. Rejects with a Trouble if the PUT fails. */
+/**
+ * Writes a marker object with the position up to which a failed broker's WAL was recovered. A replica of the WAL that is found later is
+ * compared with it, to detect records that the recovery missed. `store` must be scoped to the cluster's key prefix.
+ */
 export function noteWalEnd(store: ObjectStore, walId: string, { position, isKnown }: WalEnd): Promise<void> {
   const name = [position.lsn, position.predecessorChecksum, position.walEpoch, isKnown ? "known" : "assumed"].join(".");
   return store.put(`${PREFIX}${walId}/${name}`, new Uint8Array(0));
 }
 
 /**
- * Lists the positions that past recoveries took as the end of this WAL, lowest first. An end is only "assumed" if the recovery could not
- * read a replica that may be longer. At the same LSN, such an end is listed first. Rejects with a Trouble if the bucket cannot be listed.
+ * Lists the positions up to which a failed broker's WAL was recovered, one for each attempt at recovery, lowest first. A position has
+ * `isKnown` false if the attempt could not read a replica of the WAL that may hold more records. Among equal LSNs, those positions come
+ * first. Rejects if the bucket cannot be listed.
  */
 export async function listWalEnds(store: ObjectStore, walId: string): Promise<readonly WalEnd[]> {
   const ends: WalEnd[] = [];

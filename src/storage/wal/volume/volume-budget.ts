@@ -86,16 +86,16 @@ export class VolumeBudget {
   readonly #reads: ReadQueue;
   readonly #report: VolumeReport;
   /**
-   * The rate limiter that small commits wait for, so that they collect more appends. Large commits are charged to it too but do not wait.
-   * The delay that they can cause for small commits is capped at about 7 ms.
+   * Limits how many small writes a second the WAL sends to its disk. A write that waits collects more appends meanwhile, which saves IOPS.
+   * Large writes count against the limit too but never wait for it. They can delay a small write by at most about 7 ms.
    */
   readonly #smallWrites = new Allowance(1000 / FEWEST_WRITES_PER_SECOND);
   /** The rate limiter that enforces the IOPS and throughput that the operator configured for the volume. Every commit waits for it. */
   readonly #statedWrites = new Allowance(Number.POSITIVE_INFINITY);
   /**
-   * All reads and writes are charged to these two rate limiters, but only reads wait for them. While the WAL is idle, reads wait for
-   * `#stated`, which has only the volume's configured limits. Otherwise they wait for `#whole`, which also has measured or default (gp3)
-   * limits.
+   * Two rate limiters that keep disk reads within the volume's IOPS and throughput. Reads and writes both count against them, but only
+   * reads wait. `#stated` enforces only the limits that the operator configured, and applies while the WAL is not being written. `#whole`
+   * applies otherwise. Where no limit is configured, it enforces a measured one or assumes that of an AWS gp3 volume.
    */
   readonly #stated = new Allowance(1_000);
   readonly #whole = new Allowance(100);
@@ -181,7 +181,10 @@ export class VolumeBudget {
     this.#report.writes.count(bytes, 0);
   }
 
-  /** Counts a write for another broker's WAL replica on this volume. Such a write is never delayed. */
+  /**
+   * Charges a write against the disk volume's IOPS and throughput limits. The write belongs to another broker's WAL replica that is stored
+   * on this volume. It is never delayed here, because that broker limits its own write rate.
+   */
   countReplicaWrite(bytes: number): void {
     const nowMs = this.#clock.monotonicMs();
     this.#lastWriteMs = nowMs;
@@ -243,8 +246,9 @@ export class VolumeBudget {
   #learn(nowMs: number, throttling: Throttling): void {
     const { kind, delivered, readShare } = throttling;
     this.#report.noteThrottled(throttling);
-    // If the volume throttles by queueing and there are few reads, its limit is not recorded, because the broker would have nothing to slow
-    // down. Appends already merge into fewer, larger writes while the volume's queue is full.
+    // Some disk volumes enforce their IOPS or throughput limit by queueing requests. If such a volume gets few reads, the broker does not
+    // adopt the measured rate as a limit of its own. There are hardly any reads to slow down, and WAL appends already merge into fewer,
+    // larger writes while the volume's queue is full.
     if (kind === "queued" && readShare < LEAST_READ_SHARE) return;
     // The volume has throttled at either its IOPS limit or its throughput limit. If only one of the two measured rates is near the rate
     // that the broker allows itself, that is the limit that was hit. Otherwise the average size of the operations decides.
