@@ -56,7 +56,8 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
       throw new Trouble({ code: "peer-request-invalid", message: `broker ${from} sent what it may not send`, retryable: true });
     if (controllerNodeId !== nodeId) throw notController(controllerNodeId);
     const answer = await controller.submit(request, { isForwarded: true });
-    // The response includes the newest log entry, because the sender must apply it before it goes on. That saves a read of the bucket.
+    // The controller's response includes the newest metadata log entry. The requesting broker must apply that entry before it goes on, and
+    // would otherwise have to read it from the bucket.
     return { ...answer, copy: log.newestSlot };
   };
   peers.handle(CONTROLLER, (from, request) => serve(from, request, request.kind === "changes" && request.nodeId === from));
@@ -95,8 +96,8 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
         if (!(error instanceof Trouble) || !mayPass(error)) throw error;
         return undefined;
       }
-      // The log names the other broker as the controller and has no newer entry, but that broker does not know yet that it is the
-      // controller. So this broker writes the request to the log itself.
+      // The broker that the metadata log names as the controller has replied that it is not the controller. If the log has no newer entry,
+      // that broker has not learned of its election yet. This broker then writes its request to the log itself.
       if (log.image.slot === slot) return undefined;
     }
   };
@@ -128,7 +129,8 @@ export function connectThroughRecoveringBroker(relay: Relay, log: MetadataLog, o
 }
 
 function acceptCopy(log: MetadataLog, { copy, ...answer }: CopiedAnswer): Answer {
-  // An error in applying the copied log entry is ignored. The caller then reads the entry from the bucket, and sees any real error there.
+  // The controller's response may include a copy of the newest metadata log entry. An error in applying that copy is ignored, because the
+  // caller then reads the entry from the bucket and sees any real error there.
   if (copy !== undefined) log.accept(copy).catch(() => {});
   return answer;
 }

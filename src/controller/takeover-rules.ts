@@ -50,8 +50,9 @@ export function setSide(editor: RecordEditor, side: SideListing, { nodeId, walId
 }
 
 /**
- * Whether a failover may still fence the broker. The replica that it reads must still be the WAL's current one. If it relies on a request
- * for a sign of life (a suspicion), the broker must not have responded to that request.
+ * Returns whether a failover is still allowed to fence a broker. The WAL replica from which the failover recovers must still be the
+ * broker's current one. If the failover began because the broker did not respond to a liveness challenge in the metadata log, the challenge
+ * must still be unanswered.
  */
 export function isClaimCurrent(draft: ImageDraft, { nodeId, walId }: BrokerState, { source, suspicionSlot }: TakeoverClaim): boolean {
   const remoteWal = draft.takeovers.remoteWals.get(walId);
@@ -72,8 +73,9 @@ export function findSignOff(image: ClusterImage, nodeId: number, attemptEpoch: n
 }
 
 /**
- * Marks a WAL that has a remote replica as permanently out of use. Call it only when all its records are uploaded or accepted as lost. It
- * does nothing for a WAL without a remote replica, because the broker writes to that WAL again after a restart.
+ * Records in the metadata that a WAL with a remote replica will never be used again. Call it only when all the WAL's records are uploaded
+ * to the bucket or accepted as lost. It does nothing for a WAL without a remote replica, because a broker reuses such a WAL after a
+ * restart.
  */
 export function retireWal(editor: RecordEditor, walId: string): void {
   if (isInUse(editor.draft.takeovers.remoteWals.get(walId))) editor.add({ type: "wal-retired", walId });

@@ -33,8 +33,9 @@ export interface AssignmentEdit extends Assignment {
 }
 
 /**
- * The stored form of a partition's replica assignment. During a reassignment, the old list `replicas` applies as long as the partition's
- * leader epoch is `leaderEpoch`, and the new list `target` applies afterwards.
+ * The stored form of a partition's replica assignment. A reassignment takes effect at the next change of leader, so the current leader
+ * epoch is stored with it. For example, if `leaderEpoch` is 7, the old list `replicas` applies in epoch 7, and the new list `target` from
+ * epoch 8 on.
  */
 type StoredAssignment = Assignment & { readonly leaderEpoch?: number };
 

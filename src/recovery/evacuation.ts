@@ -56,11 +56,15 @@ export interface EvacuationResult {
 export interface EvacuationOptions {
   /** Called with each new entry of the metadata log, because that entry may give partitions new leaders. */
   readonly onSlot?: (news: EvacuationNews) => void;
-  /** A reader that has loaded most of the metadata log in advance. The evacuation closes it. */
+  /**
+   * A reader of the metadata log that has loaded most of it in advance, so that the failover starts faster. The failover closes this
+   * reader.
+   */
   readonly standby?: Standby;
   /**
-   * Sends requests to the controller through the broker that started this process. It is used only when that broker has ordered a failover
-   * from a remote WAL replica. Older controllers reject forwarded requests, but clusters that have such replicas have no such controllers.
+   * Lets the recovery process send requests to the controller through its parent broker. It is used only when that broker has ordered a
+   * failover from a remote WAL replica. Controllers of older releases reject such forwarded requests, but a cluster with remote WAL
+   * replicas never has such a controller.
    */
   readonly relay?: Relay;
 }
@@ -71,12 +75,13 @@ interface Attempts {
 }
 
 /**
- * The pause before a failover is tried again. The WAL is unlocked meanwhile, so its own broker can take it back if it has restarted. Such a
- * broker tries the lock ten times in this period.
+ * The pause between two attempts to fail over a broker. That broker's WAL is unlocked during the pause, so the broker can take it back if
+ * it has restarted. A restarted broker tries to lock its WAL ten times in this period.
  */
 const ATTEMPT_PAUSE_MS = 1_000;
 /**
- * From this attempt of a failover on, partitions with records in the WAL are recovered one by one, and an unreadable replica is skipped.
+ * From this attempt on, a failover tries to get past whatever made the earlier attempts fail. It recovers the partitions with records in
+ * the WAL one by one. It also skips a temporarily unreadable WAL replica if another one can be read.
  */
 const CAREFUL_FROM_ATTEMPT = 3;
 const FENCED_EXIT_CODE = 70;
@@ -99,7 +104,8 @@ export async function evacuate(
       return await attempt({ config, world, order, attempts, onSlot, relay, standby: reader });
     } catch (error) {
       if (!(error instanceof Trouble) || !REPEATED_CODES.includes(error.code)) throw error;
-      // The failed broker's registration has changed. The broker that started this process must then decide anew whether to fail it over.
+      // This recovery process was started by a broker that judged another broker dead. If the dead broker's registration has changed since,
+      // that judgment may be outdated. So the process does not retry, and its parent broker decides again.
       if (error.code === REGISTRATION_CHANGED && order.verdict !== undefined) throw overtaken(nodeId);
       const message = `the WAL of broker ${nodeId} is released, and its failover begins again: ${error.message}`;
       world.logger.warn("takeover.interrupted", message, { peer: nodeId, code: error.code });
@@ -167,7 +173,8 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   let isKnown = false;
   const wal = {
     header: sources[0]!.header,
-    // This process registers in the failed broker's place with the same WAL device location, unless it was given a device on this machine.
+    // The recovery process registers under the failed broker's node id, and keeps the WAL device location that this broker had registered.
+    // If the process was given a device on its own machine (`order.devicePlace`), it registers that location instead.
     place: order.devicePlace ?? member?.walPlace ?? "",
     machineId: order.devicePlace === undefined ? member?.machineId : undefined,
     async seal(from: WalPosition): Promise<WalDevice> {
@@ -191,8 +198,9 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   const hasRecords = claim !== undefined && claim.source.kind !== "none";
   const noteEnd = () => noteWalEnd(cluster.clusterStore, walId, { position: acting.end, isKnown });
   const noting = hasRecords ? getStartRetry(world).run("noting the end of the WAL", noteEnd) : Promise.resolve();
-  // If the readable replica may lack the WAL's last records, its end is recorded in the bucket before any partition moves. The new leaders
-  // reuse the offsets after that end. If another replica turns up with more records, the recorded end shows which ones were missed.
+  // The WAL replica that was recovered may lack the failed broker's last records (`isKnown` is false). The partitions' new leaders will
+  // then reuse the offsets of those records. So the position at which recovery ended is stored in the bucket before any partition is
+  // reassigned. If a more complete replica turns up later, that position shows which records were missed.
   if (!isKnown) await unlessEnded(noting);
   const [movedCount] = await unlessEnded(Promise.all([handOverAll(acting, world), noting]));
   steps.done("handOverMs");
@@ -205,8 +213,9 @@ async function takeOver(step: TakeOverStep): Promise<number> {
 }
 
 /**
- * Uploads the data on a failed broker's volume that its failover does not cover, because the volume is deleted afterwards. That may be
- * replicas of other brokers' WALs, or records that an earlier failover has missed. Returns true if anything was saved.
+ * Saves data from a failed broker's volume to the bucket before the volume is deleted. It saves the replicas of other brokers' WALs that
+ * the volume holds. It also saves records in the broker's own WAL that an earlier failover did not recover. Returns true if anything was
+ * saved.
  */
 export async function saveRemains(devicePlace: string, { image, clusterStore }: OpenedCluster, world: World): Promise<boolean> {
   // Opening the device locks it, which proves that no broker still writes to the WAL replicas on it.

@@ -24,12 +24,15 @@ export class RemoteSources {
     this.#remoteWal = remoteWal;
   }
 
-  /** Whether the replica belongs in a bucket, and that bucket has responded that the replica does not exist. */
+  /** True if the WAL's remote replica is supposed to be stored in a bucket, but the object store reports that it does not exist. */
   get isGone(): boolean {
     return this.#remoteWal.side.place.kind === "bucket" && this.trouble !== undefined && isSideGone(this.trouble);
   }
 
-  /** Looks for the WAL's remote replica wherever it may be, and returns only the copies that no earlier call has found. */
+  /**
+   * Tries to open the remote replica of a failed broker's WAL. There may be several copies of that replica. Each call returns only those
+   * that no earlier call has returned.
+   */
   async reachMore(): Promise<readonly WalSource[]> {
     const step = this.#step;
     const { walId, side, attempt } = this.#remoteWal;

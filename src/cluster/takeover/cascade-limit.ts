@@ -31,7 +31,10 @@ export class CascadeLimit {
   readonly #clock: Pick<Clock, "monotonicMs">;
   /** The brokers that were failed over in the last minute and are not replaced yet, oldest first. */
   #losses: Loss[] = [];
-  /** The epoch of the newest broker that was counted as the replacement of a failed one. It keeps one new broker from counting twice. */
+  /**
+   * The broker epoch of the newest broker that was counted as the replacement of a failed one. Only brokers with a higher epoch can count
+   * next, so one new broker never counts as the replacement of two failed ones.
+   */
   #usedEpoch = 0;
 
   constructor(clock: Pick<Clock, "monotonicMs">) {

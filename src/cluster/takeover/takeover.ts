@@ -104,7 +104,10 @@ const CHECK_EVERY_MS = 250;
  */
 const ALERT_CHECK_EVERY_MS = 100;
 const MAX_EVACUATORS = 2;
-/** A broker that runs a failover from a device announces that at every check. After this long without an announcement, others may try. */
+/**
+ * A broker that is recovering a failed broker's WAL from its disk tells the other brokers so at every health check. If they hear no such
+ * message for this long, they may try the failover themselves.
+ */
 const TAKEOVER_NEWS_MS = 2_000;
 const ALIVE_PAUSE = { ...FAILURE_PAUSE, firstPauseMs: 200 };
 
@@ -128,7 +131,10 @@ export class Takeover {
   #cases = new Map<number, Case>();
   #evacuatorCount = 0;
   #isAlert = false;
-  /** Maps a failed broker's node id to the time until which its failover is left to another broker that has announced it. */
+  /**
+   * Another broker may announce that it is failing over a dead broker. This broker then starts no failover of its own for a while. The map
+   * holds the end of that wait, by the dead broker's node id.
+   */
   readonly #leftUntilMs = new Map<number, number>();
 
   constructor(options: TakeoverOptions) {
@@ -182,8 +188,9 @@ export class Takeover {
       const { nodeId, walId } = report.broker;
       const isLate = report.contact === "none" ? image.hasPartitionsOf(walId) : report.silentMs >= LATE_MS;
       if (isLate && image.getRemoteWal(walId) !== undefined) this.#isAlert = true;
-      // A suspended broker process is killed only after it has been watched for a while. Watching begins at its first late ping, so that
-      // this delay overlaps with the delay before the failover.
+      // A broker process that the operating system has suspended is killed only after it has been observed for a while. The observation
+      // begins as soon as the broker is late in responding to a ping. That way it runs during the wait that precedes a failover, and not
+      // after it.
       fencer.watch(nodeId, isLate ? image.getMember(nodeId) : undefined);
       this.#pursue(report);
     }
@@ -192,8 +199,9 @@ export class Takeover {
   }
 
   /**
-   * Whether the child process that recovers a failed broker's WAL should be started in advance. It should just before a failover, and while
-   * this broker is still closing its replica of that WAL to writes. The process has no timeout (`watchdog`) until that is done.
+   * Whether to start the child process that recovers a failed broker's WAL in advance, so that it is ready when needed. That is so when a
+   * failover is about to begin. It is also so in a failover's first step, in which this broker fences its own replica of that WAL.
+   * `watchdog` is undefined during that step.
    */
   #needsEvacuator(report: PeerReport): boolean {
     const { running, watchdog } = this.#getCase(report);
@@ -202,7 +210,8 @@ export class Takeover {
 
   #getCase({ broker, contact }: PeerReport): Case {
     const known = this.#cases.get(broker.nodeId);
-    // A running failover keeps its state although the epoch changes, because the recovery process registers under the failed broker's id.
+    // What is known about a broker's failure is normally reset when its broker epoch changes. It is kept while a failover runs, because the
+    // recovery process itself changes that epoch by registering under the failed broker's node id.
     if (known?.running !== undefined) return known;
     if (known?.broker.brokerEpoch === broker.brokerEpoch && (contact !== "answering" || known.cause !== undefined)) return known;
     const untried = { nextTryMs: 0, running: undefined, watchdog: undefined, failureCount: 0, hasTriedLock: false };
@@ -277,8 +286,9 @@ export class Takeover {
     const remoteWal = metadata.image.getRemoteWal(walId);
     const copy = tryHolderId(remoteWal?.side.place) === ownId ? await sealReplica(walId) : undefined;
     if (this.#tasks.isClosed) return;
-    // A failover waits a limited time for the failed broker's own disk to return. If the WAL replica predates this broker's start, that
-    // time counts from the start. The failed broker has been down since then, or it would have switched to a new replica.
+    // Before a failover relies on this broker's replica of the WAL, it waits a limited time for the failed broker's own disk to return.
+    // `sinceMs` is when that wait began. If the replica is older than this broker's last start, the wait counts from that start. The failed
+    // broker must have been down since then, because a live one would have switched to a new replica.
     const sinceMs = (remoteWal?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;
     const held = copy && { copy, waitedMs: Math.round(clock.monotonicMs() - sinceMs) };
     const outcome = await this.#evacuate(open, { nodeId, verdict: { ...verdict, ...held } });

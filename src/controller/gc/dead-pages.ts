@@ -20,11 +20,14 @@ export interface DeadPagesDependencies extends Pick<SweepDependencies, "log" | "
 
 export interface PagedIn {
   /**
-   * The keys of the lists of older objects (metadata pages) that were loaded, and of the objects on those lists. The metadata in memory now
-   * has each of them as an ordinary object.
+   * A metadata page is an object that lists data objects, so that brokers need not keep their metadata in memory. These are the keys of the
+   * pages that were loaded back into memory, and of the data objects that they list.
    */
   readonly keys: readonly string[];
-  /** The first error of the object store while lists of older objects (metadata pages) were read. Such a list is read again later. */
+  /**
+   * The first object store error that occurred while metadata pages were read from the bucket. A metadata page is an object that lists data
+   * objects, so that brokers need not keep their metadata in memory. A failed read is retried later.
+   */
   readonly trouble: Trouble | undefined;
 }
 
@@ -32,7 +35,10 @@ const READ_AGAIN_AFTER_MS = 600_000;
 
 export class DeadPages {
   readonly #deps: DeadPagesDependencies;
-  /** Maps the key of each missing or damaged list of older objects (a metadata page) to the time of the last attempt to read it. */
+  /**
+   * When this broker last tried to read each missing or damaged metadata page, by the page's key. A metadata page is an object that lists
+   * data objects, so that brokers need not keep their metadata in memory.
+   */
   readonly #unreadable = new Map<string, number>();
 
   constructor(dependencies: DeadPagesDependencies) {
@@ -49,8 +55,9 @@ export class DeadPages {
   }
 
   /**
-   * Reads lists of older objects (metadata pages) from the bucket in parallel, and adds the listed objects to the metadata with one request
-   * to the controller. Rejects if that request cannot be sent.
+   * Loads metadata pages back into the cluster's metadata. A metadata page is an object that lists data objects, so that brokers need not
+   * keep their metadata in memory. The pages are read from the bucket in parallel, and their lists are sent to the controller. Rejects if
+   * they cannot be sent.
    */
   async pageIn(pages: readonly SegmentObject[]): Promise<PagedIn> {
     let trouble: Trouble | undefined;
@@ -71,8 +78,8 @@ export class DeadPages {
   }
 
   /**
-   * Reads a list of older objects (a metadata page) from the bucket. Returns undefined if it is missing or damaged. Rejects if the object
-   * store fails.
+   * Reads a metadata page, which is an object that lists data objects so that brokers need not keep their metadata in memory. Returns the
+   * page's list, or undefined if the page is missing or damaged. Rejects if the object store fails.
    */
   async #read({ key, page }: SegmentObject): Promise<readonly PageMember[] | undefined> {
     const { store, crc32c, log, logger, clock } = this.#deps;
@@ -84,8 +91,8 @@ export class DeadPages {
     } catch (error) {
       const { code, message } = keepTrouble(error);
       if (code !== PAGE_MISSING && code !== PAGE_DAMAGED) throw error;
-      // Another controller may have just loaded and deleted this list of older objects (a page). So it counts as lost only if the newest
-      // metadata still has it.
+      // The object is missing or damaged. It may be missing only because another controller has just deleted it on purpose. So the metadata
+      // log is read to its end, and the object is reported as lost only if the metadata still lists it.
       await log.readToEnd();
       if (!this.#isPage(key)) return undefined;
       const fields = { objectKey: key, code, count: page!.objectCount };

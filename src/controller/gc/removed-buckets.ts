@@ -16,24 +16,28 @@ export interface OtherBuckets {
   /** Opens a bucket other than the cluster's own, by the address that the metadata log or the settings have for it. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
   /**
-   * The buckets in this broker's settings, other than the cluster's own. They are always searched for leftover objects, because a broker
-   * may have begun a WAL replica in one of them without recording it in the metadata log.
+   * The buckets in this broker's settings, other than the cluster's main bucket. Garbage collection always searches them, because a broker
+   * may have begun to write a WAL replica to one of them without recording that in the metadata log.
    */
   readonly sideStores?: readonly string[] | undefined;
 }
 
 export interface BucketChore {
-  /** The key prefix below which leftover objects are deleted. */
+  /** The key prefix under which garbage collection deletes objects that are no longer needed. */
   readonly folder: string;
-  /** Leftover objects are deleted in two rounds. This is the wall time of the first round, or undefined if that is still to come. */
+  /**
+   * Garbage collection searches the key prefix twice for objects to delete. This is the wall-clock time of the first search, or undefined
+   * if that has not happened yet.
+   */
   readonly firstAtMs: number | undefined;
 }
 
 const WAITED_INTERVALS = 24;
 
 /**
- * Decides whether the deletion of leftover objects skips a bucket. Returns undefined if it does not, because the bucket is in the settings
- * or can be listed. Otherwise it returns those pending deletions that count as finished without this bucket.
+ * Decides whether garbage collection skips a bucket. It skips one that was removed from this broker's settings and cannot be listed.
+ * Returns undefined if the bucket is not skipped. Otherwise it returns those of the cleanup tasks `chores` that need not try the bucket
+ * again. The other tasks must retry it later.
  */
 export async function tryPassOver<Chore extends BucketChore>(
   place: string,

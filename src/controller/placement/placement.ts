@@ -29,17 +29,20 @@ export type IsAbsent = (broker: BrokerState) => boolean;
 /** The last reported load of each broker, by node id. It may include brokers that have failed since. */
 export type Loads = ReadonlyMap<number, Load>;
 
-/** The load that each broker should receive, by node id. It is undefined if the loads are too small or unknown. */
+/**
+ * How much of a leaving broker's load each remaining broker should take over, by node id. It is undefined if the load to be moved is
+ * unknown, or too small to matter.
+ */
 type Room = ReadonlyMap<number, number> | undefined;
 
 /**
- * A new topic's partitions are dealt to each broker in at most about this many turns. A larger topic gets several consecutive partitions in
- * each turn, which limits the size of its metadata record.
+ * New partitions are assigned to the brokers round-robin, in at most about this many rounds. A large topic is assigned in runs of
+ * consecutive partitions, which keeps its metadata record small. For example, 1,280 partitions on 2 brokers are assigned in runs of 10.
  */
 const RUNS_PER_BROKER = 64;
 /**
- * If loads are unknown, a broker counts as full at this multiple of the mean number of partitions. A broker at the utilization that
- * autoscalers aim for reaches FULL_USE when its load grows by this factor.
+ * If the brokers' loads are unknown, a broker counts as full when it leads this multiple of the mean number of partitions. The value is
+ * 80 % / 60 %. A broker counts as full at 80 % utilization (FULL_USE), and autoscalers aim for 60 %.
  */
 const FULL_COUNT = 4 / 3;
 
@@ -51,21 +54,24 @@ export class PartitionPlacer {
   /** How many partitions of each topic each broker leads, by topic id and then by node id. */
   readonly #topicCounts = new Map<string, Map<number, number>>();
   readonly #loads: Loads | undefined;
-  /** The load that this log entry has placed on each broker so far, by node id. */
+  /** The load of the partitions that were assigned to each broker so far in the metadata log entry that is being built, by node id. */
   readonly #placedWork = new Map<number, number>();
   /**
-   * Caches how much of a leaving broker's load each other broker should receive. The key is the leaving broker's node id and the zone that
-   * the topic is bound to.
+   * Caches how much of a leaving broker's load each other broker should take over. A topic can be pinned to a zone, which limits the
+   * brokers that may take it. So the cache key consists of the leaving broker's node id and the topic's zone, if it has one.
    */
   readonly #rooms = new Map<string, Room>();
   /**
-   * Caches how much of a leaving broker's load each other broker should receive, for the topics that should stay in the leaving broker's
-   * zone. The key is the leaving broker's node id.
+   * Caches how a leaving broker's load is split among the other brokers when those in its own zone are preferred. The key is the leaving
+   * broker's node id. `isFull` is true if the other brokers of that zone are all at 80 % utilization (FULL_USE) or more.
    */
   readonly #zoneRooms = new Map<number, { readonly room: Room; readonly isFull: boolean }>();
   #counts: Map<number, number> | undefined;
 
-  /** If `allowSeveralBrokers` is false, the requesting broker gets every partition. Other brokers in the metadata may then be long gone. */
+  /**
+   * If `allowSeveralBrokers` is false, the cluster runs as a single broker, and every partition is assigned to the broker that makes the
+   * request. Any other brokers that the metadata lists are ignored, because they may have stopped long ago.
+   */
   constructor(draft: ImageDraft, allowSeveralBrokers: boolean, isAbsent: IsAbsent, loads?: Loads) {
     this.#draft = draft;
     this.#loads = loads;
@@ -153,8 +159,8 @@ export class PartitionPlacer {
     if (unmarked.length > 0) return unmarked;
     const fit = staying.filter((broker) => !isFaulty(this.#draft, broker));
     if (fit.length > 0) return fit;
-    // Every candidate broker is marked as faulty here. Some may only have an advertised address that does not work yet. Of those, the one
-    // that registered first is chosen, because its address is the most likely to work by now.
+    // All brokers that could lead the partition are marked as faulty. For some, the only fault may be that their advertised address is not
+    // reachable yet. The one of those that registered first is chosen, because its address is the most likely to work by now.
     const unproven = staying.filter((broker) => !isProvenFaulty(this.#draft, broker));
     return unproven.length > 0 ? unproven.sort((left, right) => left.brokerEpoch - right.brokerEpoch).slice(0, 1) : staying;
   }
@@ -169,9 +175,10 @@ export class PartitionPlacer {
   }
 
   /**
-   * Narrows the candidates to the zone of the broker that gives the partition away. Other zones get only what would overload that zone.
-   * A topic's last partition in the zone stays there, unless the zone is already full.
-   * Returns undefined if zones do not matter for the topic, or if the zone has no other broker.
+   * Narrows the candidates for a partition's new leader, preferring the zone of its current leader `giver`. Brokers in other zones get only
+   * the load that would take this zone's brokers above 80 % utilization (FULL_USE). A topic's last partition in the zone stays there,
+   * unless all the zone's other brokers are at that limit already. Returns undefined if zones do not matter for the topic, or if the zone
+   * has no other candidate.
    */
   #narrowToZone(
     brokers: readonly BrokerState[],
@@ -211,8 +218,9 @@ export class PartitionPlacer {
   }
 
   /**
-   * Returns the one broker that should take the partition by load, or all brokers if loads are unknown or small. Partitions of internal
-   * topics, such as `__consumer_offsets`, are always placed by number.
+   * Narrows the candidates for a partition's new leader to the one broker that best evens out the brokers' loads. Returns all candidates if
+   * the load is unknown or too small to matter. It also returns all for internal topics, such as `__consumer_offsets`, which are balanced
+   * by partition count instead.
    */
   #narrowByUse(brokers: readonly BrokerState[], giver: BrokerState, topicId: string, work: number | undefined): readonly BrokerState[] {
     if (this.#loads === undefined || this.#draft.getTopic(topicId)?.isInternal === true) return brokers;
@@ -227,8 +235,10 @@ export class PartitionPlacer {
   }
 
   /**
-   * Chooses the broker that is furthest behind its share of the leaving broker's load. Every log entry splits its partitions in the same
-   * proportions. So no state is needed between entries, and each topic is spread over the brokers.
+   * Chooses the broker for one partition of a leaving broker. `room` says how much load each broker should take over, and the one that has
+   * received the smallest fraction of that is chosen. For example, with targets of 20 and 10 MB/s, the first broker gets two of every three
+   * equal partitions. The count restarts in each metadata log entry, which is harmless because every entry splits its partitions in the
+   * same ratio.
    */
   #fill(brokers: readonly BrokerState[], room: NonNullable<Room>, work: number | undefined): BrokerState {
     const weight = work ?? 1;
@@ -239,8 +249,9 @@ export class PartitionPlacer {
   }
 
   /**
-   * Chooses the first of `brokers` with the fewest partitions of this topic. If only the totals counted, a broker that has just joined
-   * would be filled with whichever topic comes first, and that may be an idle one.
+   * Chooses the broker that leads the fewest partitions of this topic. A tie goes to the earlier one in `brokers`. Counting per topic
+   * spreads every topic over the brokers. If all topics were counted together, a new, empty broker could be filled with partitions of a
+   * single idle topic.
    */
   #pick(topicId: string, brokers: readonly BrokerState[]): BrokerState {
     const counts = this.#getTopicCounts(topicId);

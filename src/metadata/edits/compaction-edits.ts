@@ -25,7 +25,11 @@ export class CompactionEdits {
     return after;
   }
 
-  /** Raises the lowest offset at which a clone of the partition may end. That offset may be above the committed end offset. */
+  /**
+   * Records that a clone (a copy of this partition up to some offset) must not end below `offset`. Log compaction has removed records in
+   * favor of newer ones, so a shorter clone could lack a key entirely. The limit only rises, and may be above the partition's committed end
+   * offset.
+   */
   limitForks(before: PartitionState, { topicId, partition: index, offset }: RecordBodies["fork-limit"]): PartitionState {
     const { forkLimitOffset = 0 } = before;
     assert(offset > forkLimitOffset, `forks of ${topicId}-${index} end above ${forkLimitOffset}, and now above ${offset}`);
@@ -56,8 +60,9 @@ export class CompactionEdits {
   }
 
   /**
-   * Adds the log compaction progress that a cloned partition inherits to the image's hash. A clone does not inherit the old offset ranges
-   * that could undo compaction.
+   * Updates the checksum of the cluster's metadata for a partition that was just cloned from another one. The clone inherits how far its
+   * source was compacted, so that value is added to the checksum. It does not inherit the data that its source keeps for undoing
+   * compaction.
    */
   addForked(topicId: string, index: number, partition: PartitionState): void {
     assert(partition.uncleaned === undefined, `${topicId}-${index} begins with steps`);
@@ -65,8 +70,8 @@ export class CompactionEdits {
   }
 
   /**
-   * Removes a partition's log compaction state when its topic is deleted. Also releases the old offset ranges that were kept so that
-   * compaction could be undone.
+   * Removes a partition's log compaction state when its topic is deleted. That includes the references to its data from before compaction,
+   * which were kept so that compaction could be undone.
    */
   remove(topicId: string, index: number, partition: PartitionState): void {
     this.releaseSteps(partition, { topicId, partition: index, lastSlot: Number.POSITIVE_INFINITY });

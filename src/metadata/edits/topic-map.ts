@@ -14,14 +14,20 @@ import { DottedNamesEdit } from "./dotted-names.ts";
 type TopicParts = Pick<ImageParts, "topicsById" | "topicIdsByName" | "dotted" | "hiddenById" | "rangeCount" | "changedPartitions">;
 
 export class TopicMap {
-  /** The ids of the topics that the log entry being applied has changed. Copies that are kept only for undeletion are not included. */
+  /**
+   * The ids of the topics that the current metadata log entry has changed. Deleted topics that are kept only so that an operator can
+   * restore them are not included.
+   */
   readonly changedIds = new Set<string>();
   readonly dotted: DottedNamesEdit;
   readonly #hash: ImageHash;
   readonly #topics: CowMapEdit<TopicState>;
   readonly #idsByName: CowMapEdit<string>;
   readonly #hidden: CowMapEdit<TopicState>;
-  /** The partition arrays that this draft has already copied, by topic id. The draft may change them in place. */
+  /**
+   * The metadata is copy-on-write, so a topic's array of partitions is copied before its first change. These are the copies made so far, by
+   * topic id. Further changes may modify them in place.
+   */
   readonly #ownedPartitions = new Map<string, PartitionState[]>();
   readonly #changedPartitions = new Map<string, Set<number>>();
   #rangeCount: number;
@@ -72,7 +78,10 @@ export class TopicMap {
     yield* this.#hidden.values();
   }
 
-  /** Returns the topic with this id, which may be a copy that is kept for undeletion. Asserts that it exists. */
+  /**
+   * Returns the topic with this id, and asserts that it exists. It also finds a deleted topic whose data is still kept so that an operator
+   * can restore it.
+   */
   require(topicId: string): TopicState {
     const topic = this.getOrHidden(topicId);
     assert(topic !== undefined, "no topic", topicId);
@@ -112,7 +121,10 @@ export class TopicMap {
     this.changedIds.add(topicId);
   }
 
-  /** Removes a topic, or a copy of one that was kept for undeletion. The caller must release the objects that its partitions refer to. */
+  /**
+   * Removes a topic from the metadata for good. It may be a live topic, or a deleted one that was kept so that an operator could restore
+   * it. The caller must drop the references from the topic's partitions to their data objects.
+   */
   remove(topic: TopicState): void {
     const { topicId, name, hidden, partitions } = topic;
     partitions.forEach((partition, index) => {

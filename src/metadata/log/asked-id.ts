@@ -24,7 +24,10 @@ const VERSION = 1;
 
 export interface AskedId {
   readonly text: string;
-  /** If false, the id was recorded after the cluster was created. Its brokers may have run with any `cluster.id` before that. */
+  /**
+   * True if the configured `cluster.id` was stored in the bucket when the cluster was created. If it was stored later, brokers may have run
+   * with other values until then.
+   */
   readonly isFromFounding: boolean;
 }
 

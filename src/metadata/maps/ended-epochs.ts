@@ -22,7 +22,8 @@ const EVERY = "every";
 const SWEPT_AT = "swept:";
 
 /**
- * Selects the brokers whose uncommitted objects are searched for in the bucket. It is one ended broker epoch, or undefined for all of them.
+ * The epoch of a broker process that has ended. Garbage collection searches the bucket for objects that the process uploaded but never
+ * committed. The value undefined stands for all ended broker epochs.
  */
 export type EndedEpoch = number | undefined;
 
@@ -46,9 +47,9 @@ export function endedEpochNote(epoch: EndedEpoch): MetadataRecord {
 }
 
 /**
- * Returns the metadata records that a controller election adds, which store the new controller epoch. If the previous controller did not
- * store its epoch (`epochBefore`), it ran an earlier release, which does not list the broker epochs that end. The records then request a
- * search for the uncommitted objects of all ended broker epochs.
+ * Returns the metadata records that store a newly elected controller's epoch. Controllers of older releases neither store their epoch nor
+ * note which broker processes have ended. So if the previous controller's epoch (`epochBefore`) is not the stored one, such notes may be
+ * missing. An extra record then makes garbage collection search for the uncommitted objects of all ended broker processes.
  */
 export function electionNotes(source: ConfigSource, epochBefore: number, epoch: number): readonly MetadataRecord[] {
   const election = ELECTED_EPOCH.record(CONTROLLER, epoch);
@@ -66,9 +67,10 @@ export function isAwaitingSweep(epoch: number, source: ConfigSource): boolean {
 }
 
 /**
- * Returns the change that records progress in deleting the uncommitted objects of ended broker epochs. The bucket is searched twice for
- * each epoch. Those in `swept` have had their first search, whose time is stored. Those in `forgotten` are finished, and are removed.
- * Epochs that are not stored as ended are skipped.
+ * Returns the metadata change that records the progress of garbage collection. When a broker epoch ends, the bucket is searched twice for
+ * objects that the broker uploaded but never committed. For the epochs in `swept`, the change stores `nowMs` as the time of the first
+ * search. The epochs in `forgotten` need no more searches, so it removes them from the list of pending epochs. Epochs that are not on that
+ * list are ignored.
  */
 export function noteEpochSweeps(source: ConfigSource, forgotten: readonly EndedEpoch[], swept: readonly EndedEpoch[], nowMs: number) {
   const edits = [...forgotten.map((epoch) => [epoch, undefined] as const), ...swept.map((epoch) => [epoch, { firstAtMs: nowMs }] as const)];

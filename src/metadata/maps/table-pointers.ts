@@ -14,8 +14,9 @@ export interface TablePointer {
   /** The path of the table's current Iceberg metadata file, relative to `location`. */
   readonly metadataFile: string;
   /**
-   * The bucket and endpoint of the cluster that created the table, so that a copy of that cluster does not change the table. The field is
-   * absent if `table.store` was inside that cluster's `object.store`.
+   * Identifies the cluster that created this Iceberg table, by that cluster's `object.store` location. A cluster that runs on a copy of the
+   * bucket has another location, so it knows that it must not change the table. The field is absent if the tables (`table.store`) were
+   * stored inside `object.store`.
    */
   readonly home?: string | undefined;
 }

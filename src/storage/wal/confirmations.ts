@@ -19,8 +19,9 @@ import type { Lsn } from "../types.ts";
 import type { Wal } from "./wal.ts";
 
 /**
- * Records when a request arrived, as the number of fencing checks and the LSN of the WAL writes that had begun by then. Only a check or
- * write that begins later proves that this broker was not fenced. Recording these values after the arrival is safe too.
+ * Marks the moment at which a request arrived, by how many fencing checks and WAL writes this broker had begun by then. Only the success of
+ * a later check or write proves that no failover had fenced the broker at that moment. Taking the mark some time after the arrival is safe
+ * too.
  */
 export interface Arrival {
   /**
@@ -33,9 +34,15 @@ export interface Arrival {
 
 export interface ConfirmationsOptions {
   readonly wal: Pick<Wal, "submittedLsn" | "onReleased">;
-  /** The fencing check. It resolves only if no failover had fenced the WAL when the call began, and otherwise rejects with a Trouble. */
+  /**
+   * Checks that this broker is not fenced. It resolves only if no failover had fenced this broker's WAL when the call began, and rejects
+   * otherwise.
+   */
   readonly confirm: () => Promise<void>;
-  /** Returns true if a fencing check currently sends billed requests to the bucket. The rate of checks is then limited. */
+  /**
+   * Returns true if checking that this broker is not fenced currently takes requests to a bucket. Those cost money, so the rate of checks
+   * is then limited.
+   */
   readonly isBilled: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -78,12 +85,12 @@ export class Confirmations {
   readonly #timeouts: Counter;
   #callCount = 0;
   #openCalls = 0;
-  /** The sequence number of the newest fencing check that has succeeded. */
+  /** The checks that this broker is not fenced are numbered as they begin. This is the highest number of a check that has succeeded. */
   #confirmedCall = 0;
   #releasedLsn = 0;
   /**
-   * A timer that delays the next check that this broker is not fenced. It runs while a check is in flight, after one has failed, or to
-   * limit the rate of checks.
+   * While this timer runs, the broker begins no new check of whether a failover has fenced it. The timer is set while a check is in flight,
+   * after a check has failed, or to limit the rate of checks.
    */
   #pause: TimerHandle | undefined;
   #lastFailure: string | undefined;
@@ -202,9 +209,9 @@ export function declareConfirmationMetrics(metrics: Metrics) {
 }
 
 /**
- * Builds a response from this broker's own state, and returns it once it is proved that no failover had fenced the broker. Without that
- * proof it rejects with a retriable Trouble. A response for which `isSafeIfStale` is true does no harm even from a fenced broker, so it is
- * returned at once.
+ * Builds a response from this broker's own state, which is stale if a failover has fenced the broker. So the response is returned only
+ * after it is proved that the broker was not fenced. Without that proof, the call rejects with a retriable error. If `isSafeIfStale`
+ * returns true for the response, no proof is needed.
  */
 export async function answerConfirmed<Answer>(
   confirmations: Pick<Confirmations, "noteArrival" | "confirm">,

@@ -29,12 +29,15 @@ const PIECES_IN_MEMORY = 4;
 
 export interface ReplicaWriterOptions {
   readonly device: Pick<WalDevice, "write">;
-  /** The header of the WAL replica. It must be durable in the region already. */
+  /** The header of the WAL replica. The caller must already have written it durably to the replica's area of the device. */
   readonly header: ReplicaHeader;
   /** A page-aligned buffer for the arriving bytes. Nothing else may use it until `stop` has resolved. */
   readonly memory: Uint8Array;
   readonly crc32c: Crc32c;
-  /** True if the device is a file whose blocks were never written. Zeros are then written ahead of the commits (`../prewriter.ts`). */
+  /**
+   * True if the replica is stored in a file whose blocks were never written. The file is then filled with zeros ahead of the WAL's write
+   * position (see `../prewriter.ts`).
+   */
   readonly prewrites: boolean;
   /** Is called after a device write has finished, when more commits may be durable and the buffer may have more room. */
   readonly onProgress: () => void;
@@ -50,7 +53,7 @@ interface Piece {
   readonly lsn: number;
   readonly memoryAt: number;
   blocks: number;
-  /** The end LSN of the last commit that is completely on the device once this write and all earlier writes have finished. */
+  /** The WAL position up to which the device holds only complete commits, once this device write and all earlier ones have finished. */
   completeLsn: Lsn;
   state: "waiting" | "writing" | "durable";
 }
@@ -60,7 +63,7 @@ interface Arriving {
   readonly header: CommitHeader;
   missingBytes: number;
   checksum: number;
-  /** The LSN of the commit's first block that is not assigned to a device write yet. */
+  /** A WAL commit may be split over several device writes. This is the LSN of its first block that belongs to no write yet. */
   lsn: number;
 }
 
@@ -103,7 +106,10 @@ export class ReplicaWriter {
     return this.#durableLsn;
   }
 
-  /** The most bytes that the next call of `begin` or `add` may pass. Between two commits it is either 0 or at least one block. */
+  /**
+   * How many bytes of WAL data the receive buffer can accept in the next call of `begin` or `add`. When no commit is partly received, this
+   * is either 0 or at least one WAL block.
+   */
   get roomBytes(): number {
     const { length } = this.#options.memory;
     return Math.min(length - this.#usedBytes, length - this.#headAt, this.#pieceBytes - this.#looseBytes);
@@ -161,8 +167,8 @@ export class ReplicaWriter {
     }
     if (!fitsAt(commit, lsn % header.capacityBlocks, header)) return `the commit at LSN ${lsn} does not fit into the data area`;
     if (blocksFor(commit.usedBytes) * WAL_BLOCK_BYTES !== writtenBytesOf(commit)) return `the commit at LSN ${lsn} has a wrong length`;
-    // This commit would wrap around onto blocks that are not durable yet. Two writes in flight to the same block could land in either
-    // order.
+    // The WAL replica is a circular buffer on the device. A commit is rejected if it would wrap around onto blocks whose earlier write has
+    // not finished, because two concurrent writes to one block could land in either order.
     if (lsn + blockCount - this.#durableLsn > header.capacityBlocks) return `the commit at LSN ${lsn} is a whole lap ahead`;
     return undefined;
   }

@@ -31,7 +31,10 @@ import {
 import { SealedSide } from "./sealed-side.ts";
 
 const FENCE = new Uint8Array(0);
-/** The most attempts to fence a key if the conditional PUT finds that the key exists, while a GET finds it missing. */
+/**
+ * The most attempts to create the empty object that fences a failed broker. An attempt is repeated if the conditional PUT reports that the
+ * key exists, but a GET then finds no object there.
+ */
 const MAX_FENCE_ATTEMPTS = 20;
 
 /**
@@ -62,8 +65,8 @@ export class BucketSeal {
   readonly #options: BucketReaderOptions;
   readonly #reader: BucketReader;
   /**
-   * What was found at each object key of the WAL replica, by LSN. An object never changes, so one that was prefetched before the failover
-   * began need not be read again.
+   * Caches the result of reading each object of a WAL replica in a bucket, by the WAL position (LSN) in its key. These objects are never
+   * overwritten, so one that was prefetched before the failover began need not be read again.
    */
   readonly #found = new Map<number, Promise<FoundObject>>();
   #isReadingAhead = false;
@@ -76,8 +79,8 @@ export class BucketSeal {
   }
 
   /**
-   * Starts to prefetch the objects from `fromLsn` on. It only reads, so it may run while the failover is still being written to the
-   * metadata log.
+   * Starts to prefetch the objects that hold the failed broker's WAL, from the position `fromLsn` on. Prefetching changes nothing in the
+   * bucket, so it may begin before the metadata log has accepted the failover.
    */
   readAhead(fromLsn: number): void {
     if (this.#isReadingAhead) return;
@@ -98,14 +101,15 @@ export class BucketSeal {
   async seal(from: WalPosition): Promise<SealedSide> {
     const { store, walId, sideNumber } = this.#place;
     const { objects, endLsn } = await this.#followKeys(from.lsn);
-    // Recovery reads by device offset, but the objects are addressed by LSN. The device is circular, so many LSNs share one offset. Each
-    // offset is mapped to the first such LSN at or after the start of the recovery.
+    // Recovery reads the WAL by byte offset, as if it were on a circular device, but the bucket stores it by log position (LSN). A circular
+    // device reuses each offset on every lap. So an offset is translated to the first matching LSN at or after `from.lsn`, where recovery
+    // starts.
     const [lapBytes, fromOffset] = [this.#header.capacityBlocks * WAL_BLOCK_BYTES, deviceOffsetOf(from.lsn, this.#header)];
     const read = (offset: number, lengthBytes: number): Promise<Uint8Array> =>
       this.#reader.read(objects, from.lsn * WAL_BLOCK_BYTES + ((offset - fromOffset + lapBytes) % lapBytes), lengthBytes);
     const description = `${sidePrefix(walId, sideNumber)} in ${store.description}`;
-    // Recovery searches beyond a gap in the WAL only as far as this header field says. Any number of objects may be missing from the
-    // bucket, so the field is set to reach the replica's end.
+    // When recovery finds a gap in the WAL, it looks for later commits only within `maxInFlightBytes` after the gap. A replica in a bucket
+    // can have a gap of any size, if objects were lost. So the limit is set to cover the whole rest of the replica.
     const maxInFlightBytes = (endLsn - from.lsn) * WAL_BLOCK_BYTES;
     const shown = { ...this.#header, maxInFlightBytes, side: { number: sideNumber, first: from, endLsn: endLsn as Lsn } };
     return new SealedSide({ description, read, close: async () => this.close() }, shown, this.#options.crc32c);
@@ -117,8 +121,9 @@ export class BucketSeal {
   }
 
   /**
-   * Follows the replica's objects, each of which names the next key, and creates an empty object (the fence) after the last one to block
-   * the old broker's next PUT. Returns the objects before that fence, and the LSN of the fence.
+   * Fences a WAL replica in a bucket. The replica is a chain of objects, each of which determines the key of the next. This follows the
+   * chain, and creates an empty object at the first free key, so that the old broker's next conditional PUT fails. Returns the chain's
+   * objects and the WAL position (LSN) of the empty object.
    */
   async #followKeys(fromLsn: number): Promise<{ objects: readonly SideObject[]; endLsn: number }> {
     const objects: SideObject[] = [];
@@ -144,19 +149,24 @@ export class BucketSeal {
     for (let attempt = 1; found === undefined || found === "missing"; attempt++) {
       if (attempt > MAX_FENCE_ATTEMPTS)
         throw new Trouble({ code: "store-conflict", message: `${key} can be neither created nor read`, retryable: true });
-      // This PUT creates the empty object that fences the old broker. If its response is lost, the retry finds that the key exists. The key
-      // is then read, and an empty object counts as success whoever created it.
+      // Fences the failed broker by creating an empty object at the key to which it would write its WAL next. If the response to this
+      // conditional PUT is lost, the retry finds that the key exists. The object is then read, and an empty one counts as success, whoever
+      // created it.
       const { outcome } = await this.#reader.ask((options) => store.createOnce(key, FENCE, options));
       if (outcome === "created") return "fence";
-      // The key that was to be fenced exists already, so the old broker may still be writing. Trying its keys one by one takes two requests
-      // each, which may be too slow to overtake that broker. So its later objects are listed and prefetched in parallel.
+      // The empty object that should fence the old broker could not be created, because its key is taken. So that broker may still be
+      // writing WAL objects. Trying each following key in turn takes two requests per key, which may be too slow to catch up with it. So
+      // its later objects are listed and prefetched in parallel.
       this.readAhead(lsn + 1);
       found = await this.#reader.find(lsn, undefined);
     }
     return found;
   }
 
-  /** Returns the objects with commits that begin after `lsn`, in LSN order. */
+  /**
+   * Returns the WAL replica's objects in the bucket that start after the position `lsn`, in WAL order. Only objects that hold WAL data are
+   * included.
+   */
   async #listBehind(lsn: number): Promise<readonly SideObject[]> {
     await this.#readListed(lsn + 1);
     const found = await Promise.all([...this.#found].filter(([at]) => at > lsn).map(([, finding]) => finding));
@@ -164,8 +174,8 @@ export class BucketSeal {
   }
 
   /**
-   * Lists and reads the objects from `fromLsn` on. The lowest LSNs are read first, so that the cache holds what the recovery scan needs
-   * first.
+   * Lists and reads the objects that hold the failed broker's WAL, from the position `fromLsn` on. They are read in WAL order, so that the
+   * cache holds what recovery needs first.
    */
   async #readListed(fromLsn: number): Promise<void> {
     const rest = (await this.#list(fromLsn)).sort((left, right) => left.lsn - right.lsn);

@@ -79,11 +79,14 @@ export class RemoteSides {
   /** The commits that were sent and are not acknowledged yet, in LSN order. Their bytes are views of the memory ring. */
   readonly #unreleased: SideCommit[] = [];
   /**
-   * The acknowledged commits in memory, from which a WAL without a disk fills a new replica. It is undefined if the WAL has a disk or never
-   * switches replicas.
+   * The acknowledged commits that are still in memory. A WAL without a local disk copies them to its new remote replica when it switches
+   * replicas. The field is undefined if the WAL has a disk, or never switches replicas.
    */
   readonly #inRing: RingCommits | undefined;
-  /** The LSNs at which uploads that are not committed yet will end, in rising order. A new replica must be told about them. */
+  /**
+   * WAL data is uploaded to the bucket in batches. These are the WAL positions at which the batches end that are not committed to the
+   * metadata log yet, in rising order. A new WAL replica is told them, because a recovery may start at any of them.
+   */
   readonly #cuts = new Set<Lsn>();
   /**
    * One callback for each caller that waits for proof that this broker is not fenced. The callbacks repeat the check when a switch to
@@ -142,7 +145,8 @@ export class RemoteSides {
   }
 
   /**
-   * Returns how long a commit of this size should stay open for more appends, because a remote replica would not send it earlier anyway.
+   * Returns how long the WAL should keep collecting appends into its next commit, which has `usedBytes` so far. The wait adds no latency,
+   * because the commit would not be sent to the remote replica any earlier.
    */
   getWaitMs(usedBytes: number): number {
     return Math.max(this.#listed.side.getWaitMs(usedBytes), this.#joined?.side.getWaitMs(usedBytes) ?? 0);
@@ -160,7 +164,10 @@ export class RemoteSides {
     if (this.#change?.isLive) this.#change.to.write(commit);
   }
 
-  /** Records that the WAL has released its oldest waiting commit for acknowledgement. */
+  /**
+   * Is called when the oldest unacknowledged WAL commit is durable on the remote replica and may be acknowledged. Removes it from the queue
+   * of unacknowledged commits.
+   */
   noteReleased(): void {
     const commit = this.#unreleased.shift();
     assert(commit !== undefined && commit.endLsn <= this.durableLsn, "a commit is released that a remote side lacks");
@@ -265,8 +272,8 @@ export class RemoteSides {
   }
 
   /**
-   * While the WAL switches replicas, this is the new replica, from the moment at which acknowledgements wait for it too. Otherwise it is
-   * undefined.
+   * The new remote replica to which the WAL is switching, once writes are acknowledged only after that replica has them too. It is
+   * undefined before that stage, and when no switch is running.
    */
   get #joined(): SideFeed | undefined {
     return this.#change?.step === "copying" ? undefined : this.#change?.to;
@@ -283,8 +290,8 @@ export class RemoteSides {
     const { to } = change;
     const { clock } = this.#options;
     const begun = to.begin({ ...this.#options.header, side: { number: to.side.listing.number, first: this.#committed } });
-    // The new replica is told the LSNs at which the pending uploads to segment objects end. Recovery may start at any of those LSNs, so a
-    // replica in a bucket must begin a new object at each.
+    // Tells the new WAL replica the positions at which the pending uploads of WAL data will end. Recovery starts where the last committed
+    // upload ended, so it may start at any of them. A replica in a bucket must therefore begin a new object at each of these positions.
     for (const cut of this.#cuts) to.side.noteCut(cut);
     await begun;
     // The WAL is copied to the new replica in rounds. Each round copies what was acknowledged during the previous one. That ends when the
@@ -324,8 +331,9 @@ export class RemoteSides {
   }
 
   #noteFailure(feed: SideFeed, trouble: Trouble): void {
-    // A fenced replica in a bucket proves a failover, because a bucket is fenced only after the metadata log has fenced this broker. A
-    // replica on another broker proves nothing, because it may be fenced for a failover that the log then rejects.
+    // If a WAL replica in a bucket rejects writes as fenced, this broker has certainly been failed over. Such a replica is fenced only
+    // after the metadata log has accepted the failover. A replica on another broker can be fenced earlier, for a failover that the log then
+    // rejects.
     const isTakenOver = trouble.code === SIDE_SEALED && feed.side.listing.place.kind === "bucket";
     if (isTakenOver || !this.#options.changesSides) this.fail(trouble);
     else if (feed === this.#change?.to && this.#change.step !== "proposed") this.#endChange(feed);

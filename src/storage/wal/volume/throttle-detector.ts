@@ -25,7 +25,10 @@ const FEWEST_STALLS = 3;
 
 export interface Throttling {
   readonly kind: "periodic" | "queued";
-  /** For how long the volume's throttling was measured, from the end of one write stall to the end of a later one. */
+  /**
+   * The length of the period in which the volume's throttling was measured. It runs from the end of one write stall to the end of a later
+   * one.
+   */
   readonly spanMs: number;
   /** The IOPS and throughput that the volume delivered while it throttled, for reads and writes together. */
   readonly delivered: Rates;
@@ -61,8 +64,8 @@ export class ThrottleDetector {
   }
 
   /**
-   * Counts a write that uses the volume but is not watched for stalls. It adds to the operations and bytes, but not to the number of
-   * writes, from which the share of stalled writes is computed.
+   * Adds a write whose duration is not measured to the volume's totals of operations and bytes. The write is left out when the share of
+   * stalled writes is computed.
    */
   countUnwatchedWrite(bytes: number): void {
     this.#totals.operations += countOperations(bytes);
@@ -90,8 +93,8 @@ export class ThrottleDetector {
 }
 
 function findPeriodic(marks: readonly Mark[], last: Mark): Throttling | undefined {
-  // A volume that throttles periodically causes write stalls of similar length. So stalls shorter than a third of the latest one are
-  // ignored.
+  // This function looks for periodic throttling of the volume, which causes write stalls of similar length. So it ignores stalls that are
+  // shorter than a third of the latest one.
   const alike = marks.filter(({ lengthMs }) => lengthMs >= last.lengthMs / 3);
   const stalls = takeNewest(alike, last, last.lengthMs >= LONG_STALL_MS ? FEWEST_STALLS : FEWEST_STALLS + 1, PERIODIC_SPAN_MS);
   const [first] = stalls;
