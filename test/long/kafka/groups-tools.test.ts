@@ -86,7 +86,7 @@ run(
     expect(await readOffsets("1e3")).toEqual([15, 15, 15]);
     expect(await readOffsets(quoted)).toEqual([25, 25, 25]);
 
-    await weir(["reset", "imported", "--from-file", "-"], await exportOffsets(quoted));
+    await weir(["reset", "imported", "--create", "--from-file", "-"], await exportOffsets(quoted));
     expect(await readOffsets("imported")).toEqual([30, 30, 30]);
   },
   300_000,

@@ -124,7 +124,8 @@ check("a shift stays within the log, and a running group loses the offsets of a 
 
 check("a file of offsets changes no group unless every line and every group can be applied", async () => {
   const reset = (lines: string, args = "") => `printf '${lines}' | weir group reset --from-file - ${args}`;
-  await succeed(reset("first,orders,0,1\\nbusy,clicks,0,2\\n"));
+  await succeed(reset("first,orders,0,1\\nbusy,clicks,0,2\\n", "--create"));
+  await fail(reset("first,orders,0,4\\nbsuy,clicks,0,2\\n"), 1, 'line 2 of stdin: group "bsuy" does not exist');
   await fail(reset("first,orders,0,4\\nbusy,missing,0,2\\n"), 1, "line 2 of stdin: topic missing");
   await fail(reset("first,orders,0,4\\nbusy,clicks,0,99\\n"), 2, "line 2 of stdin: offset 99 is beyond the end");
   await using _member = await joinAndRead("busy");

@@ -49,7 +49,7 @@ export function addGroupSubcommands(program: Command, run: Run): void {
 
 const RESET_HELP = `
 The lines of --from-file are TOPIC,PARTITION,OFFSET for the named group, or GROUP,TOPIC,PARTITION,OFFSET.
-If no group is named, all groups of the file are reset. A group that does not exist is created.`;
+If no group is named, all groups of the file are reset.`;
 
 const PLACES = "beginning, latest, an offset, a time such as 2026-05-01T12:00:00Z or 03:00, or @MILLISECONDS";
 const OWN_TOPICS = "(default: the group's topics; of a streams group its input topics)";
@@ -76,8 +76,9 @@ function addOffsetSubcommands(group: Command, run: Run): void {
     .option("--to <place>", PLACES)
     .option("--shift-by <count>", "instead of --to: add this to each offset; a negative number goes back", parseShift)
     .option("--from-file <file>", "instead of --to: take the offsets from the CSV of kafka-consumer-groups.sh --export; - is stdin")
+    .option("--create", "with --from-file: create the groups that do not exist, as consumer groups", false)
     .addHelpText("after", RESET_HELP)
-    .action(async (groupId: string | undefined, flags: Flags<{ to?: string; shiftBy?: bigint; fromFile?: string }>) => {
+    .action(async (groupId: string | undefined, flags: Flags<{ to?: string; shiftBy?: bigint; fromFile?: string; create: boolean }>) => {
       const { to, shiftBy = 0n, fromFile } = flags;
       if ([to, flags.shiftBy, fromFile].filter((each) => each !== undefined).length !== 1)
         throw usage("a reset needs either --to, --shift-by or --from-file", "use one of them");
@@ -87,8 +88,10 @@ function addOffsetSubcommands(group: Command, run: Run): void {
         if (groupId === "") throw invalidValue("<group>", groupId, "name a group, or leave it out");
         const file = (await import("./offsets-file.ts")).readOffsetsFile(fromFile, groupId);
         const { resetFromFile } = await import("./reset-from-file.ts");
-        return run(flags, (session) => resetFromFile(session, file, groupId !== undefined, flags.dryRun));
+        const options = { namesGroup: groupId !== undefined, mayCreate: flags.create, dryRun: flags.dryRun };
+        return run(flags, (session) => resetFromFile(session, file, options));
       }
+      if (flags.create) throw usage("--create needs --from-file", "use `weir group create`");
       if (groupId === undefined) throw usage("no group is named", "write `weir group reset GROUP`");
       return change(groupId, flags, (readPlace) => ({
         action: "reset",

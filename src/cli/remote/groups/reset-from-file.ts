@@ -1,9 +1,10 @@
 /**
  * `weir group reset --from-file`: sets the offsets of one or several groups to those of a CSV file. All rows and all groups are checked before
- * the first group is changed. A group that does not exist is created, as by Kafka's tool, so that a file can move groups between clusters.
+ * the first group is changed. Kafka's tool creates a group that does not exist. Here that needs --create, because a name that an editor has
+ * changed would otherwise become a new group, and the real group would keep its offsets.
  */
 import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
-import { keepTrouble } from "../../../base/trouble.ts";
+import { keepTrouble, nonRetryable } from "../../../base/trouble.ts";
 import { comparePartitions, keyOf } from "../../../client/admin/groups/group-view.ts";
 import { expectNoMembers, findOrNameGroup, readStored, writeOffsets } from "../../../client/admin/groups/offset-plan.ts";
 import { type Bounds, laterOf, readBounds } from "../../../client/admin/groups/partition-bounds.ts";
@@ -17,8 +18,15 @@ type FittedRow = OffsetRow & { readonly to: bigint };
 
 const MAX_LISTED = 5;
 
-/** With `namesGroup`, the JSON has the form of any other reset. Otherwise it has a list of groups. */
-export async function resetFromFile(session: BrokerSession, file: OffsetsFile, namesGroup: boolean, dryRun: boolean): Promise<void> {
+export interface FileResetOptions {
+  /** If the command names a group, its JSON has the form of any other reset. Otherwise the JSON has a list of groups. */
+  readonly namesGroup: boolean;
+  readonly mayCreate: boolean;
+  readonly dryRun: boolean;
+}
+
+export async function resetFromFile(session: BrokerSession, file: OffsetsFile, options: FileResetOptions): Promise<void> {
+  const { namesGroup, mayCreate, dryRun } = options;
   const { client, output, print, warn } = session;
   const { path, rows, skipped } = file;
   for (const [topic, [first]] of Map.groupBy(rows, (row) => row.topic))
@@ -27,7 +35,9 @@ export async function resetFromFile(session: BrokerSession, file: OffsetsFile, n
   const fitted = rows.map((row) => ({ ...row, to: fitIntoLog(path, row, bounds) }));
   const plans: GroupPlan[] = [];
   for (const [groupId, own] of Map.groupBy(fitted, (row) => row.group))
-    plans.push(await client.retrying(() => planGroup(client, groupId, own)).catch(addContext(`line ${own[0]!.line} of ${path}: `)));
+    plans.push(
+      await client.retrying(() => planGroup(client, groupId, own, mayCreate)).catch(addContext(`line ${own[0]!.line} of ${path}: `)),
+    );
   if (!dryRun) await applyPlans(client, plans);
 
   if (output === "json") {
@@ -68,8 +78,10 @@ export function fitIntoLog(path: string, row: OffsetRow, { topics, starts, ends 
 
 const describeFailure = (groupId: string): string => `group ${groupId} was not reset`;
 
-async function planGroup(client: KafkaClient, groupId: string, rows: readonly FittedRow[]) {
+async function planGroup(client: KafkaClient, groupId: string, rows: readonly FittedRow[], mayCreate: boolean) {
   const { group, isNew } = await findOrNameGroup(client, groupId, { type: undefined }, describeFailure(groupId));
+  if (isNew && !mayCreate)
+    throw nonRetryable("group-id-not-found", `group ${spellName(groupId)} does not exist`, "correct the name, or add --create");
   expectNoMembers(group, describeFailure(groupId));
   const stored = isNew ? undefined : await readStored(client, group);
   const partitions = rows
