@@ -36,16 +36,19 @@ export const PRESENCE_WITHIN_MS = SILENCE_MS;
 const PING_AGAIN_MS = 25;
 
 /**
- * Checks every broker that `requests` may give partitions to, and resolves with a function that says which ones are absent.
- * Returns undefined if there is no broker to check. `nodeId` is the controller, which is not checked.
- * Brokers that begin to serve during the wait are checked too, because they may have been ready before the request.
+ * Checks which of the brokers that `requests` may give partitions to are alive. Resolves with a function that says whether a broker is
+ * absent. Returns undefined if there is no broker to check. The controller itself (`nodeId`) is not checked. If the metadata log shows
+ * another broker as ready while the checks run, that broker is checked too.
  */
 export function findPresent(
   requests: readonly Request[],
   log: { readonly image: ClusterImage },
   { nodeId, checkPresence }: { readonly nodeId: number; readonly checkPresence: CheckPresence },
 ): Promise<IsAbsent> | undefined {
-  /** The brokers that were pinged, and those that responded. Each node id maps to its epoch, so a restarted broker is pinged again. */
+  /**
+   * The brokers that were pinged, and those that responded. Each node id maps to the broker epoch. A restart changes that epoch, so a
+   * restarted broker is pinged again.
+   */
   const asked = new Map<number, number>();
   const present = new Map<number, number>();
   const mayReceiveAny = (broker: BrokerState): boolean =>
@@ -85,7 +88,10 @@ export function checkByPing(
   clock: Pick<Clock, "monotonicMs" | "sleep">,
   getEpoch: (nodeId: number) => number | undefined,
 ): CheckPresence {
-  /** Maps the node id of each unresponsive broker to its epoch. With a later epoch the broker has restarted, and is pinged again. */
+  /**
+   * Maps the node id of each unresponsive broker to the broker epoch that it had then. A later epoch means that the broker has restarted,
+   * so it is pinged again.
+   */
   const missed = new Map<number, number | undefined>();
   peers.onLost((nodeId) => missed.set(nodeId, getEpoch(nodeId)));
   const isWorthAsking = ({ nodeId, brokerEpoch }: BrokerState): boolean => {

@@ -50,7 +50,7 @@ import { forgetEpochs, raiseCount } from "./settling-rules.ts";
 import { closeSuspicion, findHeldReplica, retireWal, setSide, suspect } from "./takeover-rules.ts";
 import { noteFirstRetention, noteRetention, removeHidden, toDeletionRecord } from "./undelete-rules.ts";
 
-/** A CreateTopics or CreatePartitions request for more partitions gets the outcome "limit-exceeded". */
+/** The most partitions that one topic may have. A CreateTopics or CreatePartitions request that asks for more is rejected. */
 export const MAX_PARTITIONS_PER_TOPIC = 100_000;
 /** The commit of an object must be atomic, so it is one metadata record. This limit keeps that record below about 16 MB. */
 export const MAX_RANGES_PER_OBJECT = 200_000;
@@ -73,8 +73,9 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Decides the changes of one request from the broker `asker`, and returns their outcomes in the same order.
-   * A "leave" is decided last, because the changes after it would otherwise give partitions to a broker that has left.
+   * Decides the metadata changes that the broker `asker` has sent in one request, and returns their outcomes in the same order. If the
+   * broker also asks to leave the cluster, that is decided last. Otherwise the remaining changes could give it partitions after it has
+   * left.
    */
   evaluateAll(changes: readonly Change[], asker: BrokerState): readonly ChangeOutcome[] {
     const outcomes = changes.map((change) => (change.kind === "leave" ? undefined : this.#evaluate(change, asker)));
@@ -172,7 +173,8 @@ export class Evaluation implements DraftEditor {
   ): ChangeOutcome {
     const { name, partitionCount, replicationFactor, configs, fork } = topic;
     const source = fork && this.draft.getTopic(fork.sourceTopicId);
-    // The last step of restoring a topic clones it under the same name. The clone replaces the topic that was being restored.
+    // A restore from a backup first fills a topic that clients cannot use. Its last step clones that topic under the same name, and the
+    // clone replaces it.
     const restored = isRestoring(source) ? source : undefined;
     if (restored !== undefined && restored.name !== name) return topicOutcome("invalid-fork", describeRestoring(restored.name));
     if (restored === undefined && this.draft.getTopicByName(name) !== undefined) return topicOutcome("exists");
@@ -309,8 +311,8 @@ export class Evaluation implements DraftEditor {
     const used = refuseUsedKey(this, objectKey);
     if (used !== undefined) return used;
     const position = this.draft.getWal(walId)!.committed;
-    // During a failover, the position up to which the WAL counts as uploaded is not advanced. If the failover is retried, it may read
-    // another replica of the WAL, which may end before that position.
+    // During a failover, the metadata's note of how far the failed broker's WAL is uploaded stays unchanged. A retry of the failover may
+    // read a shorter replica of that WAL, and the noted position must not lie beyond that replica's end.
     const walCommitted = this.draft.takeovers.remoteWals.get(walId)?.attempt === undefined ? change.walCommitted : position;
     if (walCommitted.lsn < position.lsn)
       return refused("commit-below-wal", `LSN ${walCommitted.lsn} of WAL ${walId} after ${position.lsn}`);
@@ -389,8 +391,9 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Returns the metadata record for a rewritten offset range, or undefined if the range has changed since the rewrite read it. The rewrite
-   * may also have copied the partition's producer state (its checkpoint). If a newer one exists by now, only that copy is ignored.
+   * Merging or log compaction has rewritten an offset range of a partition into a new object. Returns the metadata record that points the
+   * range at that object, or undefined if the range has changed since the rewrite read it. The object may also hold a copy of the
+   * partition's producer state. That copy is ignored if the partition has newer producer state by now.
    */
   #judgeReplacement(replacement: Replacement): ReplacementRecord | undefined {
     const { stream, baseOffset, endOffset, maxTimestampMs, sizeBytes, objectKeys, checkpointKey } = replacement;
@@ -431,12 +434,13 @@ export class Evaluation implements DraftEditor {
     if (isTopic && topic === undefined) return "unknown-topic";
     const configs = isTopic ? topic?.configs : this.draft.getConfigs(resource.type, resource.name);
     if (sets.some(({ name, expected }) => configs?.get(name) !== expected)) return "conflict";
-    // The schema registry can adopt `_schemas` only with one partition. More may have been added since the sender checked that.
+    // The built-in schema registry can take over an existing `_schemas` topic only if it has one partition. Partitions may have been added
+    // since the requesting broker checked that.
     if (topic?.name === SCHEMAS_TOPIC && topic.partitionCount > 1) {
       if (isRegistryTopic({ name: topic.name, configs: new Map(sets.map(({ name, value }) => [name, value ?? ""])) })) return "conflict";
     }
-    // A config change that conflicts with a tenant is rejected as a plain "conflict". The sender then retries, and finds the exact cause in
-    // its own copy of the metadata.
+    // A new tenant is rejected if an existing topic, group or principal already uses its name prefix in a forbidden way. The response says
+    // only "conflict". The requesting broker then retries, and finds the exact cause in its own copy of the metadata.
     if (isTenantObstructed(this.draft, { resource, sets })) return "conflict";
     // The first ACL raises the cluster format, because an older release would ignore ACLs and serve every client.
     if (!isTopic && resource.type === OwnResourceType.ACL && !tryRaiseFormat(this, FORMAT_LEVELS.acls)) return "old-release";
@@ -462,8 +466,8 @@ export class Evaluation implements DraftEditor {
   }
 
   /**
-   * Removes objects that were deleted from the bucket from the metadata. It skips objects that are still referenced. It also skips objects
-   * that list older objects (pages), because their lists must be loaded first.
+   * Makes the metadata forget objects that garbage collection has deleted from the bucket. Objects that are still referenced are skipped.
+   * So are metadata pages (S3 objects that list other objects), whose lists must first be loaded into the metadata.
    */
   #removeObjects(keys: readonly string[]): ChangeOutcome {
     const objectKeys = keys.filter((key) => {
@@ -558,7 +562,8 @@ export class Evaluation implements DraftEditor {
     if (!allows(this.draft, "members")) return refusedByFormat(this.draft, "members", "A cluster of several brokers");
     const left = this.#findTopic((partition) => partition.ownerWalId === walId);
     if (left !== undefined) return refused("broker-owns-partitions", `partitions of ${left} depend on WAL ${walId} of broker ${nodeId}`);
-    // A broker that shuts down may not leave while it stores WAL replicas. A failed broker may, because those WALs get new replicas anyway.
+    // A broker that shuts down in order may not leave the cluster while it stores replicas of other brokers' WALs. A failed broker may,
+    // because those WALs get new replicas anyway.
     const heldReplica = reason === "drained" ? findHeldReplica(this.draft, nodeId) : undefined;
     if (heldReplica !== undefined) return heldReplica;
     retireWal(this, walId);
@@ -570,14 +575,14 @@ export class Evaluation implements DraftEditor {
   #removeBroker(nodeId: number): ChangeOutcome {
     const broker = this.draft.getBroker(nodeId);
     if (broker === undefined) {
-      // A failed broker with a remote WAL replica is removed automatically after its failover. Only the record of its failure is then left
-      // for this request to remove.
+      // The broker is no longer registered, but the metadata may still have an entry that describes its last failure. That happens when a
+      // failover has unregistered the broker automatically. The request to remove the broker then deletes that entry, and succeeds.
       if (FAILURES.getText(this.draft, nodeId) === undefined) return refused("broker-unknown", `broker ${nodeId} is not registered`);
       FAILURES.remove(this, nodeId);
       return { kind: "done" };
     }
     if (!hasLeft(broker)) return refused("broker-not-ended", `broker ${nodeId} has not left the cluster`);
-    // The message names no topic, because it goes to a client that may not be authorized to see the name.
+    // The error for a broker that still leads partitions does not name their topic. The client may not be authorized to see that name.
     const hasPartitions = this.#findTopic((partition) => partition.ownerNodeId === nodeId) !== undefined;
     if (hasPartitions) return refused("broker-owns-partitions", `broker ${nodeId} owns partitions`);
     forgetBroker(this, nodeId);
@@ -585,7 +590,7 @@ export class Evaluation implements DraftEditor {
     return { kind: "done" };
   }
 
-  /** Returns the name of any topic that has a matching partition. */
+  /** Returns the name of the first topic that has a partition for which `matches` returns true, or undefined if there is none. */
   #findTopic(matches: (partition: PartitionState) => boolean): string | undefined {
     for (const { name, partitions } of this.draft.topics()) if (partitions.some(matches)) return name;
     return undefined;
@@ -597,8 +602,8 @@ function topicOutcome(outcome: TopicOutcomeKind, message = ""): ChangeOutcome {
 }
 
 /**
- * Rejects a change of `_schemas` after the schema registry has adopted that topic. `api/topics/registry-topic.ts` normally rejects it
- * earlier, but the adoption may come between that check and this one.
+ * Rejects a change of the topic `_schemas` because the built-in schema registry has just begun to store its schemas there. The broker that
+ * received the request checks this too (`api/topics/registry-topic.ts`), but the registry may have taken the topic over since.
  */
 function adoptedMeanwhile(): ChangeOutcome {
   return topicOutcome("limit-exceeded", `Weir's schema registry has just adopted ${SCHEMAS_TOPIC}, which protects it from this change.`);

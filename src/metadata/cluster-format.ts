@@ -16,78 +16,96 @@ import { UnknownRecord } from "./records.ts";
 export const FORMAT_FEATURE = "weir.format";
 export const FIRST_FORMAT = 1;
 
-/** For each feature, the lowest cluster format that allows it. New features share one level (`cluster/releases.ts`). */
+/**
+ * Maps each feature to the lowest version of the metadata format (the cluster format) that allows it. Features that are new in the same
+ * release share one version (`cluster/releases.ts`).
+ */
 export const FORMAT_LEVELS = {
-  /** This level allows several brokers. It adds the record types 18 to 21, and the entity `member` in snapshots. */
+  /** Cluster format 2 allows several brokers. It adds the metadata record types 18 to 21, and the item `member` in metadata snapshots. */
   members: 2,
-  /** This level allows ACLs, which an older release would not check. */
+  /** Cluster format 3 allows ACLs, which an older release would not check. */
   acls: 3,
-  /** This level allows merged objects, log compaction and forks (clones of topics). It adds the record types 22 to 25. */
+  /**
+   * Cluster format 4 allows the merging of data objects, log compaction, and forks (clones of topics). It adds the metadata record types 22
+   * to 25.
+   */
   merging: 4,
   /**
-   * This level allows log compaction to be undone, and adds the record types 26 to 28. An older release would also report aborted
-   * transactions to consumers after compaction has removed their markers.
+   * Cluster format 5 allows log compaction to be undone, and adds the metadata record types 26 to 28. An older release would also report
+   * aborted transactions to consumers after compaction has removed their markers.
    */
   uncleaned: 5,
-  /** This level allows remote WAL replicas and failover between machines. It adds the record types 29 to 34. */
+  /** Cluster format 6 allows remote WAL replicas and failover between machines. It adds the metadata record types 29 to 34. */
   sides: 6,
   /**
-   * This level allows brokers to be cordoned and partitions to be pinned, which an older release would ignore. Balancing by load needs
-   * both.
+   * Cluster format 7 allows a broker to be cordoned (kept free of partitions) and a partition to be pinned to a broker. An older release
+   * would ignore both. Balancing by load needs both.
    */
   balance: 7,
-  /** This level allows records to be relayed between zones through `parcels/` objects, and it allows the zone settings of topics. */
+  /**
+   * Cluster format 8 allows the topic settings for availability zones. It also lets brokers pass records to other zones through temporary
+   * objects under `parcels/` in the bucket.
+   */
   zones: 8,
-  /** This level allows `__share_group_state` and the records of share groups and streams groups, which an older release would drop. */
+  /**
+   * Cluster format 9 allows `__share_group_state` and the records of share groups and streams groups, which an older release would drop.
+   */
   queues: 9,
-  /** This level allows Weir's own `_schemas` topic and topics that require schemas. An older release would protect neither. */
+  /** Cluster format 10 allows Weir's own `_schemas` topic and topics that require schemas. An older release would protect neither. */
   registry: 10,
   /**
-   * This level allows the list of old objects to move from memory into the bucket (pages), and deleted topics to be kept for undeletion. It
-   * adds the record types from 35 on. An older release would take the objects that a page lists for orphans, and delete them.
+   * Cluster format 11 allows deleted topics to be kept for undeletion. It also allows metadata pages, which are S3 objects that list old
+   * data objects so that brokers need not keep those lists in memory. An older release would think that the listed objects are unused, and
+   * delete them. The format adds the metadata record types from 35 on.
    */
   pages: 11,
   /**
-   * This level allows relay objects (parcels) in the buckets of `zone.buckets`. An older release could not read references to those
-   * objects, and would not clean up those buckets.
+   * Cluster format 12 lets the buckets of the setting `zone.buckets` hold the temporary objects that carry records between zones. An older
+   * release could not read references to those objects, and would not clean up those buckets.
    */
   zoneParcels: 12,
   /**
-   * This format level allows cluster links. An older release would let producers write to mirrored topics. It would also not expect a
-   * stored batch to account for a gap in the offsets before it.
+   * Cluster format 13 allows cluster links, which mirror topics from another cluster. An older release would let producers write to
+   * mirrored topics. It would also not expect a stored batch to account for a gap in the offsets before it.
    */
   links: 13,
-  /** This level allows Iceberg tables. An older release would not maintain them, and would delete records that a table still lacks. */
+  /**
+   * Cluster format 14 allows Iceberg tables. An older release would not maintain them, and would delete records that a table still lacks.
+   */
   tables: 14,
   /**
-   * This level allows WAL replicas and relay objects in a kind of bucket that an older release cannot open. Such a release could neither
-   * recover those WALs nor read those objects.
+   * Cluster format 15 allows buckets other than plain S3 to hold WAL replicas and the temporary objects that carry records between zones.
+   * An older release cannot open such a bucket, so it could neither recover those WALs nor read those objects.
    */
   clouds: 15,
   /**
-   * This level allows tenants, and ACLs for groups of users. An older release would not confine users to their tenant, and would ignore a
-   * DENY rule for a group.
+   * Cluster format 16 allows tenants, and ACLs for groups of users. An older release would not confine users to their tenant, and would
+   * ignore a DENY rule for a group.
    */
   tenants: 16,
   /**
-   * This level lets a table name the schema subject for records without a schema id. An older release would write their rows without the
-   * schema's columns.
+   * Cluster format 16 lets a topic's Iceberg table name a schema registry subject, for decoding records that carry no schema id. An older
+   * release would write the rows of such records without the schema's columns.
    */
   tableSchemas: 16,
-  /** This level allows topics that validate values against their schemas. An older release would store any value. */
+  /** Cluster format 16 allows topics that validate values against their schemas. An older release would store any value. */
   schemaCheck: 16,
   /**
-   * This level lets a tenant share topics with another tenant. An older release would reject the other tenant's consumers, and would
+   * Cluster format 17 lets a tenant share topics with another tenant. An older release would reject the other tenant's consumers, and would
    * translate the topics' names wrongly.
    */
   sharedTopics: 17,
-  /** This level allows a tenant's identity groups, OAuth clients, connection limit and deletion. An older release would ignore them all. */
+  /**
+   * Cluster format 17 allows a tenant's identity groups, OAuth clients, connection limit and deletion. An older release would ignore them
+   * all.
+   */
   tenantLogins: 17,
   /**
-   * This level allows a single topic to be restored from a backup. An older release would let clients use the topic before it is complete.
+   * Cluster format 17 allows a single topic to be restored from a backup. An older release would let clients use the topic before it is
+   * complete.
    */
   topicRestores: 17,
-  /** This level allows a cluster link into a tenant. An older release would copy the source's topics without the tenant's prefix. */
+  /** Cluster format 17 allows a cluster link into a tenant. An older release would copy the source's topics without the tenant's prefix. */
   tenantLinks: 17,
 } as const;
 export type FormatFeature = keyof typeof FORMAT_LEVELS;

@@ -17,8 +17,8 @@ import { CONFIGS, HIDDEN, LISTENER, MEMBER, RETENTION, WAL_POSITION } from "./re
 import { REMOTE_WAL, SUSPICION } from "./takeovers/takeover-state.ts";
 
 /**
- * The current controller and its epoch. Before the first election, `nodeId` is -1, and snapshots and the metadata's hash leave the value
- * out.
+ * The node id and the controller epoch of the current controller. Before the first election, `nodeId` is -1. That placeholder is not
+ * written to metadata snapshots, and does not count in the checksum of the metadata.
  */
 export type ControllerState = ValueOf<typeof ENTITY.controller>;
 export type CounterState = ValueOf<typeof ENTITY.counters>;
@@ -70,8 +70,8 @@ export interface UncleanedStep {
   readonly slot: number;
   readonly replacedAtMs: number;
   /**
-   * The offset up to which the partition was compacted before these offset ranges were replaced. `forkLimitOffset`, the lowest offset at
-   * which a clone may end, also has its value from that time.
+   * The offset up to which the partition was compacted before this step of log compaction. Undoing the step needs this earlier value. The
+   * next field likewise has the earlier value of `PartitionState.forkLimitOffset`.
    */
   readonly compactedEndOffset: number;
   readonly forkLimitOffset: number;
@@ -104,7 +104,10 @@ export interface TopicState extends TopicView {
   readonly partitions: readonly PartitionState[];
   /** The topics that this topic was cloned from. The field is absent if the topic is not a clone. Snapshots store it separately. */
   readonly fork?: ForkState;
-  /** Says why and when this copy of a topic was kept for undeletion. Ordinary topics lack the field. Snapshots store it separately. */
+  /**
+   * Set only on a topic that is hidden from clients and kept so that an operator can undo a deletion or a shortened retention. It says
+   * which of the two happened, and when. Metadata snapshots store the field separately from the topic.
+   */
   readonly hidden?: HiddenState;
 }
 
@@ -234,7 +237,9 @@ export const ENTITY = {
 
 const scratch = new ByteWriter(512);
 
-/** Returns the xxHash64 of an entity's kind number and its encoded value. */
+/**
+ * Returns the xxHash64 of one item of metadata, such as a partition. It covers the number of the item's type and the item's encoded value.
+ */
 export function hashEntity<Value>({ kind, write }: Entity<Value>, value: Value): bigint {
   scratch.clear();
   scratch.u8(kind);

@@ -28,9 +28,12 @@ export interface LivenessOptions {
   readonly config: Config;
   readonly world: World;
   readonly cluster: OpenedCluster;
-  /** True with `--force`, by which the operator vouches for what cannot be checked. It never overrides a proof that the broker runs. */
+  /**
+   * True if the operator has passed `--force`. A check that cannot tell whether a broker is dead or its WAL is lost then passes. A check
+   * that proves that the broker is running still fails.
+   */
   readonly isForced: boolean;
-  /** The advice that the error gives the operator if the broker turns out to be running. */
+  /** The advice for the operator in the error that says that a supposedly dead broker is still running. */
   readonly remedy: string;
 }
 
@@ -40,7 +43,10 @@ const UPLOAD_MS = 2_000;
 const LONGEST_WATCH_MS = 30_000;
 const WATCH_STEP_MS = 500;
 
-/** Checks that a broker is dead and its WAL is lost. A check that fails rejects with a Trouble that has exit code 2. */
+/**
+ * Checks that a broker is dead and that its WAL is lost, before a CLI command declares that WAL lost. A failed check throws an error that
+ * ends the command with exit code 2.
+ */
 export class Liveness {
   readonly #options: LivenessOptions;
   readonly #image: ClusterImage;
@@ -92,7 +98,7 @@ export class Liveness {
     return kind === "free" || kind === "locked";
   }
 
-  /** Rejects if the WAL is on this machine, because it should then be recovered and not given up. */
+  /** Rejects if a WAL that the operator wants to declare lost is on this machine. Its records can then still be recovered. */
   async refusePresent(walId: string, nodeId: number): Promise<void> {
     const wal = await this.#wals.find(walId);
     if (wal.kind === "free" || wal.kind === "locked") {
@@ -107,7 +113,8 @@ export class Liveness {
 
   /**
    * Rejects if a broker that could not be reached over the network still writes to the metadata log. A running broker reaches the bucket
-   * even from behind a firewall. This waits for a whole upload interval, so call it only just before a WAL is given up.
+   * even from behind a firewall. The check waits for a whole upload interval, so call it only as the last one before a WAL is declared
+   * lost.
    */
   async refuseWriting(): Promise<void> {
     const { config, world, cluster } = this.#options;
@@ -123,8 +130,8 @@ export class Liveness {
         attempts++;
         return cluster.reach(cluster.image.slot + 1);
       });
-      // A retry means that the object store had an outage, in which a live broker could not have written to the metadata log either. So the
-      // period of watching for such writes starts over.
+      // This loop watches whether a supposedly dead broker still writes to the metadata log. If reading the log needed a retry, the object
+      // store had an outage, in which a live broker could not have written either. So the watch starts over.
       if (attempts > 1) step = -1;
       for (const { nodeId, brokerEpoch, lastSequence } of this.#silent) {
         const now = cluster.image.getBroker(nodeId);

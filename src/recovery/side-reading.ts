@@ -29,7 +29,10 @@ interface FailedSurvey {
 
 export interface SealStep {
   readonly world: World;
-  /** True if the WAL's broker may still run. The remote replica must then be closed to its writes, or the attempt fails. */
+  /**
+   * True if the broker whose WAL is being recovered may still be running. Recovery must then block that broker's writes to the WAL's remote
+   * replica, and fails if it cannot.
+   */
   readonly mustSeal: boolean;
   /** If true, a temporarily unreadable WAL replica fails this failover attempt instead of being skipped, so that a retry can read it. */
   readonly isPatient: boolean;
@@ -70,7 +73,10 @@ export function isEndKnown(sources: readonly WalSource[]): boolean {
   return sources.some(({ notesEnd, isMoved }) => notesEnd && isMoved !== true) || (has("device") && has("side"));
 }
 
-/** Closes the WAL's replicas to writes, and combines them into one device. The broker must be fenced first. Rejects with a Trouble. */
+/**
+ * Blocks further writes to the replicas of a failed broker's WAL, and presents the replicas as one device for recovery to read. The broker
+ * must be fenced first.
+ */
 export async function sealSources(sources: readonly WalSource[], from: WalPosition, step: SealStep): Promise<SealedWal> {
   const { world, mustSeal, isPatient } = step;
   if (sources.length === 1) return { device: await sources[0]!.seal(from), isEndKnown: isEndKnown(sources) };

@@ -37,7 +37,7 @@ export class ObserverClock {
     return this.#nowMs;
   }
 
-  /** Whether the event loop and the polling of the metadata log were both on time when this clock was last updated. */
+  /** Whether this broker's event loop and its polling of the metadata log were both on time at the last call of `tick`. */
   get isOnTime(): boolean {
     return this.#isOnTime;
   }
@@ -46,22 +46,25 @@ export class ObserverClock {
     return this.#pollAgeMs >= CUT_OFF_MS;
   }
 
-  /** The time since this broker's last bucket outage ended, not counting periods in which its event loop or metadata reads were late. */
+  /**
+   * The time since this broker could reach the bucket again after its last outage. Periods in which its event loop or its polling of the
+   * metadata log was late are not counted.
+   */
   get sinceOutageMs(): number {
     return this.#nowMs - this.#outageEndMs;
   }
 
   /**
-   * Adds the time since the last call to this clock, unless the event loop or the polling of the metadata log was late. It is called in
-   * each periodic health check of the other brokers.
+   * Advances the clock for failure detection by the time since the previous call. The time is not counted if this broker's event loop or
+   * its polling of the metadata log was late. Each periodic health check of the other brokers calls this method.
    */
   tick(): void {
     const stepMs = this.#clock.monotonicMs() - this.#tickedAtMs;
     this.#tickedAtMs += stepMs;
     this.#isOnTime = stepMs <= MAX_STEP_MS && this.#pollAgeMs <= MAX_POLL_AGE_MS;
     if (this.#isOnTime) this.#nowMs += stepMs;
-    // After a long gap between calls, the lack of a recent metadata log read does not prove that the bucket was down. This broker may have
-    // been paused, or may have been the only broker, which reads the log rarely.
+    // A bucket outage is recorded only if this method has been called on time. After a long gap between calls, the metadata log may have
+    // gone unread for another reason. This broker may have been paused, or may have been the only broker, which reads the log rarely.
     if (this.isCutOff && stepMs <= MAX_STEP_MS) this.#outageEndMs = this.#nowMs;
   }
 

@@ -13,8 +13,8 @@ import { MAX_KEYS_PER_REQUEST } from "./paced-deletion.ts";
 import { REPLACED_PER_PAGE } from "./replaced-paging.ts";
 
 /**
- * While this many objects wait for their deletion, no more are loaded from the lists of objects in the bucket (metadata pages). That limits
- * memory use if the store rejects deletions.
+ * Garbage collection finds more objects to delete by reading metadata pages, which are S3 objects that list other objects. It reads no more
+ * pages while this many objects wait for their deletion. That limits memory use if the store rejects deletions.
  */
 const MAX_DUE_OBJECTS = 10_000;
 const PAGES_AT_ONCE = 64;
@@ -27,23 +27,26 @@ export interface DueObjectsOptions {
 }
 
 export class DueObjects {
-  /** How many objects this garbage collection has to delete, including those that are known only from lists in the bucket (pages). */
+  /**
+   * How many objects this garbage collection has to delete. It includes those that are listed only in metadata pages, which are S3 objects
+   * that list other objects.
+   */
   readonly objectCount: number;
-  /** The first error that occurred while a list of older objects (a metadata page) was read from the bucket. */
+  /** The first error that this garbage collection met while it read a metadata page, which is an S3 object that lists other objects. */
   trouble: Trouble | undefined;
   readonly #options: DueObjectsOptions;
   readonly #keys: string[] = [];
   /**
-   * The stack of lists of older objects (metadata pages) that are still to be loaded. Lists can be nested, and those with the fewest levels
-   * inside them are on top.
+   * The unreferenced metadata pages that garbage collection still has to read. A page is an S3 object that lists data objects or other
+   * pages. The array is a stack: pages that list only data objects are taken first, then pages that list such pages, and so on.
    */
   readonly #pages: SegmentObject[] = [];
-  /** How many keys were handed out for deletion and are not yet confirmed as deleted. */
+  /** How many objects the caller was told to delete from the bucket, and has not yet reported as deleted. */
   #askedCount = 0;
 
   /**
-   * Takes the keys of objects that have been unreferenced for the whole grace period. If such an object lists older objects (a page), those
-   * can be deleted at once too. Readers could find them only through that list.
+   * `keys` are the objects that have been unreferenced for long enough to be deleted. Some may be metadata pages, which are S3 objects that
+   * list other objects. The listed objects need no waiting period of their own, because readers could find them only through the page.
    */
   constructor(keys: Iterable<string>, options: DueObjectsOptions) {
     this.#options = options;
@@ -52,8 +55,8 @@ export class DueObjects {
   }
 
   /**
-   * The keys of the unreferenced metadata pages (lists of older objects) that are not loaded yet. The next garbage collection continues
-   * with them.
+   * The keys of the unreferenced metadata pages (S3 objects that list other objects) that this garbage collection has not read. The next
+   * garbage collection continues with them.
    */
   get pageKeys(): readonly string[] {
     return this.#pages.map(({ key }) => key);
@@ -64,8 +67,8 @@ export class DueObjects {
   }
 
   /**
-   * Yields the keys for one delete request at a time. Some are first read from objects that list other objects (metadata pages). Rejects if
-   * such a list cannot be sent to the controller.
+   * Yields the keys of the objects to delete, one S3 delete request at a time. Some keys must first be read from metadata pages, which are
+   * S3 objects that list other objects. Rejects if the list in a page cannot be sent to the controller.
    */
   async *requests(): AsyncGenerator<readonly string[]> {
     for (let canPageIn = true; ; ) {
@@ -88,8 +91,8 @@ export class DueObjects {
   }
 
   /**
-   * Finds more objects to delete, by loading the next lists of older objects (metadata pages) from the bucket. Returns false if this
-   * garbage collection should load no more.
+   * Finds more objects to delete, by reading the next unreferenced metadata pages. A page is an S3 object that lists other objects. Returns
+   * false if this garbage collection should read no more pages.
    */
   async #pageIn(): Promise<boolean> {
     const { pages, findDue, mayPageIn } = this.#options;

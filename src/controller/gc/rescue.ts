@@ -29,7 +29,7 @@ export type RescueImage = Pick<ClusterImage, "clusterId" | "getRemoteWal" | "get
 
 export interface RescueOptions extends SurveyTools {
   readonly metrics: Metrics;
-  /** The object store, scoped to the cluster's prefix. */
+  /** The cluster's object store. It adds the cluster's prefix to every key. */
   readonly store: ObjectStore;
 }
 
@@ -58,8 +58,9 @@ export class Rescue {
   }
 
   /**
-   * Saves the records of a WAL replica that lie beyond the position where the failover took the WAL to end. Returns whether there were any.
-   * The metadata must show the WAL as out of use for good, or no longer have it. Rejects with a Trouble, and is safe to repeat.
+   * A failover may have missed the last records of a failed broker's WAL, because this replica of the WAL was unavailable then. This method
+   * saves those records under `rescued/` in the bucket for the operator, and returns whether there were any. Call it only if the metadata
+   * shows that the WAL will never be used again, or no longer lists it. It is safe to repeat after an error.
    */
   async run(side: ReadableSide, image: RescueImage): Promise<boolean> {
     const { walId } = side.header;
@@ -74,8 +75,9 @@ export class Rescue {
   }
 
   /**
-   * Saves the records that a failover has missed, from all replicas of the failed WAL in this bucket. The store must be scoped to the
-   * cluster's prefix. There is nothing to save if the failover knew where the WAL ended. Rejects with a Trouble, and is safe to repeat.
+   * Searches this bucket's replicas of a failed broker's WAL for records that the failover missed, and saves them under `rescued/` for the
+   * operator. There are none if the failover knew where the WAL ended. `bucket` must add the cluster's prefix to every key. The call is
+   * safe to repeat after an error.
    */
   async runInBucket(bucket: ObjectStore, walId: string, image: RescueImage): Promise<void> {
     const { store, crc32c } = this.#options;
@@ -97,8 +99,8 @@ export class Rescue {
         const device = await openUploadedReplica(replica, { ...this.#options, store });
         await this.run({ device, header: device.header }, image);
       } catch (error) {
-        // An uploaded copy of a WAL replica is skipped if parts of it are missing. An interrupted earlier cleanup has then already saved
-        // its records and begun to delete it.
+        // A copy of a WAL replica in the bucket is skipped if some of its objects are missing. That means that an earlier cleanup has
+        // already saved the records that the failover missed, and was interrupted while it deleted the copy.
         if (!(error instanceof Trouble) || error.code !== "wal-not-reachable") throw error;
       }
     }
@@ -127,8 +129,8 @@ export class Rescue {
         const topic = image.getTopicOrHidden(stream.topicId)?.name;
         if (topic === undefined) continue;
         const [key, file] = [rescuedKey(walId, topic, stream.partition, baseOffset), Buffer.concat(batches.map(({ bytes }) => bytes))];
-        // An existing file of saved records is overwritten only by a longer one. It may come from another replica of the WAL that had more
-        // records.
+        // Records that a failover missed are saved to an object in the bucket. An object with the same key may have been saved from another
+        // replica of the WAL, which may have had more records. So it is overwritten only by a longer one.
         if (((await store.head(key))?.sizeBytes ?? 0) < file.length) await store.put(key, file);
         ranges.getOrInsert(`${topic}-${stream.partition}`, { first: baseOffset, last: 0 }).last = batches.at(-1)!.lastOffset;
         count += batches.length;

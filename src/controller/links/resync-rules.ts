@@ -75,8 +75,8 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const whole = { sourceTopicId: topicId, endOffsets };
   const forkError = findForkError(draft, whole, partitionCount);
   if (forkError !== undefined) return refused("link-topic-invalid", forkError);
-  // A resync clones the diverged topic twice, and each cloning raises the leader epochs by one. The leader epochs of the new copy of the
-  // source must begin higher still.
+  // A resync replaces a diverged topic by a new copy of its source in another cluster. It may clone the diverged topic twice, and each
+  // cloning raises the leader epochs by one. So if the highest leader epoch is 7, those of the new copy must begin at 10 or above.
   const firstTerm = partitions.reduce(
     (highest, { leaderEpoch }) => Math.max(highest, leaderEpoch + 3),
     edit.sourceEpoch + LEADER_EPOCH_DISTANCE,
@@ -92,7 +92,8 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const configs = new Map([...topic.configs].filter(([key]) => key !== REGISTRY_SETTING));
   const alike = { name, partitionCount, replicationFactor, configs };
   const keptName = findKeptName(name, (each) => draft.getTopicByName(each) !== undefined);
-  // The schema registry's topic can be neither forked nor deleted, so it is first made an ordinary topic.
+  // A resync clones the topic and deletes the original. Neither is allowed for the topic in which the schema registry stores its schemas,
+  // so that topic is first made an ordinary one.
   if (isRegistryTopic(topic)) editor.add({ type: "topic-config", topicId, name: REGISTRY_SETTING, value: "false" });
   const keptConfigs = new Map([...configs].filter(([key]) => !isTableSetting(key)));
   expectDone(topics.create(keptId, { ...alike, name: keptName, configs: keptConfigs, fork: whole }));
@@ -100,8 +101,8 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const start = canFork ? { fork: { sourceTopicId: keptId, endOffsets: commonEnds } } : { partitionCount: edit.sourcePartitionCount };
   expectDone(topics.create(copyId, { ...alike, ...start }));
   if (edit.tableEnds !== undefined) giveTableToCopy(editor, topicId, copyId, edit.tableEnds);
-  // A resync replaces the topic by a new copy of its source. The topic's Iceberg table still has rows from before the partition count was
-  // last increased. A copy that begins empty has no record of that increase, so it gets the old topic's record.
+  // The metadata notes at which offsets a topic last gained partitions. The topic's Iceberg table still has rows from before that increase.
+  // So the note is passed to the new topic that takes over the table, which would lack it if it begins empty.
   if (edit.tableEnds !== undefined && growth !== undefined && growth.partitionCount <= edit.sourcePartitionCount)
     editor.add(GROWTHS.record(copyId, growth));
   const { link } = entry;
@@ -116,16 +117,17 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
 }
 
 /**
- * Assigns a topic's Iceberg table to the new copy that replaces the topic in a resync from its source cluster. This changes only the
- * cluster's metadata. The copy's topic id is written into the table itself later (`table/commit/find-table.ts`).
+ * A resync replaces a diverged topic by a new copy of its source in another cluster. This function assigns the old topic's Iceberg table to
+ * that copy, in the cluster's metadata only. The copy's topic id is written into the table itself later (`table/commit/find-table.ts`).
  */
 function giveTableToCopy(editor: DraftEditor, topicId: string, copyId: string, endOffsets: readonly number[]): void {
   const { draft } = editor;
   const binding = TABLE_BINDINGS.getUncached(draft, topicId);
   if (binding === undefined) return;
   TABLE_BINDINGS.remove(editor, topicId);
-  // `weir table resume` may have accepted that the Iceberg table lacks records up to some offset. That offset is capped at the point from
-  // which the topic's new copy has different records, because the acceptance does not cover those.
+  // With `weir table resume`, an operator may have accepted that the Iceberg table lacks the topic's records below some offset, say 500.
+  // The topic is now replaced by a copy whose records may differ from an earlier offset on, say 300. The accepted offset is then lowered to
+  // 300, because the operator's decision did not cover those different records.
   const acceptedEnds = binding.acceptedEnds?.map((end, partition) => Math.min(end, endOffsets[partition] ?? 0));
   editor.add(TABLE_BINDINGS.record(copyId, { ...binding, acceptedEnds, resynced: { topicId, endOffsets } }));
   const pointer = TABLE_POINTERS.getUncached(draft, binding.name);

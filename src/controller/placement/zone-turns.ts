@@ -16,9 +16,9 @@ export function hasSeveralZones(brokers: readonly BrokerState[]): boolean {
 }
 
 /**
- * Returns a function that chooses the broker for the next `count` partitions. Every zone gets one partition first, unless it is full.
- * After that, the zones get partitions in proportion to their number of brokers. The order of `brokers` breaks ties, and is the order
- * within a zone.
+ * Returns a function that chooses the leader for the next `count` partitions of a topic. Each availability zone first gets one partition,
+ * unless its brokers have no capacity for more load. After that, the zones get partitions in proportion to their number of brokers. Ties
+ * between zones, and the turns within a zone, follow the order of `brokers`.
  */
 export function takeZoneTurns(
   brokers: readonly BrokerState[],

@@ -15,8 +15,9 @@ export function getHomeZone({ configs }: { readonly configs: ReadonlyMap<string,
 }
 
 /**
- * Returns whether this broker counts as an available leader for the topics that are bound to its zone. A broker that is merely slow counts.
- * One that is leaving, is kept empty or is faulty does not, because it must be able to give its partitions to other zones.
+ * A topic can require its leaders to be in one availability zone, as long as that zone has a usable broker. Returns whether this broker
+ * counts as usable. A slow broker counts. A broker that is leaving, is faulty or is kept empty by the operator does not, because it must be
+ * able to give its partitions to other zones.
  */
 export function holdsZone(source: ConfigSource, broker: BrokerState): boolean {
   return !isLeaving(source, broker) && !hasMark(source, broker, "operator") && !isFaulty(source, broker);

@@ -48,8 +48,8 @@ function hideTopic({ topics, compaction, partitionCounts }: HiddenEditParts, { t
 }
 
 /**
- * Copies a live topic whose retention is being shortened, so that undeletion can bring its records back. The copy's settings have the
- * earlier, longer retention.
+ * Makes a hidden clone of a topic whose retention is being shortened. The clone keeps the earlier, longer retention, so an operator can
+ * still bring back the records that the shorter retention deletes.
  */
 function forkHidden(
   { topics, objects, compaction }: HiddenEditParts,
@@ -77,9 +77,9 @@ function forkHidden(
 }
 
 /**
- * Returns a partition as it is kept for undeletion, with only its uploaded records. The log start offset, and the lowest offset at which a
- * clone may end, can be above the last uploaded record. Both are lowered to the uploaded end, so that undeletion can always clone the
- * partition there.
+ * Returns the state of a partition for the hidden copy from which its topic can be undeleted. The copy has only the records that are
+ * uploaded to the bucket. Undeletion clones it at its end, so neither the log start offset nor the lowest offset allowed for cloning may
+ * lie beyond that end. For example, if the uploaded records end at 100, a log start offset of 120 is lowered to 100.
  */
 function toCommitted(partition: PartitionState): PartitionState {
   const { committedEndOffset, logStartOffset, forkLimitOffset } = partition;

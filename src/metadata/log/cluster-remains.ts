@@ -34,8 +34,8 @@ export async function listClusterRemains(store: ObjectStore): Promise<readonly s
 }
 
 /**
- * Returns the key after which a listing of the bucket continues, which normally skips the rest of `key`'s folder. A folder that may belong
- * to a cluster is not skipped yet, because the keys that prove it may come in the next LIST response.
+ * Returns the key after which the search for clusters in the bucket continues its listing. Normally that skips the rest of the top-level
+ * folder of `key`. A folder that is named like a cluster id is listed further, until its keys show whether it holds a cluster.
  */
 function skipFolder(key: string, ids: ReadonlySet<string>): string {
   const folder = key.slice(0, Math.max(0, key.indexOf("/")));

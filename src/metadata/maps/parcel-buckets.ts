@@ -8,13 +8,19 @@ import { MetadataMap, NUMBER, type ResourceSource, TEXT } from "./metadata-map.t
 
 const PLACE = { type: OwnResourceType.PARCEL_BUCKET, resource: String };
 
-/** Maps a broker epoch to the bucket with its relay objects (parcels). The value has the syntax of `object.store`. */
+/**
+ * Maps a broker epoch (one run of a broker) to the bucket in which that run writes the temporary objects that carry records to other zones.
+ * The bucket is named as in the setting `object.store`.
+ */
 export const PARCEL_BUCKETS = new MetadataMap<number, string>({ ...PLACE, name: () => "store", codec: TEXT });
 
-/** Maps a broker epoch to the wall time at which its leftover relay objects (parcels) were first deleted from the bucket. */
+/**
+ * A stopped broker may leave behind temporary objects that carried records between zones. They are deleted in two passes. This maps the
+ * stopped broker's epoch to the wall time of the first pass.
+ */
 export const PARCEL_SWEEPS = new MetadataMap<number, number>({ ...PLACE, name: () => "swept", codec: NUMBER });
 
-/** Returns the bucket that holds the relay objects (parcels) of each broker epoch. */
+/** Returns, for each broker epoch (one run of a broker), the bucket with the temporary objects that carry its records to other zones. */
 export function readParcelBuckets(source: ResourceSource): ReadonlyMap<number, string> {
   const buckets = new Map<number, string>();
   for (const epoch of PARCEL_BUCKETS.resources(source).map(Number)) {

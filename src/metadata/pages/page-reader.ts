@@ -15,14 +15,17 @@ export { PAGE_MISSING, pageMissing } from "../../storage/stream/paged-ranges.ts"
 
 export const PAGE_DAMAGED = "page-damaged";
 
-/** The cache holds about 2,000 lists of old objects (metadata pages). */
+/** A cache of this size holds about 2,000 metadata pages, which are S3 objects that list other objects. */
 const CACHE_BYTES = 16 * 1024 * 1024;
 const MEMBER_BYTES = 256;
-/** A list of old objects (a metadata page) that looks damaged is read up to this many times. It may only have been corrupted in transit. */
+/**
+ * A metadata page (an S3 object that lists other objects) is fetched up to this many times if it looks damaged. It may only have been
+ * corrupted in transit.
+ */
 const READ_ATTEMPTS = 3;
 /**
- * Concurrent readers of the same list of old objects (a metadata page) share one GET for this long. A slower GET may be hanging, so later
- * readers send their own.
+ * Concurrent readers of the same metadata page (an S3 object that lists other objects) share one GET for this long. A slower GET may be
+ * hanging, so later readers send their own.
  */
 const SHARED_FOR_MS = 2_000;
 
@@ -41,7 +44,7 @@ export class PageReader {
   readonly #clock: Clock | undefined;
   readonly #reads: Readonly<Record<Outcome, Counter>> | undefined;
 
-  /** Metrics are reported only if `broker` is given. A short-lived CLI command can omit it. */
+  /** `broker` supplies a clock and a metrics registry. Without it, as in a short-lived CLI command, the reader reports no metrics. */
   constructor(store: ObjectStore, crc32c: Crc32c, broker?: { readonly clock: Clock; readonly metrics: Metrics }) {
     this.#store = store;
     this.#crc32c = crc32c;
@@ -63,9 +66,9 @@ export class PageReader {
   }
 
   /**
-   * Returns the old objects that a list in the bucket (a metadata page) names, after checking the list against the expected `hash`. The
-   * result is undefined if the bucket lacks the page, which a caller must never treat as an empty list. Rejects with the object store's
-   * Trouble, or "page-damaged".
+   * Reads the metadata page `key`, an S3 object that lists other objects, and returns its list. The list must match `hash`, the checksum
+   * that the metadata log has for it. Returns undefined if the bucket lacks the page, which a caller must never treat as an empty list.
+   * Rejects with the object store's error, or with the code "page-damaged".
    */
   async read(key: string, hash: string): Promise<readonly PageMember[] | undefined> {
     const cached = this.#cache.get(key);
@@ -90,8 +93,8 @@ export class PageReader {
 }
 
 /**
- * Reads a list of old objects (a metadata page) from the bucket without a cache, and checks it against `hash`. Returns undefined if the
- * bucket does not have it.
+ * Reads a metadata page, an S3 object that lists other objects, without a cache. The list must match `hash`, the checksum that the metadata
+ * log has for it. Returns undefined if the bucket does not have the page.
  */
 export async function readPage(store: ObjectStore, crc32c: Crc32c, key: string, hash: string): Promise<readonly PageMember[] | undefined> {
   for (let attempt = 1; ; attempt++) {

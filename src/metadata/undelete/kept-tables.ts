@@ -24,7 +24,10 @@ function move(from: string, to: string, pointer: TablePointer): MetadataRecord[]
   return [TABLE_POINTERS.record(from, undefined), TABLE_POINTERS.record(to, pointer)];
 }
 
-/** Returns the records that rename a deleted topic's table to `NAME@TOPIC_ID`, so that it is kept for an undeletion. */
+/**
+ * Returns the metadata records that rename a deleted topic's Iceberg table to `NAME@TOPIC_ID`. The table is kept under that name in case an
+ * operator undeletes the topic.
+ */
 export function keepTable(source: ResourceSource, topicId: string): MetadataRecord[] {
   const names = TABLE_POINTERS.resources(source).filter((name) => TABLE_POINTERS.getText(source, name)?.includes(topicId) === true);
   return [...names].flatMap((name) => {
@@ -90,13 +93,14 @@ export function passTableOn(
   if (kept !== undefined) {
     const holder = TABLE_POINTERS.getUncached(source, name);
     if (TABLE_POINTERS.getText(source, name) !== undefined && (holder === undefined || isLiving(holder.topicId))) return "name-taken";
-    // The wanted name belongs to the Iceberg table of another deleted topic, which the controller has not dropped yet. That table is
-    // renamed out of the way.
+    // The undeleted topic needs a table name that the Iceberg table of another deleted topic still has. The controller has not dropped that
+    // other table yet, so it is renamed to free the name.
     if (holder !== undefined) records.push(TABLE_POINTERS.record(toKeptName(name, holder.location.slice(-36)), holder));
     records.push(...move(kept, name, { ...TABLE_POINTERS.getUncached(source, kept)!, topicId: topic.topicId }));
   }
   if (binding === undefined) return records;
-  // The offsets at which an operator last ran `weir table resume` are not inherited, because they referred to the deleted topic's records.
+  // With `weir table resume`, an operator can accept that an Iceberg table lacks the records below certain offsets. The undeleted topic
+  // does not inherit those offsets, because they referred to the deleted topic's records.
   const inherited = { ...binding, acceptedEnds: undefined, name: kept === undefined ? binding.name : name, isInherited: true };
   return [...records, TABLE_BINDINGS.record(deletedId, undefined), TABLE_BINDINGS.record(topic.topicId, inherited)];
 }

@@ -80,8 +80,8 @@ function refuseOtherKind(path: string, kind: "file" | "block" | undefined): void
 }
 
 /**
- * Reports what `path` contains and who uses it, without opening it for writing. A missing path is no error. Other failures throw the same
- * Troubles as `openNativeWalDevice`.
+ * Reports what the WAL file or block device at `path` contains and who uses it, without opening it for writing. A missing path is no error.
+ * Other failures throw the same errors as `openNativeWalDevice`.
  */
 export function inspectWalDevice(addon: Addon, path: string): DeviceInspection {
   try {
@@ -210,8 +210,8 @@ const verdicts: Readonly<Record<string, Verdict>> = {
 };
 
 /**
- * Turns an error of the native addon or of node:fs into a Trouble with a remedy. An error without a `code` is a bug, and is returned
- * unchanged. `opened` is the device's path, and is given only if opening it has failed.
+ * Converts an error of the native addon or of node:fs into the project's error type `Trouble`, with advice for the operator. An error
+ * without a `code` is a bug, and is returned unchanged. `opened` is the WAL device's path, and is given only if opening it has failed.
  */
 function toTrouble(error: unknown, what: string, opened?: string): unknown {
   if (error instanceof Trouble || !isCoded(error)) return error;

@@ -56,7 +56,10 @@ export interface ScanOptions {
   readonly crc32c: Crc32c;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The memory ring in which the scan keeps the commits that it reads. Without it, the scan only reports where the entries are. */
+  /**
+   * A ring buffer in which the recovery scan keeps the WAL commits that it reads. Without it, the scan only reports where on the disk each
+   * record batch is.
+   */
   readonly ring?: MemoryRing;
 }
 
@@ -69,7 +72,10 @@ export interface ScanResult {
    * end.
    */
   readonly remainsEndLsn: number;
-  /** The durable LSN that the last valid commit states. Everything below it may have been acknowledged to producers. */
+  /**
+   * The WAL position below which everything was durable when the last valid commit was written, as that commit's header states. Records
+   * below it may have been acknowledged to producers.
+   */
   readonly releasedLsn: number;
   readonly commitCount: number;
   readonly damage: DamageReport | undefined;
@@ -81,8 +87,8 @@ type CommitAt = { readonly header: CommitHeader; readonly bytes: Buffer } | { re
 export class WalScanner {
   readonly #options: ScanOptions;
   /**
-   * A cache of the blocks that were last read from the device. The first of them has the LSN `#windowLsn`. The next read frees this buffer,
-   * so no view of it may be kept across a read.
+   * A cache of the WAL blocks that were last read from the disk. The first block has the log sequence number `#windowLsn`. The next read of
+   * the disk frees this buffer, so no subarray of it may be kept until then.
    */
   #window: Buffer = Buffer.alloc(0);
   #windowLsn = 0;
@@ -128,14 +134,14 @@ export class WalScanner {
   }
 
   /**
-   * Whether the device really holds this WAL up to `committed`, the position up to which the metadata log says that it was uploaded. It is
-   * false for an old snapshot of the volume, which ends before that position.
+   * Returns whether the disk really holds this WAL up to `committed`. The metadata log says that the WAL was uploaded up to that position.
+   * The result is false for a disk that was restored from an old snapshot, and so ends earlier.
    */
   async continues(committed: WalPosition, { commitCount }: ScanResult): Promise<boolean> {
     const { side, claimedBy, walEpoch } = this.#options.header;
     if (committed.lsn === 0 || commitCount > 0) return true;
-    // A remote replica that begins exactly where the uploaded data ends does not hold the last uploaded commit. Its header has that
-    // commit's checksum, so that is compared with the checksum from the metadata log.
+    // A remote WAL replica may begin exactly where the uploaded part of the WAL ends. It then lacks the last uploaded commit, but its
+    // header has that commit's checksum. The replica belongs to this WAL if the metadata log has the same checksum.
     if (side?.first.lsn === committed.lsn && side.first.predecessorChecksum === committed.predecessorChecksum) return true;
     return claimedBy !== undefined && committed.walEpoch <= walEpoch && this.holdsCommitBefore(committed);
   }
@@ -224,12 +230,15 @@ export class WalScanner {
   }
 
   /**
-   * Searches beyond an unreadable commit at `broken`, and returns the position at which the scan should continue. Returns undefined if
-   * nothing proves damage, so that `broken` is the end of the log.
+   * Decides whether the unreadable WAL commit at `broken` is damage or just the end of the log. For damage, it returns the position at
+   * which the recovery scan should continue. Otherwise it returns undefined.
    *
-   * The proof is an intact commit, of the same or a later epoch, that states a durable LSN above the break. The scan continues at the
-   * earliest commit whose chain leads to that proof. For example, the break is at LSN 10, commits 11 and 12 are intact, and commit 12
-   * states that everything below 11 was durable. The scan continues at 11.
+   * Each commit states up to where the WAL was durable when it was written. Damage is proven by a later intact commit which states that
+   * `broken` was durable. That commit must not be from an earlier WAL epoch. The scan continues at the first of the consecutive intact
+   * commits that lead up to it.
+   *
+   * For example, commit 10 is unreadable, 11 and 12 are intact, and 12 states that everything below 11 was durable. The scan continues at
+   * 11.
    */
   async #findBehind(broken: WalPosition, lastLsn: number): Promise<WalPosition | undefined> {
     const { header: wal } = this.#options;
@@ -257,8 +266,8 @@ export class WalScanner {
   }
 
   /**
-   * Skips the cached blocks from `lsn` on that cannot be the start of a commit, and returns the LSN of the next block. This one-byte test
-   * rules out nearly all blocks after the end of the log.
+   * Returns the position of the first WAL block, from `lsn` on, that may begin a commit or is not cached. It tests one byte of each cached
+   * block, which rules out nearly all blocks after the end of the log.
    */
   #skipBlank(lsn: number): number {
     const windowEnd = this.#windowLsn + this.#window.length / WAL_BLOCK_BYTES;
@@ -268,8 +277,8 @@ export class WalScanner {
   }
 
   /**
-   * Returns `count` blocks from `lsn` on. If they are not in memory, one large read fetches them, beginning at `readFrom`. The blocks must
-   * not cross the end of the data area.
+   * Returns `count` blocks of the WAL, beginning at the log sequence number `lsn`. If they are not cached, one large read of the disk
+   * fetches them, beginning at `readFrom`. The blocks must not cross the point at which the circular WAL wraps around.
    */
   async #blocks(lsn: number, count: number, readFrom = lsn): Promise<Buffer> {
     const { device, header } = this.#options;

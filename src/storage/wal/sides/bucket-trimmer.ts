@@ -14,7 +14,7 @@ import { isFence, parseSideKey } from "./bucket-keys.ts";
 
 export interface BucketTrimmerOptions extends PeriodicOptions {
   readonly store: ObjectStore;
-  /** The key prefix of the WAL replica's objects, as `sidePrefix` returns it. */
+  /** The key prefix under which the WAL replica's objects are stored in the bucket. */
   readonly folder: string;
   readonly logger: Logger;
 }
@@ -23,8 +23,8 @@ export interface StoredObject {
   readonly key: string;
   readonly endLsn: Lsn;
   /**
-   * True if a duplicate PUT may still arrive and recreate the object after its deletion. The key is then deleted a second time, with the
-   * next trim.
+   * True if a delayed duplicate of this WAL object's PUT may still arrive, and recreate the object after its deletion. The object is then
+   * deleted a second time, by the next call of `trim`.
    */
   readonly hasLateCopies: boolean;
 }
@@ -42,7 +42,10 @@ export class BucketTrimmer {
   readonly #tasks: PeriodicTasks;
   readonly #retries: PeriodicTask;
   #stored: StoredObject[] = [];
-  /** Keys that the last trim deleted and the next trim deletes again, because a late duplicate PUT may have recreated them. */
+  /**
+   * The keys of WAL objects that the last call of `trim` deleted, and that the next call deletes again. A delayed duplicate of an object's
+   * PUT may have recreated it in between.
+   */
   #repeated: readonly string[] = [];
   #trimmedLsn = 0;
   /** How long to wait before failed deletions of WAL objects are retried. It is undefined if no retry is needed. */
@@ -79,8 +82,8 @@ export class BucketTrimmer {
   }
 
   /**
-   * Lists the replica's objects, and deletes those that begin below the trimmed position. No object crosses that position, so their records
-   * are all uploaded.
+   * Lists the WAL replica's objects in the bucket, and deletes those that begin below `#trimmedLsn`. The WAL is uploaded to long-term
+   * storage up to that position. No object spans the position, so the deleted ones hold nothing that is still needed.
    */
   async #deleteLeftovers(): Promise<void> {
     const { store, folder } = this.#options;

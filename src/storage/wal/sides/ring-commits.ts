@@ -10,7 +10,7 @@ const READ_BYTES = 4 * 1024 * 1024;
 
 export class RingCommits {
   readonly #crc32c: Crc32c;
-  /** The acknowledged commits that are not trimmed yet, in LSN order and without gaps. */
+  /** The WAL commits that were acknowledged and are still kept in memory, in log order and without gaps. */
   readonly #commits: SideCommit[] = [];
 
   constructor(crc32c: Crc32c) {
@@ -21,7 +21,9 @@ export class RingCommits {
     this.#commits.push(commit);
   }
 
-  /** Forgets the commits below `lsn`. Call it before the memory ring overwrites them. */
+  /**
+   * Forgets the WAL commits below the log sequence number `lsn`. Their bytes are in a ring buffer, so call this before it overwrites them.
+   */
   trim(lsn: Lsn): void {
     this.#commits.splice(0, this.#indexOf(lsn));
   }

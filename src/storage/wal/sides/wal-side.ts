@@ -7,7 +7,8 @@ import type { Lsn } from "../../types.ts";
 import type { WalHeader } from "../wal-format.ts";
 
 /**
- * Where a WAL replica's location names a bucket, this value stands for the cluster's own bucket and prefix (the setting `object.store`).
+ * A WAL replica can be stored in a bucket. As the name of that bucket, the empty string means the cluster's main bucket and key prefix,
+ * which the setting `object.store` names.
  */
 export const CLUSTER_STORE = "";
 
@@ -29,8 +30,8 @@ export interface SideListing {
 export interface SideCommit {
   readonly lsn: Lsn;
   /**
-   * The LSN after this commit. It cannot be derived from `bytes`, because a skip commit writes one block and covers the rest of the data
-   * area.
+   * The log sequence number at which the next WAL commit begins. It cannot be derived from the length of `bytes`. When the circular WAL
+   * wraps around, a filler commit writes only one block but takes up all the space up to the wrap.
    */
   readonly endLsn: Lsn;
   /** The encoded commit. These bytes stay unchanged until the write has finished or the replica is closed. */
@@ -53,8 +54,8 @@ export interface WalSide {
    */
   readonly intervalMs?: number;
   /**
-   * For how long no byte of the oldest unfinished write has moved. It is Infinity if there is no such write, and absent if the replica
-   * cannot measure this.
+   * The time since any byte of the oldest unfinished write to this remote WAL replica was transmitted. It is Infinity if no write is
+   * unfinished. The field is absent if the replica cannot measure this.
    */
   readonly silentMs?: number;
   /**
@@ -68,8 +69,8 @@ export interface WalSide {
    */
   begin(header: WalHeader): Promise<void>;
   /**
-   * Returns how long a commit of this size should stay open for more appends, because the replica would not send it earlier anyway. 0 means
-   * now.
+   * Returns how many milliseconds the WAL should keep adding records to a commit that has `usedBytes` so far. The wait costs nothing,
+   * because this remote replica would not send the commit earlier anyway. 0 means that the commit should be written now.
    */
   getWaitMs(usedBytes: number): number;
   /**
@@ -79,13 +80,13 @@ export interface WalSide {
    */
   write(commit: SideCommit): Promise<void>;
   /**
-   * Announces that an upload will end at `lsn`, so that recovery may later start there. `lsn` is the end of a commit, and no later commit
-   * has been written yet.
+   * Tells the remote WAL replica that an upload of the WAL's records will end at the position `lsn`. A later recovery may then start
+   * reading the replica there. `lsn` must be the end of the newest commit that has been written.
    */
   noteCut(lsn: Lsn): void;
   /** Lets the replica discard everything below `lsn`. The metadata log must certainly have committed those records to segment objects. */
   trim(lsn: Lsn): void;
-  /** Resolves only if no failover had fenced this replica when the call began. Otherwise it rejects with a Trouble. */
+  /** Checks that no failover had blocked this broker's writes to the WAL replica when the call began. Rejects if one had. */
   confirm(): Promise<void>;
   /** Sets a listener for the replica's failure. Only replicas that can notice a failure without a write have this method. */
   onFailed?(listener: (trouble: Trouble) => void): void;

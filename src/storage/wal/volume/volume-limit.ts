@@ -10,12 +10,14 @@ import { isSameLimit, LimitTrial, TRIAL_MS } from "./limit-trial.ts";
 import type { Throttling } from "./throttle-detector.ts";
 
 /**
- * The WAL uses this share of a configured volume limit. The rest is left for header writes, and for operations that the volume counts
- * differently.
+ * If the operator has configured the disk's IOPS or throughput limit, the WAL uses this share of it. The rest is left for writes of the
+ * WAL's header, and for operations that the disk counts differently than the broker does.
  */
 const STATED_SHARE = 0.95;
 const MEASURED_SHARE = 0.85;
-/** A load that uses this share of the allowed rate counts as needing a higher rate. */
+/**
+ * The broker caps its own IOPS and throughput on the WAL's disk. A load that reaches this share of a cap counts as needing a higher cap.
+ */
 const EXHAUSTED_SHARE = 0.9;
 const NEAR_SHARE = 0.3;
 const RISE = 1.05;
@@ -27,17 +29,21 @@ const FORGOTTEN_ABOVE = 1.15;
 const FIRST_PAUSE_MS = 8_000;
 const LAST_PAUSE_MS = 600_000;
 /**
- * While the volume's real limit is unknown, the broker assumes that of gp3. It raises that assumption only after the load has reached it in
- * this many measurements (about 10 s), so a short burst of reads by lagging consumers does not make the volume throttle.
+ * While the disk's real IOPS or throughput limit is unknown, the broker keeps below that of an AWS gp3 volume. It allows itself more only
+ * after the load has reached that cap in this many measurements (about 10 s). So a short burst of reads by lagging consumers does not make
+ * the disk throttle.
  */
 const PATIENT_REVIEWS = 40;
 const HISTORY_MS = 10_000;
-/** A rate counts as sustained after this many consecutive measurements, which is longer than any burst that a volume allows. */
+/**
+ * A disk has sustained an IOPS or throughput rate if it reached the rate in this many consecutive measurements (about 1.5 s). That is
+ * longer than any burst that a cloud volume allows above its limit.
+ */
 const SUSTAINED_REVIEWS = 6;
 
 export interface VolumeLimitOptions {
   readonly stated: number | undefined;
-  /** The limit that is assumed as long as none is configured or measured. */
+  /** The IOPS or throughput limit that the broker assumes for the disk as long as none is configured or measured. */
   readonly assumed: number;
   /** A measured limit is never set below this rate. A volume that delivers less is failing, not throttling. */
   readonly lowest: number;
@@ -92,7 +98,8 @@ export class VolumeLimit {
     const before = this.#measured;
     const limit = Math.max(delivered, this.#findSustained(nowMs), this.#lowest);
     const isSame = before !== undefined && isSameLimit(limit, before);
-    // The broker was already staying below the known limit, so these stalls have another cause.
+    // The broker was already using the disk at less than its measured IOPS or throughput limit. So throttling cannot be what delayed the
+    // writes, and the limit stays unchanged.
     if (isSame && this.#allowed < before) return;
     this.#trial = isSame || verdict === "confirmed" ? undefined : new LimitTrial(nowMs, limit, throttling);
     if (this.#trial !== undefined) return;
