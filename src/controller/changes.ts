@@ -44,7 +44,7 @@ import type { SideListing } from "../storage/wal/sides/wal-side.ts";
 /** Describes the other broker that keeps a node id from registering, in a cluster that allows only one broker. */
 export interface Occupation {
   readonly by: BrokerState;
-  /** If the other broker has stopped, these are the topics in which it still has partitions. This is undefined while it runs. */
+  /** The topics in which the broker `by` still has partitions, if that broker has stopped. This is undefined while it runs. */
   readonly topicNames: readonly string[] | undefined;
 }
 
@@ -53,8 +53,9 @@ export interface BrokerRegistration {
   /** True if the broker chose its node id itself (`node-id.ts`). The response is then "taken" if a broker with another WAL has that id. */
   readonly isNodeIdChosen?: boolean;
   /**
-   * Set by a recovery process to the epoch that the broker had when it was found dead. If the broker has registered again since, the
-   * response is "changed" and nobody is fenced. The value is not stored in the metadata log.
+   * A process that recovers a dead broker's WAL registers under that broker's node id, which fences the broker. It sets this field to the
+   * broker epoch that it found dead. If the broker has registered again since, the controller rejects the request and fences nobody. The
+   * value is not stored in the metadata log.
    */
   readonly expectedEpoch?: number | undefined;
   /** A random id of this process. The controller recognizes a retried registration by it, after the first response was lost. */
@@ -62,26 +63,41 @@ export interface BrokerRegistration {
   readonly walId: string;
   readonly rack: string | undefined;
   readonly listeners: readonly Listener[];
-  /** How other brokers reach this process and its WAL. It is written as a record of its own from cluster format 2 on. */
+  /**
+   * Tells other brokers how to reach the registering broker's process and its WAL. From version 2 of the cluster's storage format on, the
+   * metadata log stores this in a separate record.
+   */
   readonly member: MemberInfo;
-  /** Where a new WAL has its first remote replica. */
+  /** If the broker registers with a new WAL, this says which other broker or which bucket will store the replica of that WAL. */
   readonly side?: SideListing | undefined;
-  /** Set by a process that recovers a failed broker's WAL, if that WAL has a remote replica. `expectedEpoch` must be set too. */
+  /**
+   * A process sets this when it registers in order to recover a failed broker's WAL, if that WAL has a remote replica. It must then set
+   * `expectedEpoch` too.
+   */
   readonly takeover?: TakeoverClaim | undefined;
-  /** The broker that started this failover, and how long ago it last heard from the failed broker. Only the cluster's events use this. */
+  /**
+   * The broker that started this failover, and how long ago it last heard from the failed broker. This is used only to describe the
+   * failover in the cluster's event history.
+   */
   readonly witness?: { readonly nodeId: number; readonly silentMs: number } | undefined;
 }
 
-/** The replica from which a failover reads the WAL. "none" means that the WAL was never opened, or that no partition depends on it. */
+/**
+ * Where a failover reads the failed broker's WAL: on its own device, or in a remote replica ("side"). "none" means that nothing needs to be
+ * read, because the WAL was never opened or no partition uses it.
+ */
 export type TakeoverSource = { readonly kind: "device" } | { readonly kind: "none" } | { readonly kind: "side"; readonly number: number };
 
 /**
- * What a failover is based on. The controller rejects it with "changed" if the broker has switched to another WAL replica by then, or has
- * shown a sign of life in the metadata log.
+ * What a process assumes when it asks the controller to let it take over from a failed broker. The controller rejects the request if the
+ * broker has meanwhile replaced its WAL's replica, or has proved that it is alive.
  */
 export interface TakeoverClaim {
   readonly source: TakeoverSource;
-  /** The metadata log entry that asked the broker for a sign of life. It is undefined if the broker is known to have stopped. */
+  /**
+   * The number of the metadata log entry that reported the broker as unresponsive, and asked it to prove that it is alive. It is undefined
+   * if the broker is known to have stopped.
+   */
   readonly suspicionSlot: number | undefined;
   readonly recoveringBroker: RecoveringBroker | undefined;
 }
@@ -96,9 +112,9 @@ export interface HandedPartition extends StreamId {
 }
 
 /**
- * Who has requested the move of a partition. The times are by the wall clock of the current leader. After an operator's move, the balancer
- * leaves the partition alone until `pinUntilMs`.
- * "renewal" keeps the leader, and only raises the leader epoch. It needs cluster format 8.
+ * Says who wants a partition's leader to change: an operator or the automatic balancer. After an operator's move, the balancer does not
+ * move the partition until `pinUntilMs`. Times are by the current leader's wall clock.
+ * With "renewal" the partition keeps its leader, and only its leader epoch goes up. That needs version 8 of the cluster's storage format.
  */
 export type MoveCause =
   | { readonly kind: "renewal" }
@@ -107,7 +123,10 @@ export type MoveCause =
 
 export type UncleanedRelease = RecordBodies["uncleaned-released"];
 
-/** A metadata page, which is an object that lists older objects, after its upload. `hash` is the hash of that list. */
+/**
+ * Describes an uploaded index object (a page), which lists data objects so that their metadata need not stay in memory. `hash` is a
+ * checksum of the list.
+ */
 export interface WrittenPage {
   readonly objectKey: string;
   readonly sizeBytes: number;
@@ -122,8 +141,9 @@ export interface PagedRun {
 }
 
 /**
- * A past broker epoch whose uncommitted objects were deleted. Each uploading process puts a part of its WAL id into its object keys.
- * `walParts` has those parts for the processes of this epoch that had already stopped when the deletion began.
+ * An ended broker epoch whose uncommitted objects have been deleted from the bucket. Several processes may upload in one epoch, and each
+ * puts a part of its WAL id into its object keys. `walParts` lists those parts for the processes that had already stopped when the deletion
+ * began.
  */
 export interface SweptEpoch {
   readonly epoch: EndedEpoch;
@@ -131,8 +151,9 @@ export interface SweptEpoch {
 }
 
 /**
- * Reports the retention that a topic now uses. If it is shorter than the recorded one, the controller first clones the topic, so that `weir
- * topic undelete` can bring its records back. `fork` has the clone's id and time. Without it, a shorter retention is not recorded.
+ * Tells the controller a topic's current retention settings. If the retention got shorter, the controller first makes a hidden clone of the
+ * topic. `weir topic undelete` can restore from that clone the records that now expire. `fork` gives the clone's id and creation time.
+ * Without `fork`, the controller does not record a shorter retention.
  */
 export interface RetentionNote {
   readonly topicId: string;
@@ -140,15 +161,18 @@ export interface RetentionNote {
   readonly fork: { readonly topicId: string; readonly hiddenAtMs: number } | undefined;
 }
 
-/** The reconstructed contents of a metadata page (an object that lists older objects) that is missing or damaged. */
+/** The reconstructed contents of a missing or damaged index object (a page), which lists data objects in the bucket. */
 export interface PageRepair {
   readonly objectKey: string;
-  /** Any partition that has records in the objects that the lost page lists. It is undefined if no partition uses them any more. */
+  /**
+   * The index object under repair lists data objects, and this is any one partition that has records in them. It is undefined if no
+   * partition uses them any more.
+   */
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
   /**
-   * A metadata page is an object that lists older objects, which may be pages too. These are the pages that lead to the damaged one,
-   * outermost first. They are loaded before the repair.
+   * Index objects (pages) in the bucket form a tree, because one may list others. These are the ancestors of the damaged index object, from
+   * the root down. Their contents are loaded into memory before the repair.
    */
   readonly path: readonly { readonly objectKey: string; readonly members: readonly PageMember[] }[];
   readonly members: readonly PageMember[];
@@ -158,11 +182,11 @@ export type Change =
   | { readonly kind: "create-topic"; readonly topicId: string; readonly topic: NewTopic; readonly retention?: TopicRetention | undefined }
   /** Deletes a topic. With `hiddenAtMs`, its data is kept as a hidden clone for `weir topic undelete`. */
   | { readonly kind: "delete-topic"; readonly topicId: string; readonly hiddenAtMs?: number | undefined }
-  /** Finally deletes topics that were kept for `weir topic undelete`. The outcome is "done". */
+  /** A deleted topic is kept for a while, so that `weir topic undelete` can restore it. This change removes such topics for good. */
   | { readonly kind: "remove-hidden"; readonly topicIds: readonly string[] }
   /**
-   * Records the retention that topics now use. A topic whose retention got shorter is first cloned for `weir topic undelete`. The outcome
-   * is "done".
+   * Records the current retention settings of topics. If a topic's retention got shorter, a hidden clone of the topic is made first.
+   * `weir topic undelete` can restore from that clone the records that now expire.
    */
   | { readonly kind: "note-retentions"; readonly notes: readonly RetentionNote[] }
   | { readonly kind: "create-partitions"; readonly growth: TopicGrowth }
@@ -175,9 +199,9 @@ export type Change =
       readonly ranges: readonly CommitRange[];
     }
   /**
-   * Commits an object with rewritten data, which replaces offset ranges of other objects. The outcome says for each range whether it was
-   * accepted. A range is accepted if the metadata still has its offsets in the objects that the rewrite has read. If none is accepted, the
-   * new object is marked for deletion.
+   * Commits an object into which records of other objects were rewritten, by merging or by log compaction. The controller accepts or
+   * rejects each offset range separately. It accepts a range if the metadata still locates it in the objects from which it was copied. If
+   * no range is accepted, the new object is marked for deletion.
    */
   | {
       readonly kind: "replace-ranges";
@@ -190,25 +214,34 @@ export type Change =
       readonly cleaning?: RangeCompaction | undefined;
     }
   /**
-   * Replaces the metadata of a partition's consecutive offset ranges by a reference to one object that lists them (a page). The same is
-   * done in every clone of the topic that shares them. The outcome is "done". After a rejection with "page-refused", that object is marked
-   * for deletion.
+   * Saves memory by replacing the metadata of consecutive offset ranges of a partition with one reference to an uploaded index object (a
+   * page) that lists them. Clones of the topic that share those ranges get the same reference. If the controller rejects this with
+   * "page-refused", it marks the index object for deletion.
    */
   | ({ readonly kind: "page-out" } & WrittenPage & PagedRun)
-  /** Replaces the in-memory metadata of rewritten objects that wait for their deletion by one object that lists them (a page). */
+  /**
+   * Some objects only wait to be deleted, because their records were copied into other objects. This change saves memory by replacing their
+   * metadata with a reference to one uploaded object (a page) that lists them.
+   */
   | ({ readonly kind: "page-replaced"; readonly memberKeys: readonly string[] } & WrittenPage)
   /**
-   * Loads the metadata of older objects back into memory from the object that lists them (a page). `stream` is any partition that has
-   * records in those objects, or undefined if no partition uses them any more. The outcome is "done".
+   * Loads the metadata of some data objects back into memory, from the index object (page) to which it was moved to save memory. `stream`
+   * is any one partition that has records in those objects, or undefined if no partition uses them any more.
    */
   | { readonly kind: "page-in"; readonly objectKey: string; readonly stream: StreamId | undefined; readonly members: readonly PageMember[] }
-  /** Reports that all of the sender's object keys numbered below `count` are committed or marked for deletion. The outcome is "done". */
+  /**
+   * A broker numbers the objects that it uploads. With this change it tells the controller that each one numbered below `count` is
+   * committed or marked for deletion.
+   */
   | { readonly kind: "settle"; readonly count: number }
-  /** Removes the bookkeeping of past broker epochs, after the last deletion of their uncommitted objects. The outcome is "done". */
+  /**
+   * Tells the controller that the uncommitted objects of these ended broker epochs have been deleted from the bucket. The controller then
+   * takes the epochs off its list of those that need this cleanup.
+   */
   | { readonly kind: "forget-epochs"; readonly swept: readonly SweptEpoch[] }
   /**
-   * Releases the original data that was kept to undo log compaction, so that its objects can be deleted. Data that is already released is
-   * skipped. The outcome is "done".
+   * The records from before a log compaction are kept for a while, so that the compaction can be undone. This change stops keeping them, so
+   * that their objects can be deleted. Repeating it has no effect.
    */
   | { readonly kind: "release-uncleaned"; readonly releases: readonly UncleanedRelease[] }
   | { readonly kind: "write-off-object"; readonly objectKey: string; readonly walId: string }
@@ -216,16 +249,22 @@ export type Change =
   | { readonly kind: "advance-log-starts"; readonly starts: readonly LogStart[] }
   | { readonly kind: "alter-configs"; readonly change: ConfigChange }
   | { readonly kind: "update-features"; readonly updates: readonly FeatureUpdate[] }
-  /** Raises the cluster format. The outcome is "config", with "old-release" if a running broker cannot read that format. */
+  /**
+   * Upgrades the cluster's storage format to version `level`. The controller answers "old-release" if a running broker cannot read that
+   * version.
+   */
   | { readonly kind: "raise-format"; readonly level: number }
   | { readonly kind: "take-producer-ids"; readonly count: number }
-  /** Changes a cluster link. If the edit creates a topic, `retention` is that topic's retention. The outcome is "done". */
+  /**
+   * Changes a cluster link, which copies topics from another cluster. If the change creates a topic, `retention` is that topic's retention.
+   */
   | { readonly kind: "edit-links"; readonly edit: LinkEdit; readonly retention?: TopicRetention | undefined }
   | { readonly kind: "open-wal"; readonly walId: string; readonly walEpoch: number; readonly sealedLsn: number }
   /**
-   * Reassigns partitions. The sender states that it has stopped their writes, and has committed all their records.
-   * The outcome is "ranges". A partition is accepted if it uses the sender's WAL, its leader epoch and committed end offset are as stated,
-   * and a running broker can take it. That broker is `toNodeId`, or else the controller chooses one for each partition.
+   * Asks the controller to give partitions new leaders. The sending broker must have stopped their writes and committed all their records.
+   * The controller accepts or rejects each partition separately. The partition must use the sender's WAL, and its leader epoch and
+   * committed end offset must match the request. A running broker must be able to take it. The new leader is `toNodeId`, or the
+   * controller's choice if that is undefined.
    */
   | {
       readonly kind: "hand-over";
@@ -233,11 +272,14 @@ export type Change =
       readonly toNodeId: number | undefined;
       readonly cause?: MoveCause | undefined;
     }
-  /** Keeps the balancer from moving these partitions until the wall time `untilMs`, if the sender leads them. The outcome is "done". */
+  /**
+   * Forbids the automatic balancer to move these partitions until the wall time `untilMs`. Partitions that the sending broker does not lead
+   * are skipped.
+   */
   | { readonly kind: "pin"; readonly partitions: readonly StreamId[]; readonly untilMs: number }
   /**
-   * Sets or removes a mark, such as "leaving" or "slow", on a broker. The mark expires at the wall time `untilMs`, if that is given
-   * (`metadata/balance/marks.ts`). The outcome is "done".
+   * Sets or removes a mark, such as "leaving" or "slow", on a broker (`metadata/balance/marks.ts`). The mark expires at the wall time
+   * `untilMs`, if that is given.
    */
   | {
       readonly kind: "mark";
@@ -248,40 +290,49 @@ export type Change =
       readonly untilMs?: number | undefined;
     }
   /**
-   * Gives up a lost WAL of the sender. Its partitions use the sender's current WAL from now on, under the next leader epoch.
-   * The sender must make sure that no lost offset is assigned again. The outcome is "done".
+   * Declares that a former WAL of the sending broker is lost, with any records that were not uploaded from it. The partitions of that WAL
+   * switch to the broker's current WAL, and their leader epoch goes up. The broker must make sure that the offsets of the lost records are
+   * not assigned again.
    */
   | { readonly kind: "abandon-wal"; readonly walId: string }
-  /** Switches the sender's WAL to a new remote replica. The sender has copied every acknowledged commit to it. The outcome is "done". */
+  /**
+   * Tells the controller that the sending broker's WAL has a new replica, on another broker or in a bucket, in place of the previous one.
+   * The broker must already have copied all acknowledged writes to the new replica.
+   */
   | { readonly kind: "set-side"; readonly side: SideListing }
   /**
-   * Asks that broker for a sign of life (a suspicion), unless it is already suspected. `reachedCount` is how many brokers the sender can
-   * reach, including itself. The outcome is "done".
+   * Reports to the controller that broker `nodeId` seems to have failed. That broker must then prove that it is alive. A second report
+   * changes nothing while the first is open. `reachedCount` is how many brokers the reporting broker can reach, including itself.
    */
   | { readonly kind: "suspect"; readonly nodeId: number; readonly brokerEpoch: number; readonly reachedCount: number }
-  /** Shows that the sender is alive, which ends the suspicion that it has failed. The outcome is "done". */
+  /**
+   * A broker that others suspect of having failed sends this to the controller. It proves that the broker is alive, and ends the suspicion.
+   */
   | { readonly kind: "alive" }
   /**
-   * Spreads the partitions of a broker that has stopped with an empty WAL over the running brokers, and unregisters the stopped one.
-   * The outcome is "done".
+   * Asks the controller to spread the partitions of a stopped broker over the running brokers, and to unregister the stopped one. All
+   * records in its WAL must have been uploaded.
    */
   | { readonly kind: "adopt"; readonly nodeId: number }
-  /** Records that the sender has deleted the objects of that WAL's obsolete replicas. The outcome is "done". */
+  /** Tells the controller that the sending broker has deleted the objects that held obsolete replicas of the WAL `walId`. */
   | { readonly kind: "note-sweep"; readonly walId: string; readonly note: SweepNote }
   /**
-   * Removes a fully uploaded WAL and its stopped broker from the metadata. The WAL's objects must have been deleted twice, because a late
-   * PUT can create one again. The outcome is "done".
+   * Removes a fully uploaded WAL and its stopped broker from the metadata. Two cleanup passes must first have deleted the WAL's objects
+   * from the bucket. The second pass catches objects that a delayed PUT created after the first.
    */
   | { readonly kind: "remove-wal"; readonly walId: string }
-  /** Unregisters the sender, as its last change. It is rejected while a partition depends on the sender's WAL. The outcome is "done". */
+  /** Unregisters the sending broker from the cluster. The controller rejects this while any partition still uses that broker's WAL. */
   | { readonly kind: "leave"; readonly reason: LeaveReason }
   /**
-   * Removes a broker that has left from the metadata, with the record of its failure. It is rejected while the broker leads partitions.
-   * The outcome is "done".
+   * Deletes a broker's registration from the metadata, and also any stored report of its last failure. The controller rejects this unless
+   * the broker has left the cluster and leads no partitions.
    */
   | { readonly kind: "remove-broker"; readonly nodeId: number };
 
-/** Why a broker has left. With "drained" it shut down by itself. With "evacuated" it was dead, and another process recovered its WAL. */
+/**
+ * Why a broker has left the cluster. "drained" means that it shut down in an orderly way. "evacuated" means that it died, and that another
+ * process recovered its WAL.
+ */
 export type LeaveReason = "drained" | "evacuated";
 
 export type TopicOutcomeKind = TopicOutcome["kind"];
@@ -304,13 +355,13 @@ export type Request =
    */
   | { readonly kind: "sign-off"; readonly nodeId: number; readonly brokerEpoch: number; readonly isWalEmpty: boolean }
   /**
-   * Asks a broker for a sign of life, like the change "suspect". This form is for an unregistered process, such as a recovery command,
-   * which writes the metadata log entry itself.
+   * Reports that a broker seems to have failed, so that it must prove that it is alive. This request is for a process that is not a
+   * registered broker, such as a recovery command. That process writes the metadata log entry itself.
    */
   | { readonly kind: "suspect"; readonly accusation: Accusation }
   /**
-   * Replaces lost metadata pages (objects that list older objects) by reconstructed lists. The sender is not a registered broker, and
-   * writes the log entry itself. Each repair has its own outcome.
+   * Replaces lost index objects (pages), which list data objects in the bucket, with reconstructed lists. The requesting process is not a
+   * registered broker, so it writes the metadata log entry itself. Each repair succeeds or fails separately.
    */
   | { readonly kind: "repair-pages"; readonly repairs: readonly PageRepair[] }
   | {
@@ -323,7 +374,10 @@ export type Request =
     };
 
 export type Answer = Verdict & {
-  /** The metadata log entry as of which the response is true. The sender may not have applied that entry yet. */
+  /**
+   * The number of the metadata log entry as of which the controller's response is true. The requesting broker may not have applied that
+   * entry yet.
+   */
   readonly slot: number;
 };
 
@@ -331,7 +385,10 @@ export type Verdict =
   | { readonly kind: "registered"; readonly brokerEpoch: number }
   /** The cluster allows only one broker, and another broker uses it. */
   | { readonly kind: "occupied"; readonly occupation: Occupation }
-  /** The registration is rejected, because `broker` may run an old release that could not read what it would write. */
+  /**
+   * The controller rejects a registration, because another broker (`broker`) may run an old release. That release could not read the
+   * metadata of a cluster with several brokers.
+   */
   | { readonly kind: "old-release"; readonly broker: BrokerState }
   | { readonly kind: "taken" }
   | { readonly kind: "changed" }
@@ -362,7 +419,10 @@ const TOPIC_OUTCOMES: readonly TopicOutcomeKind[] = [
 
 const CONFIG_OUTCOMES: readonly ConfigOutcome[] = ["done", "unknown-topic", "conflict", "old-release"];
 
-/** The bytes that one partition adds to a metadata record at worst, which is when its leader differs from the previous partition's. */
+/**
+ * The most bytes that it takes to store one partition's leader in a metadata log record. This worst case occurs when the leader differs
+ * from that of the partition listed before it.
+ */
 const PLACEMENT_BYTES = 48;
 
 /** Returns an upper estimate of the bytes that a change adds to the metadata log. It limits the size of requests and log entries. */

@@ -38,7 +38,7 @@ interface UnsettledKey {
   readonly key: string;
   readonly madeMs: number;
   readonly signal: AbortSignal | undefined;
-  /** True while a change with this key has been sent to the controller and has no response yet. */
+  /** True while this broker waits for the controller to answer its request to commit the object or to mark it for deletion. */
   isSubmitted: boolean;
   givenUpMs: number | undefined;
 }
@@ -75,13 +75,14 @@ export class KeyLedger {
     this.#deps = dependencies;
     this.#makeKey = makeObjectKeys(writer.brokerEpoch, writer.walId, random);
     this.#tasks = new PeriodicTasks(dependencies);
-    // Finished uploads are reported in a request of their own only if more than one is unreported. Otherwise each upload of a quiet cluster
-    // would cost a second metadata log entry.
+    // A broker tells the controller which of its uploads are finished, usually along with the next commit. It sends a separate request only
+    // if two or more are unreported. Otherwise each upload in a quiet cluster would cost a second metadata log entry.
     this.#loneReports = this.#tasks.every(
       () => (this.#countUnreported() > 1 ? REPORT_ALONE_AFTER_MS : undefined),
       () => this.#report(),
     );
-    // Any metadata change may raise the cluster format to one in which brokers must report how far their uploads are finished.
+    // Brokers report their finished uploads only once the cluster's storage format is new enough. Any metadata change may upgrade the
+    // format, so the reporting task is woken after each one.
     log.onImage(() => this.#loneReports.wake());
     this.#reviews = this.#tasks.every(
       () => (this.#unsettled.size > 0 ? REVIEW_EVERY_MS : undefined),
@@ -113,7 +114,10 @@ export class KeyLedger {
     if (unsettled !== undefined) unsettled.givenUpMs ??= this.#deps.clock.monotonicMs();
   }
 
-  /** Sends a change that commits an object or marks it for deletion, and tracks the result. It rejects like `BrokerChannel.submit`. */
+  /**
+   * Asks the controller to commit an object or to mark it for deletion, and remembers whether that succeeded. Errors from
+   * `BrokerChannel.submit` are passed on.
+   */
   async submit(change: ObjectChange): Promise<ChangeOutcome> {
     const { channel, clock, log, onBug } = this.#deps;
     const { objectKey } = change;
@@ -147,12 +151,13 @@ export class KeyLedger {
   }
 
   /**
-   * Returns how many of this broker's object keys are finished (committed or marked for deletion, like all earlier keys) but not yet
-   * reported as such in the metadata log. It is 0 in a cluster format without such reports. The log's counter begins at 0, but the first
-   * key has the number 1.
+   * Returns how many of this broker's uploads are finished but not yet reported to the controller. An upload is finished when its object,
+   * and every earlier one, is committed or marked for deletion. For example, if uploads 1 to 5 are finished and 1 to 3 are reported, the
+   * result is 2. It is 0 if the cluster's storage format is too old for these reports.
    */
   #countUnreported(): number {
     const stored = getSettledCount(this.#deps.log.image, this.#deps.writer);
+    // The count in the metadata log begins at 0, but a broker numbers its objects from 1.
     return stored === undefined ? 0 : this.#settledCount - Math.max(1, stored);
   }
 

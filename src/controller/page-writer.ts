@@ -13,9 +13,9 @@ import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
 const PUT_DEADLINE_MS = 60_000;
 
 /**
- * Writes metadata pages, which are objects that list older objects so that their metadata need not stay in memory. Each method returns the
- * reason if the controller rejects the page, and undefined on success. A failure rejects with a Trouble, and an abort with the signal's
- * reason.
+ * Uploads index objects (pages), and asks the controller to commit them. A page lists data objects, so that brokers need not keep the
+ * metadata of those objects in memory. Each method returns undefined on success, or the reason if the page is rejected. It throws if a
+ * request fails or is aborted.
  */
 export class PageWriter {
   readonly #store: ObjectStore;
@@ -34,8 +34,8 @@ export class PageWriter {
   }
 
   /**
-   * Uploads a list (a metadata page) of objects whose data was rewritten elsewhere and that wait for their deletion. Their metadata then
-   * need not stay in memory.
+   * Uploads a list of objects that wait to be deleted because their records were copied into other objects. Brokers can then drop the
+   * metadata of the listed objects from memory.
    */
   writeReplaced(states: readonly ObjectState[], signal: AbortSignal): Promise<string | undefined> {
     const memberKeys = states.map(({ object }) => object.key);

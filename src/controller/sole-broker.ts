@@ -60,7 +60,10 @@ export async function occupiedTrouble({ by, topicNames }: Occupation, nodeId: nu
   });
 }
 
-/** Says when a metadata log entry was written, by the time of its object. If the entry has been pruned, it gives an upper bound. */
+/**
+ * Returns text that says when a metadata log entry was written, such as "at <time>", from the modification time of its object. If that
+ * object has been deleted, the text is "before <time of the oldest remaining entry>".
+ */
 async function describeTime(clusterStore: ObjectStore, slot: number): Promise<string> {
   const toText = (ms: number): string => new Date(ms).toISOString();
   const written = await clusterStore.head(slotKey(slot));

@@ -6,7 +6,10 @@ import type { RecordBodies } from "./records.ts";
 
 export class BrokerMap {
   readonly byId: Map<number, BrokerState>;
-  /** Maps a node id to the details of its process. An entry may describe an earlier registration of that node id. */
+  /**
+   * Maps a node id to details of that broker's process, such as its address. An entry may be left over from before the broker last
+   * registered.
+   */
   readonly members: Map<number, MemberState>;
   readonly #hash: ImageHash;
 
@@ -44,7 +47,10 @@ export class BrokerMap {
     this.set({ ...broker, isFenced: true });
   }
 
-  /** Removes a broker that has left. The image still knows the broker's WALs, because the same volume may be used again. */
+  /**
+   * Removes a broker from the metadata after it has left the cluster. The entries for its WALs stay, because their volumes may be used
+   * again.
+   */
   remove(nodeId: number): void {
     const broker = this.byId.get(nodeId);
     assert(broker?.isFenced === true, `broker ${nodeId} is removed before its end`);

@@ -8,8 +8,8 @@
 import type { ClusterImage } from "./image.ts";
 
 /**
- * A cluster counts as crowded, and creates fewer offset ranges, when it exceeds both limits. With fewer partitions, a million ranges only
- * mean a long history, and old ranges move out of memory anyway.
+ * A cluster with more partitions and more stored offset ranges than this takes steps to keep its metadata small. Many ranges alone are no
+ * problem. With few partitions they only mean a long history, and the metadata of old ranges is moved from memory to the bucket anyway.
  */
 const CROWDED_ABOVE = { partitions: 10_000, ranges: 1_000_000 };
 
@@ -17,9 +17,12 @@ const CROWDED_ABOVE = { partitions: 10_000, ranges: 1_000_000 };
 export const CROWDED = {
   /** The uploads of all brokers together should create at most this many offset ranges per second. Each broker has an equal share. */
   rangesPerSecond: 10_000,
-  /** Uploaded objects are merged this many times in each `merge.interval.ms`. */
+  /** In a cluster with very many partitions, the job that merges uploaded objects runs this many times in each `merge.interval.ms`. */
   mergesPerInterval: 12,
-  /** When the metadata of old objects moves from memory to lists in the bucket (pages), a full list has this many objects. */
+  /**
+   * To save memory, brokers move the metadata of a partition's older data into index objects in the bucket (pages). In a cluster with very
+   * many partitions, one index object lists up to this many objects.
+   */
   pageWidth: 8,
   /** The metadata of this many of a partition's oldest offset ranges stays in memory, because retention deletes those ranges next. */
   keptCount: 2,
@@ -31,9 +34,9 @@ export function isCrowded(image: ClusterImage): boolean {
 }
 
 /**
- * Returns the time that a broker must wait, for each partition with new records, before the size of its buffered records may trigger an
- * upload. With 10 brokers the result is 1 ms, so a broker with 5,000 active partitions waits 5 s. The result is 0 unless the cluster has
- * over 10,000 partitions and over a million stored offset ranges.
+ * In a very large cluster, a broker delays the uploads that are triggered by the size of its buffered records. Returns the delay in
+ * milliseconds per partition that has new records. For example, with 10 brokers the result is 1, so a broker with 5,000 such partitions
+ * waits 5 s. The result is 0 unless the cluster has over 10,000 partitions and over a million stored offset ranges.
  */
 export function getCutMsPerRange(image: ClusterImage): number {
   return isCrowded(image) ? (1000 * image.parts.partitionCounts.size) / CROWDED.rangesPerSecond : 0;

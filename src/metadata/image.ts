@@ -37,39 +37,49 @@ export interface ImageParts {
   readonly counters: CounterState;
   readonly features: ReadonlyMap<string, number>;
   readonly brokersById: ReadonlyMap<number, BrokerState>;
-  /** Maps a node id to the details of its process. An entry may describe an earlier registration of that node id. */
+  /**
+   * Maps a node id to details of that broker's process, such as its address. An entry may be left over from before the broker last
+   * registered.
+   */
   readonly members: ReadonlyMap<number, MemberState>;
   readonly wals: ReadonlyMap<string, WalState>;
   readonly takeovers: TakeoverState;
   readonly configs: ResourceConfigs;
   readonly topicsById: CowMap<TopicState>;
   readonly topicIdsByName: CowMap<string>;
-  /** Indexes of the topics that have a dot in their names. They are derived from the topics, and are not part of the hash. */
+  /**
+   * Lookup tables for the topics that have a dot in their names. They are computed from the topics, so the metadata's checksum leaves them
+   * out.
+   */
   readonly dotted: DottedNames;
   /**
-   * The hidden copies of topics that are kept for undeletion, by their own id. They keep objects alive, but clients do not see them as
-   * topics.
+   * Hidden copies of topics, by the copy's topic id. They are kept so that `weir topic undelete` can restore deleted records. Clients do
+   * not see them, but the objects that they refer to are not deleted.
    */
   readonly hiddenById: CowMap<TopicState>;
   /**
-   * The number of stored offset ranges of all topics, including those kept for undeletion or to undo log compaction. The count is derived,
-   * and is not part of the hash.
+   * The number of stored offset ranges of all topics. It includes ranges that are kept only so that a deletion or a log compaction can be
+   * undone. It is computed from the topics, so the metadata's checksum leaves it out.
    */
   readonly rangeCount: number;
   /**
-   * Maps a topic id to the partitions that the image's last log entry has changed. The map is empty in an image that was loaded from a
-   * snapshot, and is not part of the hash.
+   * Maps a topic id to the partitions that the most recently applied metadata log entry has changed. The map is empty right after a
+   * snapshot was loaded. The metadata's checksum leaves it out.
    */
   readonly changedPartitions: ReadonlyMap<string, ReadonlySet<number>>;
-  /** The objects in the bucket, by key. Old objects that have moved to a metadata page (`pages/README.md`) are not included. */
+  /**
+   * The objects in the bucket whose metadata is in memory, by key. The metadata of the others was moved to index objects in the bucket, to
+   * save memory (`pages/README.md`).
+   */
   readonly objects: ObjectMap;
   /**
-   * The objects in the bucket that no partition refers to any more. The map is derived from `objects`, so the image's hash leaves it out.
+   * The objects in the bucket that no partition refers to any more. The map is computed from `objects`, so the metadata's checksum leaves
+   * it out.
    */
   readonly garbage: CowMap<ObjectState>;
   /**
-   * Maps a WAL id to the number of partitions that depend on that WAL. A WAL without partitions has no entry. The map is derived, and is
-   * not part of the hash.
+   * Maps a WAL id to the number of partitions that are assigned to that WAL. A WAL without partitions has no entry. The map is computed
+   * from the topics, so the metadata's checksum leaves it out.
    */
   readonly partitionCounts: ReadonlyMap<string, number>;
 }
@@ -103,7 +113,9 @@ export function emptyParts(clusterId: string): ImageParts {
 const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 
 export class ClusterImage implements ImageView {
-  /** The raw contents are meant for `metadata/`, which builds, hashes and stores images. Other modules use the methods below. */
+  /**
+   * The raw data of this version of the cluster's metadata. Only code in `metadata/` should read it. Other code uses this class's methods.
+   */
   readonly parts: ImageParts;
   #kafkaFeatures: ReadonlyMap<string, number> | undefined;
 
@@ -128,7 +140,10 @@ export class ClusterImage implements ImageView {
     return this.parts.hash;
   }
 
-  /** The image's hash as 16 hex digits. A WAL header stores this text for the newest metadata log entry that its broker has seen. */
+  /**
+   * The checksum of the cluster's metadata, as 16 hex digits. A broker stores it in its WAL's header, with the number of the metadata log
+   * entry that it belongs to.
+   */
   get hashText(): string {
     return this.parts.hash.toString(16).padStart(16, "0");
   }
@@ -204,7 +219,10 @@ export class ClusterImage implements ImageView {
     return this.parts.hiddenById.values() as Iterable<HiddenFork>;
   }
 
-  /** Yields all topics, and all copies of topics that are kept for undeletion. Only these can refer to segment objects. */
+  /**
+   * Yields all topics, including the hidden copies that are kept so that a deletion can be undone. Nothing else refers to the objects that
+   * store records.
+   */
   *topicsAndHidden(): Generator<TopicState> {
     yield* this.parts.topicsById.values();
     yield* this.parts.hiddenById.values();
@@ -251,7 +269,7 @@ export class ClusterImage implements ImageView {
     return state !== undefined && state.brokerEpoch === this.getBroker(nodeId)?.brokerEpoch ? state.member : undefined;
   }
 
-  /** The cluster format, which says which features the cluster may store (`cluster-format.ts`). */
+  /** The version of the cluster's storage format. It decides which features brokers may use in what they store (`cluster-format.ts`). */
   get formatLevel(): number {
     return formatLevelOf(this.parts.features);
   }
@@ -269,7 +287,10 @@ export class ClusterImage implements ImageView {
     return this.parts.takeovers.remoteWals.values();
   }
 
-  /** Returns the open report that the broker is unresponsive, if there is one for its current registration. */
+  /**
+   * Returns the unresolved report that this broker seems to have failed. Returns undefined if there is none since the broker last
+   * registered.
+   */
   getSuspicion(nodeId: number): Suspicion | undefined {
     return this.parts.takeovers.suspicions.get(nodeId);
   }

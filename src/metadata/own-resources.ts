@@ -28,16 +28,22 @@ export const OwnResourceType = {
   PIN: 210,
   /** Stores the highest schema id that the schema registry has reserved, and how many permanent deletions of schemas it has made. */
   SCHEMA_REGISTRY: 211,
-  /** Stores which boot ids belong to the same machine (`maps/reboots.ts`). */
+  /** Stores pairs of Linux boot ids, one from before a machine's reboot and one from after it (`maps/reboots.ts`). */
   REBOOT: 214,
   /**
    * Stores the addresses of brokers that could not write to the bucket. A new broker at such an address starts cordoned, so that it is
    * given no partitions.
    */
   QUARANTINE: 215,
-  /** Stores for each broker epoch up to which sequence number its objects are known not to be orphans (`maps/settled-counts.ts`). */
+  /**
+   * Stores for each broker epoch a number N. Every object that the broker numbered below N is committed or marked for deletion
+   * (`maps/settled-counts.ts`).
+   */
   SETTLED_COUNT: 216,
-  /** Stores for each broker epoch the zonal bucket that holds its temporary relay objects (`maps/parcel-buckets.ts`). */
+  /**
+   * Stores for each broker epoch which zonal bucket holds the temporary objects through which that broker sends records to other zones
+   * (`maps/parcel-buckets.ts`).
+   */
   PARCEL_BUCKET: 217,
   /** Stores the links to other clusters, by name (`links/link-maps.ts`). */
   LINK: 218,

@@ -26,7 +26,10 @@ export interface WavesOptions {
   readonly storage: Pick<LocalStorage, "getWaitingBytes">;
 }
 
-/** Uploads and reassigns the partitions, and returns how many have moved. If it rejects with a Trouble, finished moves stay valid. */
+/**
+ * Uploads the WAL records of a failed broker's partitions, and gives the partitions new leaders. Returns how many got a new leader. If it
+ * throws partway, those keep their new leaders.
+ */
 export async function handOverInWaves(ids: readonly StreamId[], { handOver, storage }: WavesOptions): Promise<number> {
   const waves = planWaves(ids.map((id) => ({ id, bytes: storage.getWaitingBytes([id]) })));
   let movedCount = 0;

@@ -17,11 +17,11 @@ import { describeSide } from "../storage/wal/sides/wal-side.ts";
 import { checkFromOutside } from "./outside-presence.ts";
 import { reachBucket } from "./wal-sources.ts";
 
-/** A WAL that can be recovered from its remote replica, although its machine is lost. */
+/** The WAL of a broker whose machine is lost, if it can be recovered from a replica elsewhere. */
 export interface RecoverableWal {
   readonly walId: string;
   readonly nodeId: number;
-  /** Where the remote replica is, in words for the command's output. */
+  /** A description of where the WAL's replica is stored, for messages to the operator. */
   readonly side: string;
 }
 
@@ -33,8 +33,9 @@ export interface RemainsStep {
 }
 
 /**
- * Looks for a remote replica from which the WAL can be recovered. Returns undefined if the WAL may be given up. Rejects with a Trouble if
- * the replica is on a running broker, or if its bucket does not respond.
+ * Looks for a remote replica from which a WAL can be recovered, before an operator declares that WAL lost. Returns undefined if nothing
+ * stands in the way of declaring it lost. Without --force, it throws if a running broker stores the replica, or if the bucket that stores
+ * the replica cannot be read.
  */
 export async function findRecoverable(step: RemainsStep, walId: string): Promise<RecoverableWal | undefined> {
   const { config, world, cluster, isForced } = step;
@@ -53,8 +54,8 @@ export async function findRecoverable(step: RemainsStep, walId: string): Promise
       world.logger.warn("broker.keeps-copies", message, { walIds: walId });
       return undefined;
     }
-    // The running broker that should have the WAL's replica may have restarted with a blank volume. Only its log output shows that, so the
-    // operator can use --force to declare the replica lost.
+    // The broker that should store the WAL's replica is running, but it may have restarted with a blank volume. This command cannot tell,
+    // because only that broker's log output shows it. So the operator may declare the replica lost with --force.
     if (isForced) return undefined;
     const remedy = `wait for its takeover; if the log of broker ${holder.nodeId} says that the replica is gone or damaged, use --force`;
     throw mistake("wal-present", `WAL ${walId} is not lost: broker ${holder.nodeId} runs and stores its replica`, remedy);

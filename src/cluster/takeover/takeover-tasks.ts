@@ -37,12 +37,12 @@ export interface TakeoverTasksOptions {
 }
 
 /**
- * Why a broker with a remote WAL replica is failed over. "lock" means that it is unreachable but on this machine. The failover then
- * proceeds only if its WAL device turns out to be unlocked.
+ * The evidence on which a broker whose WAL has a remote replica is treated as failed. "lock" means that it runs on this machine and is
+ * unreachable. In that case the failover goes ahead only if no process holds the lock on its WAL device.
  */
 export type SideReason = "suspicion" | "signed-off" | "process-gone" | "lock" | "stalled-attempt";
 
-/** What this broker must do about a failed broker. It begins `waitMs` after the first check that finds the task. */
+/** The action that this broker must take to fail over another broker. It starts `waitMs` after the need for it was first detected. */
 export type TakeoverTask =
   | { readonly kind: "device"; readonly waitMs: number; readonly member: MemberInfo }
   | { readonly kind: "side"; readonly waitMs: number; readonly reason: SideReason; readonly verdict: RecoveringBrokerVerdict }
@@ -52,27 +52,31 @@ export const FAILURE_PAUSE = { firstPauseMs: 1_000, maxPauseMs: 30_000 };
 
 const DEVICE_RANK_MS = 1_000;
 const SIDE_RANK_MS = 500;
-/** A broker whose attempt at a failover has failed lets two other brokers try first. */
+/** After a broker has tried and failed to take over from a dead broker, it lets this many other brokers try before it tries again. */
 const FAILED_RANK = 2;
 /**
- * The broker that stores a failed broker's WAL replica gets a head start of 10 s (20 turns of 500 ms) for the failover, if it responds to
- * pings. Only then do other brokers try, using the copy of the replica that it has uploaded to the bucket.
+ * Say that broker A has failed, and that broker B stores the replica of A's WAL. If B responds to pings, the other brokers leave the
+ * failover to B for this many turns of 500 ms (10 s). Only then do they try it themselves, from the copy of the replica that B has uploaded
+ * to the bucket.
  */
 const BEHIND_HOLDER_RANK = 20;
 /** A broker without a remote WAL replica must be silent for this long before the brokers on its machine inspect its process. */
 const DEVICE_SILENCE_MS = 1_500;
 /** The extra delay before failing over a broker to which there has never been a connection, because either broker may still be starting. */
 const FIRST_CONTACT_MS = 1_500;
-/** A broker that has stopped with partitions gets this long to return. It may have been the last one to stop, and be restarting now. */
+/**
+ * If a broker has stopped while it still leads partitions, the others wait this long before they take them over. It may just be restarting,
+ * for example after the whole cluster was stopped.
+ */
 const COMING_BACK_MS = 3_000;
-/** The child process for a failover is started this long before the deadline by which a silent broker must show that it is alive. */
+/** A failover runs in a child process. To save time, that process is started this long before an unresponsive broker counts as failed. */
 const PREPARE_MS = 2_000;
 
 export class TakeoverTasks {
   readonly #options: TakeoverTasksOptions;
   /**
-   * Maps a failed broker's node id to the time when the process that recovers its WAL last wrote to the metadata log. The clock for these
-   * times stops while this broker is paused or cannot read the log.
+   * Maps a failed broker's node id to the time at which the recovery of its WAL last made progress, by writing to the metadata log. The
+   * clock used here stops while the observing broker is paused or cannot read that log.
    */
   #progress = new Map<number, { readonly broker: BrokerState; readonly atMs: number }>();
   #reports: readonly PeerReport[] = [];
@@ -81,7 +85,10 @@ export class TakeoverTasks {
     this.#options = options;
   }
 
-  /** Notes when each running failover last made progress. Call it in each periodic health check, before the other methods. */
+  /**
+   * Records when each running failover last made progress, so that a stuck one can be detected. Call it first in each periodic check of the
+   * other brokers' health.
+   */
   update(reports: readonly PeerReport[]): void {
     this.#reports = reports;
     const before = this.#progress;
@@ -100,7 +107,10 @@ export class TakeoverTasks {
     return this.#findDeviceTask(report);
   }
 
-  /** Whether the suspected broker's time is nearly up, and this broker is first in line to run its failover. */
+  /**
+   * Returns whether this broker is about to run the failover of an unresponsive broker. That is so if it is first in line, and the other
+   * broker has at most 2 s left to prove that it is alive.
+   */
   isImminent(report: PeerReport): boolean {
     const { metadata, suspicions } = this.#options;
     const remoteWal = metadata.image.getRemoteWal(report.broker.walId);
@@ -114,8 +124,8 @@ export class TakeoverTasks {
     const graceMs = this.#findDeviceGraceMs(report);
     const member = image.getMember(report.broker.nodeId);
     if (graceMs === undefined || member === undefined) return undefined;
-    // After a cloud's notice that its machine will be terminated, a broker stops serving, but its process stays alive and may keep its WAL
-    // locked. If that WAL is empty, the partitions are reassigned without opening it.
+    // A broker that is warned that its cloud machine will be terminated stops serving. Its process stays alive, though, and may keep its
+    // WAL locked. If that WAL is empty, the broker's partitions get new leaders without anybody opening the WAL.
     const isHeld = (): boolean => isEmptyWalNoted(image, report.broker) && fencer.assess(report.broker.nodeId, member) === "alive";
     if (!fencer.canReach(member) || isHeld()) return this.#findAdoption(report.broker, graceMs);
     const before = this.#reports.filter(
@@ -135,8 +145,8 @@ export class TakeoverTasks {
   }
 
   /**
-   * Returns the task of reassigning the partitions of a broker that has stopped with an empty WAL. The broker that requests this may
-   * receive the partitions itself. So a broker that is cut off from the majority lets the others go first.
+   * Plans this broker's request to reassign the partitions of a broker that has stopped with an empty WAL. The requesting broker may be
+   * given those partitions. So if it cannot reach a majority of the brokers, it waits longer, to let another broker ask first.
    */
   #findAdoption(broker: BrokerState, graceMs: number): TakeoverTask | undefined {
     const { metadata, nodeId } = this.#options;
@@ -150,7 +160,8 @@ export class TakeoverTasks {
 
   #findSideTask(report: PeerReport, remoteWal: RemoteWal): TakeoverTask | undefined {
     const { metadata, observer, nodeId } = this.#options;
-    // This broker runs no failover while it lags behind or is suspected itself, because it may be the one that is cut off.
+    // A broker does not take over from another while it lags behind the metadata log, or while it is itself suspected of having failed. In
+    // both cases it may be the one that is cut off from the network.
     if (!observer.isOnTime || metadata.image.getSuspicion(nodeId) !== undefined) return undefined;
     const cause = this.#findCause(report, remoteWal);
     const rank = cause && this.#findSideRank(report.broker, remoteWal);
@@ -184,8 +195,8 @@ export class TakeoverTasks {
   #hasStalled(broker: BrokerState, attempt: TakeoverAttempt): boolean {
     const { metadata, observer } = this.#options;
     const timeoutMs = getAttemptTimeoutMs(attempt, (id) => metadata.image.getBroker(id));
-    // A failover attempt that no running broker started comes from the failed broker itself, which is restarting. The other brokers retry
-    // such an attempt without a backoff. Otherwise that broker's own next attempt would always come first.
+    // A failed broker that restarts tries to recover its own WAL, and such an attempt has no `recoveringBroker`. If that attempt fails, the
+    // other brokers try without a backoff. Otherwise the restarting broker's next attempt would always come before theirs.
     const pauseMs = attempt.recoveringBroker === undefined ? 0 : Math.min(timeoutMs, longestPauseMs(FAILURE_PAUSE, attempt.count));
     const hasFailed = this.#isOwn(attempt) || isGivenUp(attempt, broker);
     return observer.nowMs - (this.#progress.get(broker.nodeId)?.atMs ?? observer.nowMs) >= (hasFailed ? pauseMs : timeoutMs);
@@ -196,8 +207,8 @@ export class TakeoverTasks {
   }
 
   /**
-   * Returns this broker's place in line for the failover, where 0 is first. Returns undefined if this broker cannot read the WAL, or if it
-   * must leave the failover to the broker that stores the replica.
+   * Brokers take turns to attempt the failover of a failed broker. Returns this broker's place in line, where 0 is first. Returns undefined
+   * if it cannot read the failed broker's WAL, or must leave the job to the broker that stores that WAL's replica.
    */
   #findSideRank(broker: BrokerState, remoteWal: RemoteWal): number | undefined {
     const { metadata, fencer, uploads, nodeId } = this.#options;
@@ -212,15 +223,15 @@ export class TakeoverTasks {
     const member = metadata.image.getMember(broker.nodeId);
     const isHolderHeard = this.#reports.some((report) => report.broker.nodeId === place.nodeId && isHeard(report));
     if (isHolderHeard) return isInBucket() ? BEHIND_HOLDER_RANK + this.#getHashRank(broker) : undefined;
-    // Any broker may fail over a WAL without partitions. Otherwise that WAL would stay in the metadata for ever once both its broker and
-    // its replica are lost.
+    // If no partition uses the failed broker's WAL, any broker may run the failover, even one that cannot read that WAL. Otherwise the WAL
+    // would stay in the metadata for ever if both its broker and its replica were lost.
     if (!metadata.image.hasPartitionsOf(broker.walId) || isInBucket()) return this.#getHashRank(broker);
     return member !== undefined && fencer.canReach(member) ? this.#getHashRank(broker, true) : undefined;
   }
 
   /**
-   * Returns this broker's place in the order in which brokers retry a failed failover, where 0 is first. The order changes with each
-   * attempt, because the cause of the failure may lie in the broker that ran it.
+   * When an attempt to take over from a dead broker fails, the running brokers take turns to retry. Returns this broker's place in that
+   * order, where 0 is first. The order changes with each attempt, because the broker that made the last attempt may itself be at fault.
    */
   #getNextRank({ nodeId: failedId }: BrokerState, attempt: TakeoverAttempt): number {
     const others = this.#listCandidates(failedId).filter((id) => id !== attempt.recoveringBroker?.nodeId);
@@ -230,8 +241,8 @@ export class TakeoverTasks {
   }
 
   /**
-   * Counts the responsive brokers whose turn to run this failover comes before this broker's. The order is a hash of the node ids, so that
-   * the failovers of a lost zone are spread over the surviving brokers.
+   * Brokers take turns to attempt the failover of a failed broker. Returns how many responsive brokers come before this one. They are
+   * ordered by a hash of their own node id and the failed broker's, so that different failovers go to different brokers.
    */
   #getHashRank({ nodeId: failedId }: BrokerState, isMachineOnly = false): number {
     const { metadata, nodeId } = this.#options;

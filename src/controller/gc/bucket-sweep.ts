@@ -14,7 +14,8 @@ import { getPauseUntilFirst, type SweepDependencies } from "./sweep-times.ts";
 
 export interface TimedChore extends BucketChore {
   /**
-   * Identifies this pending deletion. When the deletions are planned anew after a metadata change, one with the same id keeps its due time.
+   * Identifies a job that deletes leftover objects. The list of jobs is rebuilt after each metadata change, and a job whose id was already
+   * in the list keeps its scheduled time.
    */
   readonly id: string;
   dueMs: number;
@@ -61,7 +62,10 @@ export abstract class BucketSweep<Chore extends TimedChore, Dependencies extends
     for (const chore of chores) chore.dueMs = clock.monotonicMs() + Math.min(graceMs, sweepIntervalMs);
   }
 
-  /** Runs pending deletions of leftover objects in one bucket, and returns those deletions that are finished there. */
+  /**
+   * Runs the given cleanup jobs, each of which deletes leftover objects from one folder of the bucket `place`. Returns the jobs that are
+   * finished.
+   */
   protected async sweepBucket(place: string, chores: readonly Chore[]): Promise<readonly Chore[]> {
     const passed = await tryPassOver(place, chores, this.deps);
     if (passed !== undefined) return passed;
@@ -74,7 +78,8 @@ export abstract class BucketSweep<Chore extends TimedChore, Dependencies extends
       result = { deletedCount: 0, keptCount: 0, trouble: keepTrouble(error) };
     }
     if (this.tasks.isClosed) return [];
-    // A missing bucket counts as cleaned, because an operator may delete a bucket that no broker uses any more.
+    // If the bucket no longer exists, the deletion of its leftover objects counts as finished. An operator may delete a bucket that no
+    // broker uses any more.
     if (place !== CLUSTER_STORE && result.trouble?.code === "store-no-bucket") return chores;
     logDeletionTrouble(logger, result, this.what);
     if (result.deletedCount > 0) this.logDeleted(result.deletedCount, chores);

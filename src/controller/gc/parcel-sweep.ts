@@ -16,7 +16,10 @@ import type { DeletionResult } from "./paced-deletion.ts";
 import type { OtherBuckets } from "./removed-buckets.ts";
 import { getFirstSweepPauseMs, getSecondSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
-/** A pending deletion of the temporary objects for relaying between zones that a stopped broker process has left in one bucket. */
+/**
+ * A job that deletes a stopped broker's leftover relay objects from one bucket. These are temporary objects that carry records between
+ * availability zones.
+ */
 interface Chore extends TimedChore {
   readonly epoch: number;
   readonly store: string;
@@ -32,8 +35,8 @@ export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuc
     const { image } = log;
     const buckets = this.#readBuckets(image);
     if (buckets.size === 0) return [];
-    // `running` has the epochs of the running brokers. It saves a scan of all brokers for each of them, in code that runs for every log
-    // entry.
+    // This code runs for every metadata log entry. The set lets it test whether an epoch belongs to a running broker without scanning all
+    // brokers each time.
     const running = new Set(image.brokers().flatMap(({ brokerEpoch, isFenced }) => (isFenced ? [] : brokerEpoch)));
     return [...buckets].flatMap(([epoch, store]) => {
       if (running.has(epoch) || !hasEnded(epoch, image)) return [];
@@ -62,11 +65,15 @@ export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuc
     this.deps.logger.info("objects.orphans-deleted", "leftover cross-zone relay objects of stopped brokers were deleted", { count });
   }
 
-  /** Records in the metadata log that a stopped broker's relay objects were deleted. If that fails, the deletion is repeated later. */
+  /**
+   * Records in the metadata log that a stopped broker's temporary objects for cross-zone traffic were deleted. If this cannot be recorded,
+   * the deletion is repeated later.
+   */
   async #note({ epoch, isLast }: Chore): Promise<void> {
     const { log, clock, channel } = this.deps;
     const { image } = log;
-    // Another broker may have finished deleting this epoch's relay objects meanwhile, and removed the epoch from the metadata.
+    // Another broker may have finished the same cleanup meanwhile, and removed its entry from the metadata. Then there is nothing to
+    // record.
     if (PARCEL_BUCKETS.get(image, epoch) === undefined) return;
     const sweptAtMs = isLast ? undefined : Math.round(clock.latestWallMs());
     const bucket = PARCEL_BUCKETS.change(image, String(epoch), [[epoch, isLast ? undefined : PARCEL_BUCKETS.get(image, epoch)]]);

@@ -49,19 +49,22 @@ export function findForkedEnd({ fork }: TopicState, index: number): number | und
   return fork?.sources.at(-1)?.endOffsets[index];
 }
 
-/** Returns the source topic's id under which `object` stores a clone's records, or undefined if it stores them under the topic's own id. */
+/**
+ * A cloned topic shares objects with its source, and those objects label the records with the source's topic id. Returns that id for
+ * `object`, or undefined if the object was written for this topic itself.
+ */
 export function findSourceId({ fork }: TopicState, object: SegmentObject): string | undefined {
   return fork?.sources.find(({ objectNumber }) => object.number < objectNumber)?.topicId;
 }
 
 /**
- * Returns the offset up to which the newest checkpoint of producer state is valid for this partition.
+ * Returns the offset up to which a partition's newest checkpoint of producer state is valid.
  *
- * A clone inherits its source's checkpoint, which may lie beyond the clone's end. For example, the source has a checkpoint at offset 120
- * and is cloned at offset 100. The result for the clone is then 100.
+ * A cloned partition inherits its source's checkpoint, which may lie beyond the offset at which it was cloned. For example, if the source
+ * has a checkpoint at offset 120 and is cloned at offset 100, the result for the clone is 100.
  *
- * The result must not depend on range boundaries, because merging changes them. Every broker that opens the partition must reach the same
- * outcome for each transaction.
+ * The result must not depend on how the records are divided among objects, because merging objects changes that. Otherwise two brokers that
+ * load the partition could disagree about how a transaction ended.
  */
 export function findCheckpointEnd(topic: TopicState, index: number): number {
   const checkpoint = topic.partitions[index]?.checkpoint;
@@ -69,8 +72,9 @@ export function findCheckpointEnd(topic: TopicState, index: number): number {
 }
 
 /**
- * A cloned partition shares objects with the partitions that it descends from. Returns the offset up to which the clone is identical to the
- * partition that `object` was written for. Returns Infinity if the object was written for the clone itself.
+ * A cloned partition shares objects with its source. Returns the offset up to which the clone has the same records as the partition that
+ * `object` was written for. For example, if B was cloned from A at offset 100, the result for B and an object of A is 100. It is Infinity
+ * for an object that was written for B itself.
  */
 export function findSharedEnd({ fork }: TopicState, index: number, object: SegmentObject): number {
   const behind = fork?.sources.filter(({ objectNumber }) => object.number < objectNumber) ?? [];

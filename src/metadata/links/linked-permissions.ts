@@ -14,7 +14,7 @@ export interface Right extends RightKey {
   readonly value: string;
 }
 
-/** Maps a cluster link and an ACL or quota that it has copied to the value that the link has written. */
+/** A cluster link copies ACLs and quotas from another cluster. This map stores the value that each link has written for each of them. */
 export const LINKED_PERMISSIONS = new MetadataMap<readonly [link: string, right: RightKey], string>({
   type: OwnResourceType.LINKED_RIGHT,
   resource: ([link, { type, resource }]) => JSON.stringify([link, type, resource]),

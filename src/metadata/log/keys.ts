@@ -20,7 +20,10 @@ import { assertSafe } from "../../base/assert.ts";
 export const CLUSTER_KEY = "weir.cluster";
 /** This object exists in the same folder as `weir.cluster` while `weir restore --from` is copying a backup into the prefix. */
 export const RESTORE_KEY = "weir.restore";
-/** This object marks a prefix as a backup. A backup has it instead of `weir.cluster` (`backup/point-format.ts`). */
+/**
+ * The key of the object that marks a prefix in a bucket as a backup. A live cluster has the object `weir.cluster` instead
+ * (`backup/point-format.ts`).
+ */
 export const BACKUP_KEY = "weir.backup";
 export const ASKED_ID_KEY = "meta/asked-id";
 const DIGITS = 16;
@@ -111,7 +114,7 @@ export function parcelKey(brokerEpoch: number, number: number): string {
   return parcelPrefix(brokerEpoch) + padNumber(number);
 }
 
-/** Parses the key of a relay object (parcel). Returns undefined if the key has another form. */
+/** Parses the key of a temporary object that carries records between availability zones (a parcel). Returns undefined for any other key. */
 export function parseParcelKey(key: string): { readonly brokerEpoch: number; readonly number: number } | undefined {
   const match = /^parcels\/(\d{16})\/(\d{16})$/.exec(key);
   return match === null ? undefined : { brokerEpoch: Number(match[1]), number: Number(match[2]) };

@@ -24,8 +24,8 @@ export const MEMBER_NOTES = declareNote<MemberState>("member", {
 });
 
 /**
- * A broker that stops cleanly, with an empty WAL, stores the broker epoch of its final registration here. The note is valid only while that
- * epoch is the broker's newest one. So a restart invalidates the note, even with a release that does not know it.
+ * When a broker stops with all records of its WAL uploaded, it stores its last broker epoch in this map. The entry counts only while that
+ * is the broker's newest epoch. So any restart invalidates the entry, even a restart with an old release that does not know this map.
  */
 export const EMPTY_WAL_NOTES = declareNote("empty-wal", NUMBER);
 

@@ -8,8 +8,9 @@ import { MetadataMap } from "./metadata-map.ts";
 import { BY_PARTITION } from "./partition-key.ts";
 
 /**
- * Says when some of a partition's records, which are kept because an Iceberg table lacks them, became due for removal. That was at
- * `sinceMs` or slightly later. The records reach from the `endOffset` of the previous pair in the list to that of this pair.
+ * Expired records are kept while they are not yet copied to the topic's Iceberg table. A list of these pairs says since when they have been
+ * expired. For example, `[[100, t1], [250, t2]]` means that the offsets below 100 expired at about t1, and 100 to 249 at about t2. The true
+ * time may be slightly later.
  */
 export type HoldMark = readonly [endOffset: number, sinceMs: number];
 
@@ -18,8 +19,8 @@ export type HoldKey = readonly [topicId: string, partition: number, removal: str
 const isMark = (value: unknown): value is HoldMark => Array.isArray(value) && typeof value[0] === "number" && typeof value[1] === "number";
 
 /**
- * Maps a partition to the times since which its records are kept for an Iceberg table, oldest first. The value is stored as JSON. Deleting
- * the topic removes its entries.
+ * Retention and log compaction put off removing records that are not yet copied to the topic's Iceberg table. This map stores for each
+ * partition since when such records have been due for removal, as a JSON list with the oldest first. Deleting a topic removes its entries.
  */
 export const TABLE_HOLDS = new MetadataMap<HoldKey, readonly HoldMark[]>({
   type: OwnResourceType.TABLE_HOLD,

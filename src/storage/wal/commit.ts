@@ -11,13 +11,14 @@ export interface Commit {
    * of the device.
    */
   readonly maxBlocks: number;
-  /** When the commit was opened, by the monotonic clock. `releasedBeforeBytes` is how many bytes the WAL had acknowledged by then. */
+  /** When this WAL commit began to collect appends, by the monotonic clock. */
   readonly openedMs: number;
+  /** How many bytes the WAL had acknowledged when this commit began to collect appends. */
   readonly releasedBeforeBytes: number;
   blockCount: number;
   usedBytes: number;
   entryCount: number;
-  /** The position in the memory ring directly after this commit, in blocks. */
+  /** Where this commit ends in the WAL's in-memory ring buffer, in blocks. */
   ringEnd: number;
   isOpen: boolean;
   isSubmitted: boolean;

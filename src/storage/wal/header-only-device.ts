@@ -19,7 +19,7 @@ export class HeaderOnlyDevice implements WalDevice {
     if (deviceOffset < this.#headers.length) this.#headers.set(bytes, deviceOffset);
   }
 
-  /** Returns the stored bytes of the WAL's header. Everything after the header reads as zeros, because this device keeps no records. */
+  /** Reads from a stand-in for a WAL disk that keeps only the WAL's header. Everything after the header reads as zeros. */
   async read(deviceOffset: number, lengthBytes: number): Promise<Uint8Array> {
     const bytes = new Uint8Array(lengthBytes);
     bytes.set(this.#headers.subarray(deviceOffset, deviceOffset + lengthBytes));

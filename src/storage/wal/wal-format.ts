@@ -101,8 +101,8 @@ export const MIN_CAPACITY_BLOCKS = 64;
 export const COMMIT_HEADER_BYTES = 80;
 export const ENTRY_HEADER_BYTES = 64;
 /**
- * A commit may take at most a quarter of the device. A commit of several batches may also take at most a quarter of the WAL's memory
- * buffer.
+ * One write to the WAL (a commit) may fill at most a quarter of the WAL's device. If it has several record batches, it is also limited to a
+ * quarter of the WAL's memory buffer.
  */
 export const MAX_COMMIT_FRACTION = 4;
 
@@ -134,8 +134,8 @@ export interface WalHeader {
    */
   readonly regionBlocks?: number;
   /**
-   * Only the header of a WAL's remote replica has this field. It holds the replica's sequence number among the replicas of that WAL, and
-   * the position of its first commit. `endLsn` is where the replica ends, once it is closed or fenced.
+   * Only the header of a WAL's remote replica has this field. A WAL's replica can be replaced, and `number` says which one in that series
+   * this is. `first` is the position of the replica's first commit. `endLsn` is where the replica ends, once it is closed or fenced.
    */
   readonly side?: { readonly number: number; readonly first: WalPosition; readonly endLsn?: Lsn };
 }

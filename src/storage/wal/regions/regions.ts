@@ -18,7 +18,10 @@ export type ReplicaHeader = WalHeader & Required<Pick<WalHeader, "side">>;
  * A part of a device that can hold one WAL replica. Offsets count from the start of the region. Closing a region leaves the device open.
  */
 export interface Region extends WalDevice {
-  /** The region's number, from 1 on. Region 0 is the device's own WAL. */
+  /**
+   * A WAL device is divided into equal parts (regions), and this is the number of this part. It is never 0, because part 0 holds the
+   * device's own WAL and not a replica.
+   */
   readonly index: number;
   readonly offsetBytes: number;
 }

@@ -33,7 +33,7 @@ export interface SideSurvey {
   readonly scan: ScanResult;
   /** The LSN ranges in which this replica has intact commits, in order. */
   readonly whole: readonly Stretch[];
-  /** True if the replica ends before the position at which the scan started, which means that it is an old snapshot. */
+  /** True if this WAL replica ends before the position from which recovery must read. The replica is then an outdated copy. */
   readonly isBehind: boolean;
 }
 
@@ -72,9 +72,9 @@ export function getToldEndLsn({ side, scan }: SideSurvey): number {
 }
 
 /**
- * Combines the scanned replicas into one WAL. Each commit comes from the first replica that has it intact. A commit that is intact on none
- * counts as damage, up to the end of the longest replica. The scans of all replicas must have started at the same position, `from`. Rejects
- * with a Trouble if a replica cannot be read.
+ * Combines the replicas of a failed broker's WAL into one readable WAL, which ends where the longest replica ends. Each commit is taken
+ * from the first replica that has it intact. A commit that is intact on no replica counts as damaged. Every replica must have been scanned
+ * from the position `from`. Throws if a replica cannot be read.
  */
 export async function combineSides(surveys: readonly SideSurvey[], from: WalPosition, tools: SurveyTools): Promise<SealedSide> {
   const all = [...surveys];
@@ -90,8 +90,8 @@ export async function combineSides(surveys: readonly SideSurvey[], from: WalPosi
   const endLsn = Math.max(...all.map(getToldEndLsn)) as Lsn;
   const { header } = surveys.map(({ side }) => side).reduce((best, side) => (side.header.walEpoch > best.header.walEpoch ? side : best));
   const description = surveys.map(({ side }) => side.device.description).join(" and ");
-  // Recovery searches beyond a damaged commit only as far as `maxInFlightBytes` says. Damage in the combined replicas can have any length,
-  // so that field is set to reach the WAL's end.
+  // WAL recovery looks for intact commits only up to `maxInFlightBytes` past a damaged one. A WAL that is combined from several replicas
+  // can have a damaged stretch of any length. So the limit is set to reach the end of the WAL.
   const shown = { ...header, maxInFlightBytes: (endLsn - from.lsn) * WAL_BLOCK_BYTES, side: { number: 1, first: from, endLsn } };
   return new SealedSide(joinPieces(description, header, choosePieces(all, from.lsn, header)), shown, tools.crc32c);
 }

@@ -25,20 +25,24 @@ export interface WatchedWrite {
   /** The last time at which the periodic check for stalls found this write unfinished and overdue. */
   seenMs: number;
   /**
-   * The latest time at which this write was certainly still unfinished. A timer polls overdue writes, and this is its second to last poll.
-   * The last poll does not count, because the write may have finished during a pause of the event loop before it.
+   * The latest time at which this write to the WAL's volume was certainly still unfinished. A timer polls slow writes, and this is the time
+   * of the second to last poll. The last poll proves nothing, because the write may have finished unnoticed while the event loop was
+   * blocked.
    */
   unfinishedMs: number;
 }
 
 export class StallWatch {
   readonly #clock: Clock;
-  /** The writes in flight, oldest first. */
+  /** The writes to the WAL's volume that have not finished yet, oldest first. */
   readonly #writes: WatchedWrite[] = [];
   #usualMs = Number.POSITIVE_INFINITY;
   #period = { startMs: Number.NEGATIVE_INFINITY, fastestMs: Number.POSITIVE_INFINITY };
   #watchUntilMs = Number.NEGATIVE_INFINITY;
-  /** Stall time is counted up to this moment, so that writes that stall at the same time are not counted twice. */
+  /**
+   * The time up to which stalls of the WAL's volume have already been counted. It keeps a stall that delays several writes at once from
+   * being counted twice.
+   */
   #countedUntilMs = 0;
   #timer: TimerHandle | undefined;
 
