@@ -28,7 +28,10 @@ export function setMark(
   return { kind: "done" };
 }
 
-/** Whether the balancer may move the partition to that broker. */
+/**
+ * Whether the balancer may move a partition to the broker `toNodeId`. It may not if that broker is unknown or cordoned, if the topic or the
+ * partition is pinned, or if the partition would leave the zone that its topic is bound to.
+ */
 export function mayBalance(draft: ImageDraft, handed: HandedPartition, toNodeId: number | undefined, nowMs: number): boolean {
   const target = toNodeId === undefined ? undefined : draft.getBroker(toNodeId);
   if (target === undefined || listMarks(draft, target).length > 0) return false;

@@ -37,8 +37,8 @@ export interface LogPollerDependencies extends CatchUpDependencies {
 
 const ACTIVE_POLL_MS = 60_000;
 /**
- * The poll interval of a lone broker with a remote WAL replica. Its lease lasts 10 s, and so does its time to respond if it is suspected of
- * having failed. This interval lets one poll fail without harm.
+ * How often the only broker of a cluster polls the metadata log if its WAL has a remote replica. Such a broker must read the log every 10
+ * s, to renew its lease and to answer in time if another process suspects it of being dead. At this interval, one poll may fail.
  */
 const LEASED_POLL_MS = 4_000;
 const FOLLOWING_POLL_MS = 500;
@@ -149,8 +149,8 @@ export class LogPoller {
   }
 
   /**
-   * Whether other brokers share the cluster. In cluster format 1 there is only one broker, and other node ids are leftovers. A stopped
-   * broker counts while its WAL awaits a failover, because this broker follows that failover in the log.
+   * Whether the cluster has other brokers, whose entries in the metadata log this broker must follow. A stopped broker counts as long as
+   * its WAL still awaits a failover. Version 1 of the metadata format allows only one broker, so any other registration there is outdated.
    */
   #hasOthers(): boolean {
     const { log, nodeId } = this.#deps;
@@ -259,7 +259,7 @@ export class LogPoller {
     const { log, logger, snapshotEverySlots } = this.#deps;
     const { slot } = log.image;
     try {
-      // Another broker may have written a snapshot recently, which makes this one unnecessary.
+      // Look for a newer metadata snapshot first. If another broker has just written one, this broker need not write its own.
       if (this.#isShared) await log.findSnapshot();
       if (!isNeeded()) return;
       await log.takeSnapshot();

@@ -46,19 +46,19 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   if (draft.formatLevel === FIRST_FORMAT) {
     const others = [...draft.brokers()].filter((broker) => broker.nodeId !== nodeId);
     const old = findOldRelease(draft, others);
-    // Another broker that may run an old release blocks this registration, unless this node id was the last to register. That exception
-    // lets the cluster's current broker restart without upgrading brokers that were used before it.
+    // Old releases support only one broker per cluster. So a registration is rejected while another broker may be running such a release.
+    // The node id that registered last is exempt, so that it can restart without an upgrade of the brokers that were used before it.
     if (old !== undefined && others.some((other) => other.brokerEpoch > (current?.brokerEpoch ?? 0)))
       return { kind: "old-release", broker: old };
     if (old === undefined && others.length > 0) raiseFormat(evaluation, FORMAT_LEVELS.members);
   }
   const brokerEpoch = draft.slot;
-  // The new epoch must be higher, because that is what fences the process that is replaced.
+  // The new broker epoch must be higher than the old one, because that fences the previous process with this node id.
   assert(current === undefined || brokerEpoch > current.brokerEpoch, `broker ${nodeId} registers twice in slot ${brokerEpoch}`);
   const isReplaceable = current !== undefined && current.walId !== walId && isEmptyWalNoted(draft, current);
   assert(!isReplaceable || !isRunning(current), `the WAL of broker ${nodeId} is noted as empty while the broker runs`);
-  // The replaced epoch is recorded as ended, so that its uncommitted objects get deleted. That is not needed after a clean stop, because
-  // nothing is written under the epoch that records the stop.
+  // The broker's previous epoch is recorded as ended, so that objects which it uploaded but never committed get deleted. A clean stop has
+  // already done so. The stop itself gets a new epoch, but nothing is uploaded under that one.
   if (current !== undefined && !hasLeft(current) && !isEmptyWalNoted(draft, current)) evaluation.add(endedEpochNote(current.brokerEpoch));
   if (current !== undefined && current.walId !== walId && !isReplaceable) noteFormerWal(evaluation, current);
   const isOverwritten = current !== undefined && side !== undefined && isFormattedOver(draft, current, member.walPlace);
@@ -71,22 +71,24 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   EMPTY_WAL_NOTES.remove(evaluation, nodeId);
   for (const record of markRemovals(draft, nodeId)) evaluation.add(record);
   if (readQuarantine(draft, registration) !== undefined) evaluation.add(markNote({ nodeId, brokerEpoch }, "unwritable", undefined));
-  // If the broker stopped with all records uploaded, its partitions can continue with the new WAL.
+  // The broker returns with a new WAL. If it had uploaded all records of its old WAL before it stopped, its partitions switch to the new
+  // one.
   if (isReplaceable) evaluation.moveToWal(current.walId, nodeId, walId);
   if (isOverwritten && !draft.hasPartitionsOf(current.walId)) forgetWal(evaluation, current.walId);
   if (allows(draft, "members")) {
     evaluation.add({ type: "broker-member", nodeId, brokerEpoch, member });
-    // A process that recovers a failed broker's WAL does not take over the partitions of other stopped brokers. If the recovery failed,
-    // those partitions would stay offline until that WAL is recovered, although it has none of their records.
+    // A starting broker takes over the partitions of brokers that have stopped cleanly. A process that registers only to recover a failed
+    // broker's WAL does not. If that recovery failed, it would keep those partitions offline too, for no reason.
     if (takeover === undefined) adoptPartitions(evaluation, nodeId, walId);
   } else evaluation.add(MEMBER_NOTES.record(nodeId, { nodeId, brokerEpoch, member }));
   return { kind: "registered", brokerEpoch };
 }
 
 /**
- * Checks a registration against the rules for WALs with a remote replica, and returns the rejection if there is one.
- * Such a WAL has only one writer in its life, so only a failover may register with it again. Its node id gets another WAL only after the
- * old one is fully uploaded. The exception is a command that gives the old WAL up, and names the epoch that it has checked.
+ * Returns the rejection of a broker's registration if it breaks a rule for WALs with a remote replica. The main rules are:
+ * - Only one process ever writes to such a WAL. So only a failover, which recovers the WAL, may register with it a second time.
+ * - The broker may register with a new WAL only after the old one is fully uploaded to the bucket.
+ * - An operator's command that abandons the old WAL need not wait for the upload. It must state the broker epoch that it expects.
  */
 function judgeRemoteWal(draft: ImageDraft, { nodeId, walId, expectedEpoch, side, takeover }: BrokerRegistration): Verdict | undefined {
   const current = draft.getBroker(nodeId);
@@ -103,15 +105,17 @@ function judgeRemoteWal(draft: ImageDraft, { nodeId, walId, expectedEpoch, side,
 }
 
 /**
- * Whether a new WAL with a remote replica overwrites the broker's former unreplicated WAL on the same device. The old WAL can then be
- * forgotten. One on another device must stay known, because the broker may return to it, and a start rejects a used WAL that is unknown.
+ * Whether a broker's new WAL is on the same device as its old one, and the old one had no remote replica. The old WAL is then overwritten,
+ * and can be removed from the metadata. An old WAL on another device must stay in the metadata. The broker may be started on that device
+ * again, and it refuses to start with a used WAL that the metadata does not know.
  */
 function isFormattedOver(draft: ImageDraft, { nodeId, walId }: BrokerState, place: string): boolean {
   return !draft.takeovers.remoteWals.has(walId) && draft.getMember(nodeId)?.member.walPlace === place;
 }
 
 /**
- * Records where a broker's former WAL is, if partitions still depend on it. The new registration overwrites the only other record of that.
+ * Records the location of a broker's old WAL, such as `file:/path`, when the broker registers with a new WAL. The new registration
+ * overwrites the old location, so it is saved here if partitions still belong to the old WAL.
  */
 function noteFormerWal(evaluation: DraftEditor, { nodeId, walId }: BrokerState): void {
   const { draft } = evaluation;
@@ -141,7 +145,7 @@ function adoptPartitions(evaluation: DraftEditor, nodeId: number, walId: string)
   }
 }
 
-/** Returns the newest of `others` that may still be running a release which reads only cluster format 1. */
+/** Returns the most recently registered of these brokers that may still be running an old release, which supports only a single broker. */
 function findOldRelease(draft: ImageDraft, others: readonly BrokerState[]): BrokerState | undefined {
   const old = others.filter((other) => isRunning(other) && MEMBER_NOTES.get(draft, other.nodeId)?.brokerEpoch !== other.brokerEpoch);
   return old.sort((left, right) => right.brokerEpoch - left.brokerEpoch)[0];
@@ -220,7 +224,8 @@ export function signOff(evaluation: DraftEditor, { nodeId, brokerEpoch, isWalEmp
     evaluation.add({ type: "broker-registered", nodeId, incarnation, walId, rack, listeners: [] });
     if (isWalEmpty) evaluation.add(EMPTY_WAL_NOTES.record(nodeId, evaluation.draft.slot));
     if (isWalEmpty) retireWal(evaluation, walId);
-    // The broker's details are carried over to the new epoch, because other brokers find its WAL by them.
+    // Recording the stop gave the broker a new epoch. Its registered details, such as the location of its WAL, are copied to that epoch, so
+    // that other brokers can still find the WAL.
     if (state?.brokerEpoch === brokerEpoch) evaluation.add({ ...state, type: "broker-member", brokerEpoch: evaluation.draft.slot });
   }
   return { kind: "signed-off" };

@@ -19,7 +19,8 @@ export interface TopicView {
   readonly configs: ReadonlyMap<string, string>;
   readonly isInternal: boolean;
   /**
-   * The retention settings under which the topic's records have been kept so far. They are recorded so that a shortening can be detected.
+   * The topic's retention settings as the metadata log last recorded them. A partition leader compares them with the current settings, to
+   * notice that retention was shortened.
    */
   readonly retention?: TopicRetention;
 }
@@ -32,8 +33,8 @@ export interface TopicRetention {
 }
 
 /**
- * The retention that a partition leader applies to a topic. `isShortened` is true when the leader is about to delete records that the
- * retention last recorded in the metadata log would keep.
+ * A partition leader's report to the controller of the retention settings that it applies to a topic. `isShortened` is true if they are
+ * about to delete records that the previously recorded settings would keep.
  */
 export interface RetentionUse {
   readonly topicId: string;
@@ -52,8 +53,9 @@ export interface HiddenState {
   /** The total size of the record batches in this copy of a topic, which is kept for undeletion. */
   readonly sizeBytes: number;
   /**
-   * The timestamp that decides when retention would first delete records of this copy. Each stored offset range expires by its newest
-   * timestamp, and this is the lowest of those. It is undefined if no range has a timestamp.
+   * A hidden copy of a topic is kept so that the topic can be undeleted. This timestamp shows whether retention would delete restored
+   * records at once. Each stored offset range expires by its newest timestamp, so this is the lowest of those, or undefined if none has
+   * one.
    */
   readonly oldestMs: number | undefined;
 }
@@ -82,7 +84,7 @@ export interface PartitionView {
   readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly committedEndOffset: number;
-  /** The large jumps in the partition's offsets, as a failover leaves them. The field is absent if the uploaded data shows none. */
+  /** The large ranges of offsets that the partition has skipped, as happens in a failover. It is absent if the uploaded data has none. */
   readonly gaps?: readonly Gap[];
   /** The progress of log compaction. The field is absent if the partition was never compacted. */
   readonly compaction?: CompactionView;
@@ -114,7 +116,10 @@ export interface BrokerView {
   readonly lastSequence: number;
 }
 
-/** The state of a WAL with a remote replica, as far as it shows whether recovery after its broker's failure has begun or finished. */
+/**
+ * The recovery status of a WAL that has a remote replica. `attempt` is set when a failover begins to recover the WAL. `retiredSlot` is set
+ * once the WAL is fully uploaded and no longer used.
+ */
 export interface RemoteWalView {
   readonly walId: string;
   readonly attempt: object | undefined;
@@ -137,8 +142,8 @@ export interface ImageView {
   getTopicById(topicId: string): TopicView | undefined;
   getPartition(topicId: string, partition: number): PartitionView | undefined;
   /**
-   * Returns the last time at which log compaction is known not to have passed `offset`. The image remembers such times for at most
-   * `replaced.object.retention.ms`.
+   * Returns the latest known time at which the partition's log compaction had not yet gone beyond `offset`, or undefined if none is known.
+   * The times of compaction runs are kept for at most `replaced.object.retention.ms`.
    */
   findCompactionMs(topicId: string, partition: number, offset: number): number | undefined;
   /**
@@ -186,7 +191,10 @@ export interface NewTopic {
    * meanwhile.
    */
   readonly owners?: readonly number[];
-  /** The replica list of each partition, if the client has chosen the lists. A controller of an earlier release does not store them. */
+  /**
+   * The brokers that the client's CreateTopics request assigned to each partition, if it assigned any. If the controller runs an earlier
+   * release, it creates the topic without storing these lists.
+   */
   readonly assignments?: readonly (readonly number[])[];
   readonly fork?: TopicFork;
 }
@@ -208,8 +216,8 @@ export interface TopicFork {
    */
   readonly hiddenSource?: "removed" | "kept" | "protected";
   /**
-   * If true, the undeleted topic takes over the deleted topic's Iceberg table. If false and there is such a table, the copy that was kept
-   * for undeletion is not removed.
+   * Applies when a deleted topic is restored, and its records were also written to an Iceberg table. If true, the restored topic takes over
+   * that table. If false, the hidden copy of the deleted topic, from which it is restored, is not removed.
    */
   readonly takesTable?: boolean;
 }
@@ -264,8 +272,9 @@ export interface LogStart {
   readonly leaderEpoch: number;
   readonly offset: number;
   /**
-   * The stored offset ranges below this offset are dropped even if no checkpoint of producer state covers them, because the producer state
-   * in them has expired. The value is at most the new log start offset.
+   * The metadata stops referring to the partition's stored data below this offset, so that it can be deleted. Data below the log start
+   * offset is otherwise kept until a checkpoint has saved its producer state. Below this offset, that state has expired and needs no
+   * checkpoint. The value is at most the new log start offset.
    */
   readonly releaseBelow: number;
 }
@@ -300,8 +309,9 @@ export interface ClusterMetadata {
    */
   removeHidden(topicIds: readonly string[], deadlineMs: number): Promise<void>;
   /**
-   * Records the retention that leaders apply to topics. If a topic's retention was shortened, a hidden copy first keeps its records for
-   * undeletion. The cluster format must allow such copies.
+   * Records in the metadata log which retention settings the leaders apply to topics. If a topic's retention was shortened, a hidden copy
+   * of the topic is made first, so that `weir topic undelete` can restore the records that now expire. Call this only if the cluster's
+   * metadata format version supports such copies.
    */
   noteRetentions(uses: readonly RetentionUse[], deadlineMs: number): Promise<void>;
   createPartitions(changes: readonly TopicGrowth[], deadlineMs: number): Promise<readonly TopicOutcome[]>;

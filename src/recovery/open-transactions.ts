@@ -37,7 +37,7 @@ export interface TransactionAtGap extends StreamId {
   readonly producerEpoch: number;
   /** The coordinator epoch of the producer's last transaction marker in the partition, or -1 if there is no marker yet. */
   readonly coordinatorEpoch: number;
-  /** The offset at which the partition's uploaded records end. The transaction is still open there. */
+  /** The offset at which the partition's records in the bucket end. The uploaded records have no end marker for this transaction. */
   readonly committedEndOffset: number;
   /** The producer's transactional id, or null if no coordinator's log in the bucket mentions the producer. */
   readonly transactionalId: string | null;
@@ -49,7 +49,7 @@ export interface TransactionSearch {
   readonly config: Config;
   readonly world: World;
   readonly cluster: OpenedCluster;
-  /** The ids of the lost WALs that the command gives up. */
+  /** The ids of the lost WALs. `weir restore` or `weir wal abandon` accepts the loss of their records that were not yet uploaded. */
   readonly walIds: readonly string[];
 }
 
@@ -62,7 +62,7 @@ interface Found {
 
 const NOBODY = -1;
 const PARALLEL_READS = 16;
-/** A failed read is retried, so that bytes damaged in transit hide neither a transaction nor the proof of its commit. */
+/** The number of attempts to read a partition. One damaged download must not hide an open transaction, or the record that it committed. */
 const READ_TRIES = 3;
 
 /** Lists the open transactions in the partitions of the lost WALs. A partition that cannot be read is logged and left out. */
@@ -115,8 +115,8 @@ class TransactionFinder {
     const found: Found[] = [];
     await forEachAtOnce(waiting, PARALLEL_READS, async ({ topic, ...id }) => {
       for (const open of (await this.#read(id, async (log) => log.listOpenTransactions(), READ_TRIES)) ?? []) {
-        // A topic that was cloned from another one aborts the transactions that were open at the time of cloning, with or without the lost
-        // WAL.
+        // Skip a transaction that this topic inherited when it was cloned from another topic. A clone always aborts such transactions, so
+        // the loss of a WAL does not affect them.
         if (open.firstOffset < (this.#ranges.getForkedEnd(id) ?? 0)) continue;
         found.push({ id, topic, open, history: new TransactionHistory({ ...open, topic, partition: id.partition }) });
       }
@@ -125,8 +125,8 @@ class TransactionFinder {
   }
 
   /**
-   * Reads from the transaction coordinators' logs how each producer's transactions ended. The result for a producer is final if its
-   * coordinator's WAL is lost too, because no records beyond the uploaded ones can then turn up.
+   * Reads the transaction coordinators' logs from the bucket, to learn whether each producer's transactions were committed or aborted. A
+   * result is final if the coordinator's WAL is lost, because its log then has no further records that could turn up later.
    */
   async #readCoordinators(histories: readonly TransactionHistory[]) {
     const { topicId, partitionCount } = this.#image.getTopic(TRANSACTIONS_TOPIC)!;

@@ -22,7 +22,7 @@ export interface SideWaitStep extends RemoteStep {
   readonly remoteWal: RemoteWal;
   /** The longest wait for the WAL's other replica, from `takeover.side.wait.ms`. */
   readonly mostMs: number;
-  /** Looks again for the WAL's remote replica, and returns only the copies that no earlier call has found. */
+  /** Tries again to reach the replicas of the failed broker's WAL. Returns only those that no earlier call has returned. */
   readonly reachMore: () => Promise<readonly WalSource[]>;
   /** Sleeps for `forMs` while following the metadata log. Rejects if another process has meanwhile begun to fail over the same broker. */
   readonly pause: (forMs: number) => Promise<void>;
@@ -32,8 +32,8 @@ const GIVEN_UP_WAIT_MS = 10_000;
 const POLL_MS = 500;
 
 /**
- * If the WAL replicas found so far may lack the newest records, waits a limited time for the missing one. Returns the readable replicas, or
- * rejects with the read error if there is none.
+ * A failover may have reached only one of a WAL's two replicas. If that one may lack the newest records, this waits a limited time for the
+ * other. Returns the replicas that can be read. If none can, it rejects with the first read error.
  */
 export async function awaitOtherSide(reached: readonly WalSource[], step: SideWaitStep): Promise<readonly WalSource[]> {
   if (reached.some(({ notesEnd }) => notesEnd)) return reached;

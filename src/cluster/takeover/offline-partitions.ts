@@ -21,13 +21,13 @@ export interface OfflinePartitionsOptions {
   readonly metrics: Metrics;
 }
 
-/** Offline partitions are first logged after this time. A failover that goes well has finished by then. */
+/** An error is logged once a broker's partitions have had no leader for this long. A normal failover ends sooner, and so logs none. */
 const FIRST_LOG_MS = 5_000;
 const LOG_EVERY_MS = 300_000;
 
 export class OfflinePartitions {
   readonly #options: OfflinePartitionsOptions;
-  /** Maps the node id of each broker that is down to the metadata log entry in which it was suspected. */
+  /** Maps the node id of each broker that is down to the number of the metadata log entry that asked it in vain for a sign of life. */
   #downSlots = new Map<number, number>();
   /** Maps the id of each WAL with offline partitions to the time at which they are next logged. */
   #nextLogMs = new Map<string, number>();

@@ -56,14 +56,14 @@ export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "i
 }
 
 /**
- * After this time, a run of the garbage collector loads no more lists of older objects (metadata pages) from the bucket. So a large deleted
- * topic does not hold up the deletion of newer garbage.
+ * The metadata of old data objects is stored in index objects in the bucket (metadata pages). One run of the garbage collector loads such
+ * pages for at most this long. Otherwise deleting a large topic would hold up the deletion of all other unreferenced objects.
  */
 const PAGE_IN_FOR_MS = 60_000;
 const PAGE_WRITES_AT_ONCE = 8;
 const MAX_PAGE_WRITES_PER_PASS = 256;
 
-/** The garbage objects at one moment. The metadata is immutable, so this keeps a reference to its map and needs no copy. */
+/** A snapshot of the set of unreferenced objects, and the time at which it was taken. The map is immutable, so it is not copied. */
 interface Seen {
   readonly garbage: CowMap<ObjectState>;
   readonly atMs: number;
@@ -76,11 +76,11 @@ export class GarbageCollector {
   readonly #pages: DeadPages;
   readonly #pace = new DeletionPace();
   /**
-   * The unreferenced objects that the next garbage collection deletes. They are noted when the previous collection begins, so their grace
-   * period before deletion overlaps with that collection.
+   * The unreferenced objects that the next run of the garbage collector deletes. They must first wait out a grace period, for readers that
+   * still use them. The set is taken when the previous run begins, so the grace period passes while that run works.
    */
   #seen: Seen | undefined;
-  /** The keys of unreferenced lists of older objects (metadata pages) that the last garbage collection did not get to. */
+  /** The keys of the unreferenced index objects (metadata pages) that the garbage collector's last run left for the next run. */
   #leftPageKeys: readonly string[] = [];
 
   constructor(dependencies: GarbageCollectorDependencies) {
@@ -121,7 +121,10 @@ export class GarbageCollector {
     return { garbage: this.#deps.log.image.parts.garbage, atMs: this.#deps.clock.monotonicMs() };
   }
 
-  /** Returns the time until the unreferenced objects that were last noted may be deleted, or undefined if there are none. */
+  /**
+   * Returns the delay until the garbage collector's next run, or undefined if no object is unreferenced. The run is due when the objects
+   * that it will delete have been unreferenced for a whole grace period.
+   */
   #planPass(): number | undefined {
     const { log, clock, graceMs } = this.#deps;
     this.#seen = log.image.garbage.size === 0 ? undefined : (this.#seen ?? this.#see());
@@ -134,8 +137,8 @@ export class GarbageCollector {
   }
 
   /**
-   * Counts unreferenced objects: either those that are kept for a time because their data was rewritten, or all others. An object that
-   * lists older objects (a page) counts as the number of objects on its list.
+   * Counts the unreferenced objects that are not deleted yet. If `countsKept` is true, it counts those that are kept so that a rewrite of
+   * their data can be undone. If it is false, it counts all others. An index object (metadata page) that lists 100 objects counts as 100.
    */
   #countGarbage(countsKept: boolean): number {
     const keptAfterMs = this.#getKeptAfterMs();
@@ -157,7 +160,8 @@ export class GarbageCollector {
     const { signal } = this.#tasks;
     const keptAfterMs = this.#getKeptAfterMs();
     const endMs = clock.monotonicMs() + PAGE_IN_FOR_MS;
-    // Most unreferenced objects were rewritten recently and may not be deleted yet. Leaving them out here saves a lookup for each.
+    // Objects whose data was recently rewritten into other objects are kept for a while, so that a faulty rewrite can be undone. Most
+    // unreferenced objects are of that kind. Leaving them out of the deletion candidates here saves a later lookup for each.
     const keys = new Set(this.#leftPageKeys);
     for (const state of seen.values()) if (!isKept(state, keptAfterMs)) keys.add(state.object.key);
     const due = new DueObjects(keys, {
@@ -185,8 +189,8 @@ export class GarbageCollector {
   }
 
   /**
-   * Moves the metadata of objects that were rewritten and wait for deletion out of memory, into lists in the bucket (pages). If a list
-   * cannot be written, the next garbage collection tries again.
+   * An object whose data was rewritten into other objects is kept for a while before it is deleted. To save memory, this moves the metadata
+   * of such objects into index objects in the bucket (metadata pages). If a write fails, the next garbage collection tries again.
    */
   async #pageReplaced(): Promise<void> {
     const { log, clock, logger, pageWriter, replacedRetentionMs: retentionMs, isActiveController } = this.#deps;

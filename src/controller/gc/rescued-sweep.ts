@@ -14,8 +14,8 @@ import { getFirstSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 export function sweepRescued(dependencies: SweepDependencies): { close(): void } {
   const { log, store, clock, logger, isInCharge, sweepIntervalMs } = dependencies;
   const tasks = new PeriodicTasks(dependencies);
-  // The first check for saved records of deleted topics comes within seconds, because a broker may stop before a whole interval has passed.
-  // Later checks are skipped while the metadata is unchanged.
+  // This periodic cleanup first runs within seconds of the start, because a short-lived broker would otherwise never run it. Later runs are
+  // skipped while the metadata is unchanged, because no topic can have been deleted then.
   let pauseMs = getFirstSweepPauseMs(sweepIntervalMs);
   let sweptSlot: number | undefined;
   tasks.every(
@@ -27,8 +27,8 @@ export function sweepRescued(dependencies: SweepDependencies): { close(): void }
       const result = await deletePaced(listDeadKeys(dependencies), { store, clock, signal, mayGoOn: isInCharge });
       if (signal.aborted) return;
       if (result.trouble === undefined) sweptSlot = slot;
-      // A failed DELETE is logged, but a failed LIST is not. Other code reports outages of the store, and in most clusters there is nothing
-      // to delete here.
+      // This cleanup logs a failed DELETE, but not a failed LIST. Other code already reports outages of the object store, and in most
+      // clusters the LIST would find nothing to delete.
       if (result.keptCount > 0) logDeletionTrouble(logger, result, "rescued records of deleted topics");
       if (result.deletedCount > 0)
         logger.info("wal.swept", "records that were saved below rescued/ after a failover were deleted, because their topics are deleted", {
@@ -41,8 +41,8 @@ export function sweepRescued(dependencies: SweepDependencies): { close(): void }
 
 async function* listDeadKeys({ log, store }: SweepDependencies): AsyncGenerator<readonly string[]> {
   for await (const objects of listWholeFolder(store, RESCUED_PREFIX)) {
-    // The metadata is read after the LIST request. Older metadata could lack a new topic. The records that were saved for that topic after
-    // a failover would then be deleted by mistake.
+    // The metadata is refreshed after the LIST, so that it is at least as new as every listed object. Otherwise the objects of a topic that
+    // was just created would look like those of a deleted topic, and would be deleted.
     await log.readToEnd();
     const topics = [...log.image.topics(), ...log.image.hiddenTopics()];
     const names = new Set(topics.flatMap(({ name, topicId }) => [name, ...(SOURCE_NAMES.get(log.image, topicId) ?? [])]));

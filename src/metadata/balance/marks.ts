@@ -73,8 +73,9 @@ export function isFaulty(source: ConfigSource, broker: Registration): boolean {
 }
 
 /**
- * Returns whether the broker is cordoned for a confirmed fault. A new broker whose address merely does not work yet ("unproven") does not
- * count. It will most likely work soon, so a broker with a confirmed fault may hand partitions to it.
+ * Returns whether the broker is cordoned, so that it gets no partitions, because of a confirmed fault. A new broker whose advertised
+ * address has not been reached yet ("unproven") does not count. That address will most likely work soon, so a faulty broker may still hand
+ * its partitions to the new one.
  */
 export function isProvenFaulty(source: ConfigSource, broker: Registration): boolean {
   return FAULT_MARKS.some((mark) => mark !== "unproven" && hasMark(source, broker, mark));

@@ -60,12 +60,15 @@ export interface EventKey {
 /** The last failure of a broker. */
 export interface Failure {
   readonly atMs: number;
-  /** The number of the broker's failures that followed each other within `RECENT_MS`. `firstAtMs` is the time of the first one. */
+  /**
+   * How many times in a row the broker has failed, with less than a day (`RECENT_MS`) between one failure and the next. `firstAtMs` is the
+   * time of the first failure in that series.
+   */
   readonly count: number;
   readonly firstAtMs: number;
   /**
-   * The broker epoch that this failure record describes. A controller of an earlier release may register the broker again without updating
-   * the record, and the two epochs then differ.
+   * The epoch of the broker's registration when this failure record was last updated. If the broker's current epoch differs, the record is
+   * outdated: a controller of an earlier release has registered the broker again without updating it.
    */
   readonly brokerEpoch: number;
   readonly rack?: string | undefined;
@@ -134,8 +137,9 @@ export function listFailures(source: ResourceSource): (readonly [nodeId: number,
 }
 
 /**
- * Corrects the stored record of a broker's failure if a controller of an earlier release has registered the broker again without updating
- * that record. If the broker is running, the status becomes "back". If not, the failure's outcome is unknown, and the result is undefined.
+ * Returns the record of a broker's last failure, corrected if it is outdated. A controller of an earlier release does not update the record
+ * when the broker registers again. In that case a running broker gets the status "back". For a broker that is not running, the result is
+ * undefined, because it is unknown how the failure ended.
  */
 export function checkFailure(failure: Failure | undefined, broker: BrokerView | undefined): Failure | undefined {
   if (failure === undefined || failure.status === "back" || broker === undefined || broker.brokerEpoch === failure.brokerEpoch)

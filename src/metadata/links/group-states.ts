@@ -15,13 +15,16 @@ export function isFollowed(state: GroupTopicState | undefined): boolean {
 
 export function getGroupState(source: ConfigSource, entry: LinkedGroup | undefined, topicId: string): GroupTopicState | undefined {
   if (entry?.topics !== undefined) return entry.topics[topicId];
-  // Release 0.1.3 stores one state of a consumer group for all topics of the cluster link. If that state is "moved", only the group's
-  // offsets show in which topics it has moved to this cluster.
+  // Release 0.1.3 stores one state per mirrored consumer group, not one per topic. The state "moved" says that the group now consumes from
+  // this cluster, but not which topics. So no state is returned for it, and only the group's committed offsets can tell.
   if (entry?.state !== "copying" || LINKED_TOPICS.get(source, topicId)?.link !== entry.link) return undefined;
   return entry.mayRewind ? "resynced" : "copying";
 }
 
-/** Returns a linked group's state in each topic, by topic id. Topics that are deleted or no longer linked are left out. */
+/**
+ * Returns, by topic id, whether a cluster link still copies a consumer group's offsets from the source cluster, or the group now consumes
+ * from this one. Topics that are deleted or no longer mirrored are left out.
+ */
 export function listGroupStates(source: ResourceSource, entry: LinkedGroup | undefined): Map<string, GroupTopicState> {
   if (entry === undefined) return new Map();
   const topicIds = entry.topics === undefined ? [...listLinkedTopics(source, entry.link).keys()] : Object.keys(entry.topics);
@@ -34,8 +37,9 @@ export function listGroupStates(source: ResourceSource, entry: LinkedGroup | und
 }
 
 /**
- * Returns the stored state of a consumer group that a cluster link copies, with `states` as its state in each topic. The group as a whole
- * is "moved" if it has moved to this cluster in any topic. If `states` is empty, the state of the whole group stays as it was.
+ * Builds the metadata entry of a consumer group whose offsets a cluster link copies, from the group's state in each topic (`states`). The
+ * entry also has an overall state. That is "moved" if the group now consumes any topic from this cluster, and "copying" otherwise. If
+ * `states` is empty, the overall state is unchanged.
  */
 export function withGroupStates({ link, state, revision }: LinkedGroup, states: ReadonlyMap<string, GroupTopicState>): LinkedGroup {
   const all = new Set(states.values());

@@ -45,20 +45,22 @@ export class Floor {
   }
 
   /**
-   * The sequence number of the newest `meta/floor/` object that this broker knows, or 0. These objects say which log entries are obsolete.
+   * The objects in `meta/floor/` are numbered 1, 2, 3 and so on, and each states below which entry the metadata log is obsolete. This is
+   * the number of the newest one that this broker knows, or 0 if it knows none.
    */
   get step(): number {
     return this.#step;
   }
 
-  /** The number of the first valid metadata log entry, as this broker last read it. */
+  /** The number of the first metadata log entry that is not obsolete. The value is cached, so the bucket may already state a higher one. */
   get value(): number {
     return this.#value;
   }
 
   /**
-   * Adopts the number of the first valid log entry (`value`) that a snapshot has recorded. `step` is the number of the `meta/floor/` object
-   * that stated it, so only later objects need to be read. Nothing changes if that object or a later one is already known.
+   * Sets, from a metadata snapshot, the number of the first log entry that is not obsolete (`value`). The bucket records each increase of
+   * that number in a new, numbered object in `meta/floor/`. `step` is the last such object that the snapshot knew, so only later ones need
+   * to be read. The call does nothing if this broker already knows that object.
    */
   startFrom(step: number, value: number): void {
     if (step <= this.#step) return;
@@ -77,7 +79,7 @@ export class Floor {
       const key = floorKey(step);
       const bytes = await this.#store.get(key, undefined, options);
       if (bytes === undefined) return this.#value;
-      // A concurrent call has already read this `meta/floor/` object.
+      // While this GET was in flight, a concurrent call read and applied the same object. Continue with the next unread one.
       if (step <= this.#step) continue;
       try {
         this.startFrom(step, this.#decode(bytes, key, step));
@@ -94,8 +96,8 @@ export class Floor {
       const writer = beginChecked(MAGIC, VERSION);
       writer.i64(step);
       writer.i64(value);
-      // It does not matter whether this PUT or another broker's creates the object. The loop reads the object, and writes the next one if
-      // the stored limit is still too low.
+      // The result of this conditional PUT is ignored, because another broker may create the same key first. The loop reads back whichever
+      // object won. If that declares too few log entries obsolete, the loop writes the next object.
       await this.#store.createOnce(floorKey(step), sealChecked(writer, this.#crc32c), options);
     }
   }

@@ -76,7 +76,8 @@ export class SlotWriter {
     const created = await this.#create(key, bytes, signal);
     for (let failures = 0, isOurs = created; !isOurs; ) {
       const found = await this.#insist(key, signal, () => store.get(key, undefined, options));
-      // The entry existed a moment ago and is now deleted. An entry is deleted only after it was declared obsolete, so this write is lost.
+      // The conditional PUT found the log entry's key taken, but the object is now gone. Only obsolete entries are deleted, so the log has
+      // moved past this entry number. The write is reported as having lost the race for that number.
       if (found === undefined) return "lost";
       try {
         if (decodeLogBatch(found, key, this.#deps.crc32c).nonce !== nonce) return "lost";

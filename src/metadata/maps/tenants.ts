@@ -13,7 +13,7 @@ export interface TenantLimits {
   readonly partitions?: number | undefined;
   readonly produceBytesPerSecond?: number | undefined;
   readonly fetchBytesPerSecond?: number | undefined;
-  /** This limit has the meaning of Kafka's quota `request_percentage`. */
+  /** The share of a broker's request handling time that the tenant may use, in percent, like Kafka's quota `request_percentage`. */
   readonly requestPercentage?: number | undefined;
   /** The maximum number of connections that the tenant may have to each broker. */
   readonly connections?: number | undefined;
@@ -28,10 +28,7 @@ export interface Tenant {
   readonly isClosed: boolean;
   /** If true, the tenant was allowed to take over existing topics and groups with its prefix when it was created. */
   readonly adopts?: boolean;
-  /**
-   * Patterns for the names of the identity provider's user groups that belong to the tenant. The next field has such patterns for OAuth
-   * clients.
-   */
+  /** Name patterns for user groups of the single sign-on provider. A group whose name matches belongs to this tenant. */
   readonly groups?: readonly string[];
   readonly clients?: readonly string[];
   /** If true, the tenant was deleted, and the entry only reserves its name. A deleted tenant is also closed. */

@@ -10,8 +10,8 @@ import type { RangeEntry } from "../range-run.ts";
 import { hashMembers } from "./page-members.ts";
 
 /**
- * The lookups that decide whether old objects may move from memory to a list in the bucket (a metadata page). Both a metadata image and the
- * draft of the next image provide them.
+ * The metadata lookups that are needed to decide whether a partition's index entries may move from memory to an object in the bucket (a
+ * metadata page). Both the committed metadata and the controller's draft of a change implement them.
  */
 export interface PageSource extends ConfigSource {
   getObject(key: string): ObjectState | undefined;
@@ -26,8 +26,11 @@ export interface PageSource extends ConfigSource {
 export type RunVerdict = { readonly users: readonly TopicState[] } | { readonly refusal: string };
 
 /**
- * Checks whether consecutive ranges of a partition may move to a metadata page. Nothing else may refer to their objects, except clones with
- * the same ranges (rule P2). No undo of log compaction may need their offsets (P4). The orphan search must skip their objects (P5).
+ * Checks whether the index entries of consecutive offset ranges may move from memory to an index object in the bucket (a metadata page).
+ * `README.md` explains the three conditions:
+ * - P2: Only this partition, and clones of it with the same ranges, refer to the objects that hold the ranges.
+ * - P4: No log compaction of these offsets can still be undone.
+ * - P5: The cleanup of uncommitted uploads no longer checks these objects. It would delete one that it does not find in memory.
  */
 export function judgeRun(source: PageSource, stream: StreamId, run: readonly RangeEntry[]): RunVerdict {
   const states = run.map(({ object }) => source.getObject(object.key)!);
@@ -41,8 +44,8 @@ export function judgeRun(source: PageSource, stream: StreamId, run: readonly Ran
 }
 
 /**
- * Returns an error message if one of these objects must stay in the in-memory metadata, because the cleanup of uncommitted uploads would
- * otherwise take it for uncommitted and delete it (rule P5 in `README.md`).
+ * Returns an error message if the cleanup of uncommitted uploads may still check one of these objects. Such an object must stay listed in
+ * the in-memory metadata, because the cleanup deletes the objects that it does not find there (rule P5 in `README.md`).
  */
 export function findUnsettled(source: ConfigSource, states: readonly ObjectState[]): string | undefined {
   const found = states.find(({ object }) => !isSettled(source, object.key));
@@ -50,8 +53,9 @@ export function findUnsettled(source: ConfigSource, states: readonly ObjectState
 }
 
 /**
- * Lists the topics that use a list of old objects in the bucket (a metadata page), including copies that are kept for undeletion.
- * `baseOffset` is the first offset that the page covers.
+ * Lists the topics that refer to `page`, an index object in the bucket that says which data objects hold a part of a partition. Clones of a
+ * topic share such pages, and so do the hidden copies from which deleted topics can be restored. `baseOffset` is the first offset that the
+ * page covers.
  */
 export function findPageUsers(source: PageSource, stream: StreamId, page: ObjectState, baseOffset: number): readonly TopicState[] {
   const namesPage = ({ partitions }: TopicState): boolean =>
@@ -59,7 +63,9 @@ export function findPageUsers(source: PageSource, stream: StreamId, page: Object
   return listCandidates(source, stream, page).filter(namesPage);
 }
 
-/** Lists the topics that may refer to an object. Most objects have one reference, and then no other topic needs to be checked. */
+/**
+ * Lists the topics that may refer to an object. With a reference count of 1, that is only the given topic. With more, it is every topic.
+ */
 function listCandidates(source: PageSource, { topicId }: StreamId, { references }: ObjectState): readonly TopicState[] {
   if (references > 1) return [...source.topicsAndHidden()];
   const topic = source.getTopicOrHidden(topicId);

@@ -11,9 +11,12 @@ import { OwnResourceType } from "../own-resources.ts";
 import type { RemoteWal } from "./takeover-state.ts";
 
 export interface SweepNote {
-  /** The objects of the WAL's replicas with a lower number than this have been deleted. */
+  /** A WAL's successive remote replicas are numbered 1, 2, 3 and so on. Those below this number have been deleted from the bucket. */
   readonly belowSide: number;
-  /** Obsolete WAL replicas are deleted in two passes. This is the wall time of the first, or undefined once the second has run too. */
+  /**
+   * The objects of an obsolete WAL replica are deleted twice, because a late PUT can create one again. This is the wall-clock time of the
+   * first deletion. It is undefined once the second deletion is done.
+   */
   readonly firstAtMs: number | undefined;
 }
 

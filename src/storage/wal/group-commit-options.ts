@@ -25,8 +25,8 @@ export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
 }
 
 /**
- * Returns the most bytes that the WAL may be writing beyond its durable LSN: one ordinary commit for each concurrent write, one more, and
- * one large commit of `largest` blocks. Recovery searches that far beyond a broken commit.
+ * Returns the most bytes of WAL writes that can be unconfirmed at once. That is `writeDepth + 1` writes of the ordinary maximum size, plus
+ * one oversized write of `largest` blocks. Writes finish in any order, so crash recovery looks this far past a broken one for intact ones.
  */
 export function inFlightBytesOf(
   { writeDepth, maxCommitBlocks }: Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks">,

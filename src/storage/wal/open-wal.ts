@@ -31,7 +31,10 @@ import {
 
 const DEFAULT_WRITE_DEPTH = 4;
 const DEFAULT_FAIL_AFTER_MS = 30_000;
-/** A large batch may take at most a third of the memory ring. It then fits wherever the last commit ended, and leaves space for others. */
+/**
+ * One record batch may fill at most a third of the WAL's ring buffer in memory. It then fits in one piece wherever the previous write
+ * ended, and leaves room for other batches.
+ */
 const MAX_COMMIT_RING_FRACTION = 3;
 /** The most bytes that may be in flight to the WAL's remote replica, in addition to one large batch. */
 const REMOTE_IN_FLIGHT_BYTES = 64 * 1024 * 1024;
@@ -186,8 +189,9 @@ type CommitLimits = Pick<GroupCommitOptions, "writeDepth" | "maxCommitBlocks" | 
 type ScanLimits = Pick<WalHeader, "maxInFlightBytes" | "maxCommitBlocks">;
 
 /**
- * Returns the largest commit size and the most bytes in flight, for the header of a WAL without a remote replica. Recovery relies on these
- * limits. They never shrink, because older commits may still be on the device. The WAL raises them when its first large batch arrives.
+ * Returns two limits for the header of a WAL without a remote replica: the largest size of one write (commit), and the most bytes in
+ * flight. Crash recovery relies on them when it scans the device. They never shrink, because writes made under the old limits may still be
+ * there. They do not yet allow for an oversized record batch. The WAL raises them when the first one arrives.
  */
 function raiseLimits(header: WalHeader, limits: CommitLimits): ScanLimits {
   return {
@@ -197,8 +201,8 @@ function raiseLimits(header: WalHeader, limits: CommitLimits): ScanLimits {
 }
 
 /**
- * Returns the size limits for the header of a WAL with a remote replica. They allow the largest commit from the start, because the
- * replica's header is written only once.
+ * Returns two limits for the header of a WAL with a remote replica: the largest size of one write (commit), and the most bytes in flight.
+ * The replica's header is written only once, so the limits cannot be raised later and must allow the largest possible write.
  */
 function fixLimits(ring: MemoryRing, { largestCommitBlocks }: CommitLimits): ScanLimits {
   const inFlightBlocks = Math.min(REMOTE_IN_FLIGHT_BYTES / WAL_BLOCK_BYTES, Math.floor(ring.capacityBlocks / MAX_COMMIT_RING_FRACTION));

@@ -37,8 +37,8 @@ export interface SideKey {
   readonly walId: string;
   readonly sideNumber: number;
   /**
-   * The LSN at which the object's commits begin. It is undefined for the replica's header, and for the parts of a replica that a broker has
-   * uploaded.
+   * The log sequence number (LSN) at which the WAL data in this object begins. It is undefined for the header object of a WAL replica. It
+   * is also undefined for the `copy.*` objects, which hold a replica that another broker kept and later uploaded.
    */
   readonly lsn: number | undefined;
   readonly isOfCopy?: true;

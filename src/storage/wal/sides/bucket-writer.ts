@@ -40,7 +40,10 @@ export interface BucketWriterOptions {
 export interface NewObject {
   readonly key: string;
   readonly bytes: Uint8Array;
-  /** If true, an error that is not retriable, such as denied access, rejects the creation. By default every error is retried. */
+  /**
+   * If true, the object's upload fails at the first error that is not retriable, such as denied access. By default, its PUT is retried
+   * after every error.
+   */
   readonly givesUp?: boolean | undefined;
   /** Is called when the PUT has its final outcome and no request reads `bytes` any more, so that the buffer can be reused. */
   readonly onUnused?: (() => void) | undefined;
@@ -97,7 +100,7 @@ export class BucketWriter {
   #usualMs = 0;
   #closedBy: Trouble | undefined;
 
-  /** The first argument is the name of the WAL replica in log and error messages. */
+  /** `side` is the name by which log lines and error messages refer to the WAL replica that this writer uploads. */
   constructor(side: string, options: BucketWriterOptions) {
     this.#options = options;
     this.#side = side;
@@ -118,8 +121,8 @@ export class BucketWriter {
   }
 
   /**
-   * Creates the object, and resolves once the key holds these bytes. Rejects with SIDE_SEALED if the key holds other bytes, which means
-   * that a failover has fenced this broker. Also rejects if the writer is closed.
+   * Writes an object of the WAL's replica to the bucket, and resolves once it is stored. Rejects with the error code SIDE_SEALED if the key
+   * already holds other bytes, which means that a failover has fenced this broker. Also rejects after this writer was closed.
    */
   create(object: NewObject): Promise<CreatedObject> {
     if (this.#closedBy !== undefined) return Promise.reject(this.#closedBy);
@@ -250,7 +253,10 @@ export class BucketWriter {
     creation.retryTimer = clock.schedule(drawPauseMs(BACKOFF, creation.failureCount, random), () => this.#send(creation, "retry"));
   }
 
-  /** Resolves or rejects the creation of an object, and cancels its other requests. Later calls for the same object do nothing. */
+  /**
+   * Ends an object's upload by resolving or rejecting its promise. Any duplicate PUTs and retries for the object are cancelled. Later calls
+   * for the same object do nothing.
+   */
   #settle(creation: Creation, failure: Trouble | undefined): void {
     if (!this.#unsettled.delete(creation)) return;
     creation.hedgeTimer?.cancel();

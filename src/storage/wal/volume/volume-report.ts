@@ -59,7 +59,10 @@ export class VolumeReport {
   readonly writes: DirectionMeters;
   readonly stalledSeconds: Counter;
   readonly #options: VolumeReportOptions;
-  /** This timer runs while the volume counts as limiting the broker. When it fires, it logs that the volume is sufficient again. */
+  /**
+   * This timer is set while the IOPS or throughput limit of the WAL's volume slows the broker down. When it fires, the broker logs that the
+   * volume is fast enough again.
+   */
   #relief: TimerHandle | undefined;
   #lastSignMs = Number.NEGATIVE_INFINITY;
 
