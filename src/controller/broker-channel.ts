@@ -17,8 +17,8 @@ import { takenTrouble } from "./node-id.ts";
 import { changedTrouble, oldReleaseTrouble, unretiredTrouble } from "./registration.ts";
 
 /**
- * Sends a request to whichever broker is the controller, and resolves when the result is certain. The response "stale" is meant only for a
- * late duplicate of a request, which nobody waits for.
+ * Sends a request to whichever broker is the controller, and resolves once it is certain whether the request was applied. The controller
+ * answers "stale" to a delayed duplicate of an old request, so a caller that still waits should never get that answer.
  */
 export type ControllerClient = (request: Request) => Promise<Answer>;
 
@@ -38,8 +38,8 @@ const MAX_CHANGES_PER_REQUEST = 2_000;
 /** The most changes that may be queued. Beyond that, `submit` rejects with a retryable error. */
 const MAX_QUEUED_CHANGES = 100_000;
 /**
- * A change that does nothing. It replaces a withdrawn change in a request that was already sent. The retry then has as many changes as the
- * original, so the response to either one fits.
+ * A metadata change that does nothing. If a caller cancels a change that was already sent to the controller, this one takes its place in
+ * retries of the request. Results are matched to changes by position, so a retry must have as many changes as the original request.
  */
 const NO_CHANGE: Change = { kind: "remove-objects", objectKeys: [] };
 
@@ -51,7 +51,10 @@ export class BrokerChannel {
   readonly #reach: ReachSlot;
   readonly #registration: BrokerRegistration;
   #queue: QueuedChange[] = [];
-  /** The request in flight. Each retry reads `changes` again, so it leaves out the changes that were withdrawn meanwhile. */
+  /**
+   * The request that was sent to the controller and is not answered yet. If a caller cancels one of its metadata changes, that change is
+   * overwritten with a no-op in `changes`. Retries send this same array, so they omit the cancelled change.
+   */
   #inFlight: { readonly sent: readonly QueuedChange[]; readonly changes: Change[] } | undefined;
   #isSending = false;
   #brokerEpoch: number | undefined;
@@ -89,7 +92,10 @@ export class BrokerChannel {
     return undefined;
   }
 
-  /** Records in the metadata log that this broker has stopped. Call it after the last change. Other node ids may then use the cluster. */
+  /**
+   * Writes to the metadata log that this broker has stopped. Call it after the broker's last metadata change. If the cluster allows only
+   * one broker at a time, a broker with another node id may start afterwards.
+   */
   async signOff(isWalEmpty: boolean): Promise<void> {
     await this.#client({ kind: "sign-off", nodeId: this.#registration.nodeId, brokerEpoch: this.brokerEpoch, isWalEmpty });
   }

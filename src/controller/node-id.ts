@@ -17,11 +17,15 @@ import { listWholeFolder, type ObjectStore } from "../objectstore/object-store.t
 
 type NodeIdSource = Pick<ClusterImage, "formatLevel" | "wals">;
 
-/** Automatic node ids stop rising here. Node ids are int32, and the margin leaves room for ids that were reserved and never registered. */
+/**
+ * A new broker's automatic node id is normally above every earlier id. Once the ids reach this value, the lowest free id is chosen instead.
+ * The gap up to the int32 maximum leaves room for ids that starting brokers reserved but never registered.
+ */
 const LAST_RISING_ID = 2 ** 31 - 2 ** 20;
 /**
- * A start that fails before it registers leaves its node id reserved. A new broker tries the ids one by one. After it has found this many
- * reserved, it uses one LIST request to skip the reserved ids that follow.
+ * A new broker reserves a node id by creating an object for it in the bucket, and tries the ids one by one. Brokers that crashed before
+ * they registered leave such objects behind. After every this many ids that were taken, one LIST request is used to skip the following
+ * taken ids.
  */
 const CLAIMS_BEFORE_LISTING = 16;
 
@@ -37,8 +41,8 @@ export async function claimNodeId(clusterStore: ObjectStore, log: MetadataLog, w
     if (log.image.getBroker(nodeId) !== undefined) continue;
     if (await claim(clusterStore, nodeKey(nodeId), walId)) {
       if (highest === undefined) return nodeId;
-      // The object that reserves a node id is deleted when its broker is removed. So the id may have been used before although it could be
-      // reserved, and the newest metadata must confirm that it is new.
+      // This broker has just reserved the node id by creating an object in the bucket. That does not prove that the id was never used,
+      // because the object is deleted when a broker is removed. So the newest metadata is read to confirm it.
       await log.readToEnd();
       if (log.image.getBroker(nodeId) === undefined && !wasNodeIdUsed(log.image, log.image.removedNodeId, nodeId)) return nodeId;
     } else if (highest !== undefined && ++lost % CLAIMS_BEFORE_LISTING === 0) {
@@ -67,8 +71,8 @@ export async function* listDeadClaims(clusterStore: ObjectStore, image: ClusterI
 }
 
 /**
- * Returns the highest node id ever registered. It looks at the WALs, because every registration has one. Returns undefined if this cluster
- * reuses the lowest free id.
+ * Returns the highest node id that was ever registered. It is found from the WALs in the metadata, since every registered broker has one,
+ * and from `removedNodeId`, the highest id of a removed broker. Returns undefined if this cluster gives new brokers the lowest free id.
  */
 function findHighestNodeId(image: NodeIdSource, removedNodeId: number): number | undefined {
   if (!allows(image, "sides")) return undefined;
@@ -77,12 +81,15 @@ function findHighestNodeId(image: NodeIdSource, removedNodeId: number): number |
 }
 
 async function claim(store: ObjectStore, key: string, walId: string): Promise<boolean> {
-  // The object that reserves the node id may exist already. If it contains this WAL's id, this broker has created it earlier and has the
-  // id.
+  // A node id is reserved by creating an object that contains the id of the broker's WAL. If the object already exists with this broker's
+  // WAL id, an earlier attempt of this broker created it, and the reservation counts as successful.
   return new TextDecoder().decode(await createOrRead(store, key, new TextEncoder().encode(walId))) === walId;
 }
 
-/** The error for a broker whose automatic node id was registered first by another broker, which had that id from its operator. */
+/**
+ * The error for a broker that chose a free node id automatically, but lost it before it could register. Another broker, which was
+ * configured with that same `node.id`, registered first.
+ */
 export function takenTrouble(nodeId: number): Trouble {
   return new Trouble({
     code: "node-id-taken",

@@ -23,7 +23,10 @@ export interface RecordEditor {
 
 type Dependents = Pick<ClusterImage, "getWal" | "getBroker" | "hasPartitionsOf" | "wals">;
 
-/** Records that a WAL's obsolete objects were deleted. An outdated report is ignored. It can occur if two brokers do the same deletion. */
+/**
+ * Handles a broker's report that it has deleted a WAL's obsolete objects from the bucket, by noting that in the metadata log. Two brokers
+ * may do the same deletion, so a report that adds nothing new is ignored.
+ */
 export function noteSweep(editor: RecordEditor, walId: string, note: SweepNote): ChangeOutcome {
   const remoteWal = editor.draft.takeovers.remoteWals.get(walId);
   if (remoteWal === undefined || note.belowSide > getDeadSideLimit(remoteWal)) return { kind: "done" };
@@ -34,16 +37,17 @@ export function noteSweep(editor: RecordEditor, walId: string, note: SweepNote):
 }
 
 /**
- * Whether the metadata log has recorded that the objects of a fully uploaded WAL were deleted twice. The second deletion removes what a
- * late PUT has created.
+ * Once all records of a WAL are uploaded, the WAL's own objects in the bucket are deleted in two rounds. The second round catches objects
+ * from PUTs that finished after the first. Returns whether the metadata log says that both rounds are done.
  */
 export function isSweptTwice({ belowSide, firstAtMs }: SweepNote): boolean {
   return belowSide === ALL_SIDES && firstAtMs === undefined;
 }
 
 /**
- * Whether a fully uploaded WAL must stay in the metadata. It must while partitions use it. It must also while its broker, which would be
- * removed with it, is running, has partitions, or stores the replica of another WAL.
+ * Returns whether a WAL whose records are all uploaded must still stay in the metadata. It must stay while partitions are assigned to it.
+ * Removing a WAL also removes the broker that is registered with it. So it must also stay while that broker is running, has partitions, or
+ * stores a replica of another broker's WAL.
  */
 export function isStillNeeded(image: Dependents, remoteWals: Iterable<RemoteWal>, walId: string): boolean {
   if (image.hasPartitionsOf(walId)) return true;

@@ -55,8 +55,9 @@ export class ImageCommittedRanges implements CommittedRangesPort {
   }
 
   /**
-   * Returns whether the object is used more often than by one offset range and one checkpoint of producer state. An old object that has
-   * left the in-memory metadata holds a single range, so the result for it is false.
+   * Returns whether the metadata has more than two references to this object in the bucket. One partition accounts for up to two: one for
+   * its records, and one for its saved producer state. The result is false for an object that the in-memory metadata no longer lists. Such
+   * an object holds only one offset range of one partition.
    */
   isShared(objectKey: string): boolean {
     return (this.#log.image.getObject(objectKey)?.references ?? 0) > 2;

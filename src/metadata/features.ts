@@ -32,8 +32,8 @@ export interface FeatureSource extends FormatSource {
 }
 
 /**
- * Returns whether the feature's level counts only from cluster format 9 on. Earlier releases stored levels for share groups and streams
- * groups without implementing those groups.
+ * Returns true for `share.version` and `streams.version`. Their stored levels are treated as 0 until the cluster's format version is at
+ * least 9. Older releases of Weir stored these levels without implementing share groups or streams groups.
  */
 export function needsQueuesFormat(feature: string): boolean {
   return feature === SHARE_VERSION || feature === STREAMS_VERSION;

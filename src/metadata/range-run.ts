@@ -10,22 +10,25 @@ import { findFirstIndex } from "../base/collections/lists.ts";
 
 /** Describes an object in the bucket that holds records, as the metadata image knows it. */
 export interface SegmentObject {
-  /** A number that identifies the object within the image. Snapshots and hashes use it instead of the longer key. */
+  /**
+   * A number that identifies this object of the bucket within the cluster's metadata. Metadata snapshots and checksums use it because it is
+   * shorter than the object's key.
+   */
   readonly number: number;
   readonly key: string;
   readonly sizeBytes: number;
   readonly nodeId: number;
   readonly walId: string;
   /**
-   * The summary of the objects that this object lists. It is set only if the object is a list of other objects (a metadata page). Snapshots
-   * store the field separately.
+   * Set only if this object in the bucket is a metadata page, which holds a list of other objects instead of records. It summarizes the
+   * listed objects, for example their count and total size. Metadata snapshots store it apart from the object's other fields.
    */
   readonly page?: PageNote | undefined;
 }
 
 /**
- * The summary that the image keeps of a metadata page, which is an object that lists other objects (`pages/README.md`). A page may list
- * further pages, and the totals include their contents.
+ * A metadata page is an object in the bucket that holds a list of other objects (`pages/README.md`). This is the summary of a page that
+ * brokers keep in memory. A page may list further pages, and the counts and sizes here include what those list.
  */
 export interface PageNote {
   /**
@@ -37,7 +40,7 @@ export interface PageNote {
   readonly hash: string;
   readonly objectCount: number;
   readonly storedBytes: number;
-  /** If true, at least one of the listed objects has blocks that were uploaded without compression. */
+  /** If true, at least one of the objects that this metadata page lists holds records that Weir uploaded without compressing them. */
   readonly hasYielded: boolean;
 }
 
@@ -147,8 +150,8 @@ export class RangeRun {
     const last = this.#to - 1;
     if (this.count > 0 && this.#columns.endAt(last) > entry.baseOffset)
       throw new AssertionFailure(`range at ${entry.baseOffset} overlaps the one before`);
-    // Versions of this list share their arrays. The arrays are copied first if this is the global empty list, or if another version has
-    // already appended to them.
+    // Appending returns a new list of offset ranges, which normally shares its backing arrays with the old list. The arrays are copied
+    // instead if another list has already appended to them, or if they belong to the constant `RangeRun.EMPTY`.
     const isShared = this.#columns.length !== this.#to || this === RangeRun.EMPTY;
     const run: RangeRun = isShared ? this.#copy() : this;
     run.#columns.push(entry);

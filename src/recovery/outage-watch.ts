@@ -13,11 +13,14 @@ import { probeConditionalWrites } from "../objectstore/probe-store.ts";
 
 export const STORE_STALLED = "store-stalled";
 
-/** The interval between the test writes by which a failover detects an outage of the object store. Most failovers end before the first. */
+/**
+ * During a failover, a small test object is written at this interval to detect an outage of the object store. Most failovers take less than
+ * one interval, and so write none.
+ */
 const PROBE_EVERY_MS = 2_000;
 /**
- * A failover unlocks the failed broker's WAL after this long without a successful write to the object store. If that broker restarts, it
- * waits `drain.timeout.ms` for the lock, so this time is well below that setting's default.
+ * A failover holds a lock on the failed broker's WAL. It releases the lock after this long without a successful write to the object store.
+ * If the failed broker restarts, it waits at most `drain.timeout.ms` for the lock. So this time is well below that setting's default.
  */
 const OUTAGE_MS = 15_000;
 

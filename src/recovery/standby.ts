@@ -58,7 +58,7 @@ export class Standby {
   }
 
   async #open(nodeId: number): Promise<OpenedCluster> {
-    // An earlier attempt that failed may have left its object store open, so that one is closed first.
+    // An earlier attempt to open the cluster's metadata may have failed and left an object store client open. This closes that client.
     await this.#undo.run();
     return (await findCluster(this.#world, this.#undo))(nodeId);
   }

@@ -17,7 +17,10 @@ export interface StandbyManagerOptions {
   readonly fencer: Pick<Fencer, "canReach">;
   readonly evacuators: Pick<Evacuators, "standBy" | "isStandbyFailing">;
   readonly nodeId: number;
-  /** Whether this broker may keep a permanent standby process, from `takeover.standby.enable`. */
+  /**
+   * Whether this broker may keep an idle child process running, ready to recover the WAL of another broker that fails. The value comes from
+   * `takeover.standby.enable`.
+   */
   readonly hasStandby: boolean;
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly logger: Logger;
@@ -25,7 +28,10 @@ export interface StandbyManagerOptions {
 }
 
 const STANDBY_BROKERS = 2;
-/** A new standby process starts this long after the broker's start or a failover, because clients need the CPU more at those times. */
+/**
+ * The standby is an idle child process that is kept ready to run a failover. It is started only this long after the broker's start or after
+ * a failover, because serving clients needs the CPU more at those times.
+ */
 const STANDBY_AFTER_MS = 2_000;
 const FAILING = "the standby process for takeovers keeps failing, so a takeover by this broker may be slower or fail";
 

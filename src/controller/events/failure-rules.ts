@@ -5,7 +5,7 @@ import { checkFailure, FAILURES, type Failure, listFailures } from "../../metada
 import type { BrokerRegistration } from "../changes.ts";
 import type { EventWriter } from "./event-writer.ts";
 
-/** The state of a broker before the controller applied a request. */
+/** What the metadata said about a broker just before the controller applied a request that concerns it, such as its registration. */
 export interface Before {
   readonly broker: BrokerState | undefined;
   readonly partitions: number;
@@ -73,7 +73,10 @@ function countFailure(writer: EventWriter, nodeId: number, atMs: number): Pick<F
   return { atMs, count: isRepeated ? last.count + 1 : 1, firstAtMs: isRepeated ? last.firstAtMs : atMs };
 }
 
-/** Counts a new broker as the replacement of one that was lost recently, preferably in the same zone. Returns the lost one's node id. */
+/**
+ * Marks a broker that failed recently and has not returned as replaced by the new broker `nodeId`. A failed broker from the new broker's
+ * zone is preferred. Returns the failed broker's node id, or undefined if there is none.
+ */
 function replaceLost(writer: EventWriter, nodeId: number, rack: string | undefined): number | undefined {
   const { editor } = writer;
   const lost = listFailures(editor.draft).filter(
@@ -84,7 +87,7 @@ function replaceLost(writer: EventWriter, nodeId: number, rack: string | undefin
   return chosen?.[0];
 }
 
-/** Writes the record of a broker's failure, together with the broker's current epoch. */
+/** Saves the details of a broker's latest failure in the metadata. The broker epoch of its current registration is saved with them. */
 function store({ editor }: EventWriter, nodeId: number, failure: Omit<Failure, "brokerEpoch">): void {
   editor.add(FAILURES.record(nodeId, { ...failure, brokerEpoch: editor.draft.getBroker(nodeId)!.brokerEpoch }));
 }

@@ -17,11 +17,17 @@ export interface HiddenExpiryDependencies extends Pick<SweepDependencies, "log" 
   readonly isActiveController: () => boolean;
   /** The pause between two checks for expired deleted topics. */
   readonly graceMs: number;
-  /** How long deleted topics are kept. It is undefined if this process does not know the cluster's setting, and nothing is removed then. */
+  /**
+   * How long a deleted topic is kept so that its deletion can be undone. It is undefined if this process does not know the cluster's
+   * setting. This process then leaves all deleted topics in place.
+   */
   readonly undeleteMs: number | undefined;
 }
 
-/** The limits on deleted topics that are kept. Every broker has their metadata in memory, and test suites delete thousands of topics. */
+/**
+ * Deleted topics are kept for a while, so that a deletion can be undone. These limits cap how many are kept, because every broker holds
+ * their metadata in memory, and test suites delete thousands of topics.
+ */
 export const MAX_HIDDEN_TOPICS = 10_000;
 export const MAX_HIDDEN_PARTITIONS = 200_000;
 const REMOVALS_PER_CHANGE = 100;
@@ -49,7 +55,10 @@ export function listSurplus(topics: readonly HiddenTopic[], withTable: ReadonlyS
 export class HiddenExpiry {
   readonly #deps: HiddenExpiryDependencies;
   readonly #tasks: PeriodicTasks;
-  /** Maps the id of each deleted topic that is kept to the monotonic time at which this process first saw it. */
+  /**
+   * Deleted topics are kept for a while, so that a deletion can be undone. This maps the id of each such topic to the monotonic time at
+   * which this process first saw it as deleted.
+   */
   #firstSeenMs = new Map<string, number>();
 
   constructor(dependencies: HiddenExpiryDependencies) {
@@ -97,7 +106,10 @@ export class HiddenExpiry {
     }
   }
 
-  /** Finally removes these deleted topics. Returns true if the list was not empty and all of them were removed. */
+  /**
+   * Permanently removes deleted topics that were kept so that their deletion could be undone. Returns true if the list was not empty and
+   * all of its topics were removed.
+   */
   async #remove(topics: readonly HiddenTopic[]): Promise<boolean> {
     const { channel, isActiveController } = this.#deps;
     const topicIds = topics.map(({ topicId }) => topicId);
@@ -107,7 +119,8 @@ export class HiddenExpiry {
       }
       return topics.length > 0 && topicIds.length === 0;
     } catch (error) {
-      // The queue to the controller is full or closed. The next pass finds the same topics again, here or on another broker.
+      // The request to remove deleted topics for good has failed, because the queue to the controller is full or closed. The next periodic
+      // check, on this broker or another, finds the same topics and tries again.
       if (!(error instanceof Trouble)) throw error;
       return false;
     }

@@ -24,8 +24,8 @@ export interface SweepDependencies {
 
 export const DEFAULT_SWEEP_INTERVAL_MS = 3_600_000;
 /**
- * The delay before the objects that a stopped broker has left are first deleted. It is short because the deleting broker may live for only
- * a minute, but it is long enough for a failover to finish.
+ * How long the cleanup waits before it first deletes a stopped broker's leftover objects from the bucket. The wait is long enough for a
+ * failover to finish. It is no longer, because the broker that does the cleanup may itself run for only a minute.
  */
 const FIRST_SWEEP_AFTER_MS = 5_000;
 

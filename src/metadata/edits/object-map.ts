@@ -60,7 +60,10 @@ export class ObjectMapEdit {
     this.#map.delete(key);
   }
 
-  /** Returns the next version of the map. The edit must not be used afterwards. */
+  /**
+   * Returns a new map of the bucket's objects that includes the `set` and `delete` calls made on this editor. The editor must not be used
+   * afterwards.
+   */
   done(): ObjectMap {
     return new ObjectMap(this.#map.done());
   }

@@ -6,11 +6,14 @@ export type LinkSettings = Pick<Link, "from" | "topics" | "excludes" | "forwards
 
 export interface LinkedTopicEdit {
   readonly topicId: string;
-  /** The revision of the topic's link state that the sender has read. The edit is rejected if the topic has another revision by now. */
+  /**
+   * Each topic that a cluster link copies has a revision number, which rises when its state changes, as from "copying" to "promoted". This
+   * is the revision that the requester last read. The controller rejects the edit if the revision has changed since.
+   */
   readonly revision: number;
   /**
-   * The fields of the linked topic to change. A change of `state` also increases the topic's revision, and replaces or clears the reason
-   * why copying has stopped (`stop`).
+   * The fields to change in the metadata of a topic that a cluster link copies. Changing `state` also increases `revision`, the counter
+   * that detects concurrent edits. It also replaces or clears `stop`, the reason why copying has stopped.
    */
   readonly set: Partial<Pick<LinkedTopic, "followingAtMs" | "sourceEnds" | "stop" | "endOffsets" | "startOffsets">> & {
     readonly state?: LinkedState;
@@ -18,15 +21,19 @@ export interface LinkedTopicEdit {
 }
 
 /**
- * Finishes a resync, which makes a diverged topic a copy of its source again. One metadata log entry does three things. It clones the whole
- * topic as `keptId`, deletes the topic, and creates the new copy as `copyId`.
+ * Finishes a resync, which makes a topic that has diverged from its source in another cluster a copy of it again. One metadata log entry
+ * does three things. It saves the diverged records in a clone with the topic id `keptId`. It deletes the diverged topic. It creates the new
+ * copy with the topic id `copyId`.
  */
 export interface ResyncFinish extends Pick<LinkedTopic, "sourceTopicId"> {
   readonly op: "finish-resync";
   readonly topicId: string;
   readonly attemptId: string;
   readonly nowMs: number;
-  /** The offset at which each partition's leader has stopped accepting writes. All records below it must be uploaded and committed. */
+  /**
+   * Before a diverged topic is replaced by a new copy of its source, its partition leaders stop accepting writes. These are the end offsets
+   * at which they stopped. All records below them must already be uploaded to the bucket and listed in the metadata.
+   */
   readonly endOffsets: readonly number[];
   readonly keptId: string;
   readonly copyId: string;
@@ -37,21 +44,27 @@ export interface ResyncFinish extends Pick<LinkedTopic, "sourceTopicId"> {
   readonly commonEnds: readonly number[] | null;
   readonly sourcePartitionCount: number;
   /**
-   * If this field is set, the topic that replaces the diverged one takes over its Iceberg table. The table then resumes at these offsets at
-   * the latest. Otherwise the table stays with the diverged topic, which is deleted.
+   * A resync replaces a topic that has diverged from its source cluster with a new copy. If this field is set, the new copy takes over the
+   * old topic's Iceberg table. Export to the table then resumes, in each partition, no later than at the offset given here. If it is not
+   * set, the table stays with the old topic, which is deleted.
    */
   readonly tableEnds?: readonly number[];
-  /** The highest leader epoch of the source topic. */
+  /**
+   * The highest leader epoch among the topic's partitions in the source cluster. The new local copy of the topic starts with a higher one.
+   */
   readonly sourceEpoch: number;
   /**
-   * The consumer groups whose offsets the cluster link copies for the topic from now on. The link also copies the offsets of the groups
-   * that it already tracked for the topic.
+   * Consumer groups whose committed offsets for this topic the cluster link will copy from the source cluster. They are in addition to the
+   * groups that the link already tracked for the topic.
    */
   readonly groupIds: readonly string[];
 }
 
 export type ResyncEdit =
-  /** Begins a resync with the source cluster, and stops writes to the topic. An unfinished earlier attempt is replaced. */
+  /**
+   * Begins to make a diverged topic a copy of its source in another cluster again (a resync), and stops writes to the topic. This attempt
+   * replaces an earlier one that has not finished.
+   */
   | { readonly op: "begin-resync"; readonly link: string; readonly topicId: string; readonly attemptId: string; readonly nowMs: number }
   /**
    * Cancels an unfinished attempt to make a diverged topic a copy of its source again (a resync). The topic returns to its earlier state.
@@ -61,10 +74,14 @@ export type ResyncEdit =
 
 export type LinkEdit =
   | ResyncEdit
-  /** Creates a link. The cluster's first link also raises the counter of producer ids to at least `producerIdFloor`. */
+  /**
+   * Creates a cluster link, which copies topics from another Kafka cluster. The first link also raises this cluster's next producer id to
+   * at least `producerIdFloor`. That keeps new producer ids far from those in the copied records.
+   */
   | { readonly op: "create"; readonly link: Link; readonly producerIdFloor: number }
   /**
-   * Changes a link's settings. `copiedAgain` names topics to copy again, although a user deleted them after their promotion or failover.
+   * Changes the settings of a cluster link, which copies topics from another cluster. A link does not recreate a topic that a user has made
+   * writable (by promotion or failover) and then deleted. `copiedAgain` names such topics that it should copy again anyway.
    */
   | { readonly op: "update"; readonly name: string; readonly set: Partial<LinkSettings>; readonly copiedAgain?: readonly string[] }
   /**

@@ -37,7 +37,8 @@ const CHUNK_MAGIC = "WEIRSNAP";
 const MANIFEST_MAGIC = "WEIRMANI";
 const VERSION = 1;
 /**
- * A snapshot groups objects into chunks by their number. So the chunks of old objects rarely change, and later snapshots can reuse them.
+ * The objects that hold records are numbered in sequence. A metadata snapshot lists them in chunks, each for this many consecutive numbers.
+ * New objects affect only the last chunks, so the next snapshot can often reuse the others.
  */
 const OBJECTS_PER_CHUNK = 16_384;
 /**
@@ -126,7 +127,7 @@ function encodeCluster({ parts }: ClusterImage): ByteWriter {
   for (const [, wal] of sortedEntries(parts.wals)) writeEntity(writer, ENTITY.wal, wal);
   const { remoteWals, suspicions, removedNodeId } = parts.takeovers;
   for (const [, remoteWal] of sortedEntries(remoteWals)) writeEntity(writer, ENTITY.remoteWal, remoteWal);
-  // These node ids are sorted as strings, so 10 comes before 9.
+  // The snapshot lists the brokers that are reported as unresponsive by node id. The ids are sorted as strings, so 10 comes before 9.
   for (const nodeId of [...suspicions.keys()].sort()) writeEntity(writer, ENTITY.suspicion, suspicions.get(nodeId)!);
   if (removedNodeId > 0) writeEntity(writer, ENTITY.removedNodeId, removedNodeId);
   const configs = [...parts.configs.values()].flatMap((ofType) => [...ofType.values()]);

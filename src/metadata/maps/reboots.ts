@@ -14,14 +14,21 @@ import { OwnResourceType } from "../own-resources.ts";
 import type { MetadataRecord } from "../records.ts";
 import { type ConfigSource, MetadataMap, PRESENT } from "./metadata-map.ts";
 
-/** The set of known reboots. Each key is the boot id before a reboot and the boot id after it, separated by a space. */
+/**
+ * The set of known reboots of the brokers' machines. A machine gets a new boot id each time it boots. The key "A B" means that the machine
+ * with the boot id A has rebooted and now has the boot id B.
+ */
 export const REBOOTS = new MetadataMap<string, true>({ type: OwnResourceType.REBOOT, resource: () => "", name: String, codec: PRESENT });
 
 export function isRebootOf(source: ConfigSource, formerId: string, machineId: string): boolean {
   return REBOOTS.get(source, `${formerId} ${machineId}`) ?? false;
 }
 
-/** Returns the records that add and remove known reboots when a broker registers. `draft` must not include that registration yet. */
+/**
+ * Returns the metadata records that update the set of known machine reboots when a broker registers. A reboot is added if the broker
+ * returns with the same WAL and a new boot id. A reboot is dropped once one of its two boot ids has no registered broker left. `draft` must
+ * be the metadata from before this registration.
+ */
 export function listRebootNotes(draft: ImageDraft, nodeId: number, walId: string, machineId: string): readonly MetadataRecord[] {
   const before = [...REBOOTS.getTexts(draft, "").keys()];
   const formerId = draft.getBroker(nodeId)?.walId === walId ? draft.getMember(nodeId)?.member.machineId : undefined;

@@ -10,9 +10,9 @@ import { type ConfigSource, MetadataMap, type ResourceSource } from "./metadata-
 
 /** The last increase in the partition count of a topic that had records. From then on, a key may be written to another partition. */
 export interface Growth {
-  /** The topic's partition count after the increase. */
+  /** The number of partitions that the topic had right after partitions were last added to it. */
   readonly partitionCount: number;
-  /** The end offsets that the existing partitions had at the time of the increase. */
+  /** The end offset of each partition that the topic had just before its partition count was increased. */
   readonly endOffsets: readonly number[];
 }
 
@@ -52,9 +52,9 @@ export function noteGrowth({ topicId, partitions }: TopicState, partitionCount: 
 }
 
 /**
- * Returns the metadata records that pass a topic's history to its new clone. The history is the names of the topics that it was cloned
- * from, and its last increase in partitions. A copy that is kept for undeletion has no history of its own, so the history of the topics
- * that it was made from is used too.
+ * Returns the metadata records that give a newly cloned topic the history of `source`, the topic that it is cloned from. The history is the
+ * names of the topics that the records came from, and the last increase of the partition count. When a deleted topic is restored, `source`
+ * is an internal clone that has no history stored. So the histories of the topics that `source` was cloned from are read too.
  */
 export function inheritHistory(image: ConfigSource, source: TopicState, topicId: string): MetadataRecord[] {
   const ids = [source.topicId, ...(source.fork?.sources.map((each) => each.topicId).reverse() ?? [])];
@@ -66,7 +66,10 @@ export function inheritHistory(image: ConfigSource, source: TopicState, topicId:
   ];
 }
 
-/** Returns the records that remove the history of topics that no longer exist and cannot be undeleted. */
+/**
+ * The metadata stores which topics a topic was cloned from, and when it last gained partitions. Returns the metadata records that erase
+ * both for topics that were deleted and can no longer be restored.
+ */
 export function forgetHistories(image: ResourceSource & { getTopicOrHidden(topicId: string): unknown }): MetadataRecord[] {
   return GROWTHS.listRemovals(image, (topicId) => image.getTopicOrHidden(topicId) === undefined);
 }

@@ -13,7 +13,8 @@ import type { RemoteWal, Suspicion, TakeoverState } from "./takeover-state.ts";
 
 export class TakeoverMap {
   /**
-   * The state of all failovers, which is replaced and never modified. Most log entries do not change it, so consecutive images share it.
+   * The part of the cluster's metadata that tracks failovers. A change creates a new object instead of modifying this one. So successive
+   * versions of the metadata can share the object until a log entry changes it.
    */
   state: TakeoverState;
   readonly #hash: ImageHash;

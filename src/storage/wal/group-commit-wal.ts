@@ -80,11 +80,14 @@ export class GroupCommitWal implements Wal {
    */
   readonly #keptBlocks: number;
 
-  /** The largest commit, in blocks, that the WAL's header allows now. Recovery does not look for a longer one. */
+  /**
+   * The size limit for one WAL commit, in blocks, as it is now stored in the WAL's header. Crash recovery relies on that limit, and would
+   * not find a longer commit.
+   */
   #allowedBlocks: number;
   /**
-   * The most bytes that may be in flight beyond the durable LSN, as the header states. Recovery searches only that far beyond a broken
-   * commit.
+   * WAL writes run concurrently, so a crash can leave intact commits behind an incomplete one. Recovery searches only this many bytes past
+   * the incomplete commit. So writes may run at most this far ahead of the durable end of the WAL. The WAL's header stores the value.
    */
   #allowedInFlightBytes: number;
   #allowing: Promise<void> | undefined;
@@ -93,7 +96,10 @@ export class GroupCommitWal implements Wal {
    * last uploaded commit from being overwritten, because recovery needs to find it.
    */
   #longestBlocks: number;
-  /** How many commits with a single large batch are not acknowledged yet. */
+  /**
+   * A record batch that exceeds the usual size limit of a WAL commit gets a larger commit to itself. This counts such commits that are not
+   * yet acknowledged.
+   */
   #largeCommits = 0;
   readonly #commits: Commit[] = [];
   #headLsn: Lsn;
@@ -170,8 +176,8 @@ export class GroupCommitWal implements Wal {
       onGivenUp: (trouble) => this.#fail(trouble),
     });
     this.#reservations = new Reservations({
-      // Part of the ring buffer cannot be reserved. A commit cannot wrap around the buffer's end, which wastes less than one commit. The
-      // marker that skips the unused blocks at the device's end needs a block of the buffer too.
+      // Appends may reserve all of the WAL's in-memory ring buffer except a margin. A commit must be contiguous, so up to one commit's size
+      // is wasted at the buffer's end. The margin also has room for the one-block marker that is written when the WAL wraps around on disk.
       ringBlocks: () => options.ring.capacityBlocks - Math.min(this.#allowedBlocks, options.largestCommitBlocks) - 2,
       // Space for two commits stays free on the device. One covers the blocks that are skipped because a commit cannot wrap around the
       // device's end. The other protects the last uploaded commit, which the next recovery compares with the metadata log.
@@ -378,7 +384,10 @@ export class GroupCommitWal implements Wal {
     return this.#allowing;
   }
 
-  /** Returns the open commit if `bytes` more fit into it. Otherwise it opens a new commit. */
+  /**
+   * Returns the WAL commit (a group of appends that is written together) to which `bytes` more bytes can be added. That is the newest
+   * commit if it still accepts appends and has room, and otherwise a new one.
+   */
   #openCommitFor(bytes: number): Commit {
     const last = this.#commits.at(-1);
     if (last?.isOpen) {
@@ -475,8 +484,8 @@ export class GroupCommitWal implements Wal {
   }
 
   /**
-   * Whether the commit must wait, because the volume is at its limit or the remote replica would not send it yet. If so, a timer is set to
-   * try again.
+   * Returns whether the write of this WAL commit must be delayed. It must if the volume is at its IOPS or throughput limit, or if the WAL's
+   * remote replica is not ready for another write. A timer is then set to try again.
    */
   #isPaced(commit: Commit): boolean {
     const { clock } = this.#options;

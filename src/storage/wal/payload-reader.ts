@@ -31,8 +31,8 @@ const READ_DEPTH = 2;
 const SIDE_READ_DEPTH = 32;
 const READING_BYTES = 32 * 1024 * 1024;
 /**
- * A read is charged at least this much against the memory limit. That allows at most 1,024 reads at once, which protects the device's
- * queue.
+ * Each WAL read counts as at least this many bytes against the 32 MiB that all reads in progress may use. So at most 1,024 reads run at
+ * once, which keeps the device's queue short.
  */
 const MIN_CLAIM_BYTES = 32 * 1024;
 
@@ -43,7 +43,10 @@ export interface PayloadReaderOptions {
   /** Is called before each read, and resolves when the volume's IOPS and throughput limits allow that read. */
   readonly admit?: ((bytes: number, purpose: ReadPurpose) => Promise<void> | undefined) | undefined;
   readonly isShortRead?: (bytes: number) => boolean;
-  /** Throws Trouble "wal-range-gone" if newer commits have overwritten any part of the entry, including its header. */
+  /**
+   * The WAL is circular, so new writes overwrite old ones. Throws the error "wal-range-gone" if any part of the record batch at `place`, or
+   * of the WAL's header for that batch, has been overwritten.
+   */
   readonly assertNotReused: (place: PayloadPlace) => void;
 }
 
@@ -66,7 +69,10 @@ export class PayloadReader {
     this.#options = options;
   }
 
-  /** Reads and verifies the payloads at `places`, and passes each one to `take`. `Wal.readAll` describes the contract. */
+  /**
+   * Reads the record batches at `places` from the WAL device, verifies their checksums, and passes each batch to `take`. `Wal.readAll`
+   * describes the contract.
+   */
   async readAll(places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<void> {
     const isLong = purpose === "catch-up" && this.#options.isShortRead?.(LONG_SPAN_BYTES) === true;
     const spans = planSpans(places, this.#options.header.capacityBlocks * WAL_BLOCK_BYTES, isLong ? LONG_SPAN_BYTES : SPAN_BYTES);
@@ -88,7 +94,7 @@ export class PayloadReader {
     for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  /** Reads and verifies one payload, and hands the read buffer to the caller. */
+  /** Reads one record batch from the WAL device and verifies its checksum. The caller becomes the owner of the returned buffer. */
   async readOne(place: PayloadPlace): Promise<OwnPayload> {
     const [span] = planSpans([place], this.#options.header.capacityBlocks * WAL_BLOCK_BYTES, SPAN_BYTES) as [Span];
     const memory = await this.#readSpan(span, [place], () => {}, "catch-up");
@@ -97,7 +103,8 @@ export class PayloadReader {
 
   /** Reads one range of the device, and verifies the payloads in it. The caller must free the returned buffer. */
   async #readSpan(span: Span, places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<Uint8Array> {
-    // The read waits for the volume before it claims memory. Otherwise waiting consumer reads could hold the memory that uploads need.
+    // A WAL read first waits until the disk's rate limits allow it, and only then takes its share of the memory for reads. In the other
+    // order, throttled reads for consumers could hold the memory that reads for uploads need.
     await this.#options.admit?.(blocksOf(span) * WAL_BLOCK_BYTES, purpose);
     const lease = await this.#reading.acquire(Math.max(span.endAddress - span.startAddress, MIN_CLAIM_BYTES));
     try {
@@ -129,8 +136,8 @@ export class PayloadReader {
   }
 
   /**
-   * Throws Trouble "wal-damaged" unless the entry at `start` has the expected partition, leader epoch, base offset and length, and valid
-   * checksums.
+   * Checks a record batch that was read from the WAL, and whose header begins at `start` in `bytes`. Throws the error "wal-damaged" unless
+   * it has the expected partition, leader epoch, base offset and length, and valid checksums.
    */
   #check({ location, stream, leaderEpoch, baseOffset }: PayloadPlace, bytes: Uint8Array, start: number): void {
     const { crc32c, device } = this.#options;
@@ -154,7 +161,7 @@ function blocksOf({ startAddress, endAddress }: Span): number {
   return Math.ceil(endAddress / WAL_BLOCK_BYTES) - Math.floor(startAddress / WAL_BLOCK_BYTES);
 }
 
-/** Returns where the entry's header begins, in bytes since the start of the WAL. */
+/** Each record batch in the WAL is preceded by a header. Returns the position of that header, in bytes since the start of the WAL. */
 function addressOf({ location }: PayloadPlace): number {
   return location.lsn * WAL_BLOCK_BYTES + location.offset - ENTRY_HEADER_BYTES;
 }

@@ -111,7 +111,10 @@ export class SideFeed implements SideStatus {
     this.#options.onFailed(this, trouble);
   }
 
-  /** Closes the replica. It no longer reads the buffers of earlier writes, and its late responses are ignored. */
+  /**
+   * Closes the remote replica of the WAL. The buffers that were passed to its `write` are not read any more. Responses that arrive later
+   * are ignored.
+   */
   close(): void {
     this.#failure ??= new Trouble({ code: "wal-closed", message: `${this.side.description} is closed`, retryable: true });
     this.#wake?.();

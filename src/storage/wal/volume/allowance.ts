@@ -37,8 +37,8 @@ export class Allowance {
   #bytesPaidMs = 0;
 
   /**
-   * `longestWaitMs` caps the wait that this rate limiter imposes. Without the cap, operations that are charged but never wait could build
-   * up an unlimited delay for the others.
+   * `longestWaitMs` caps the wait that this rate limiter imposes. Some disk operations count against the rate, but are never delayed
+   * themselves. Without the cap, they could build up an unlimited wait for the operations that are delayed.
    */
   constructor(longestWaitMs: number) {
     this.#longestWaitMs = longestWaitMs;

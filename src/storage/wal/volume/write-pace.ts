@@ -26,9 +26,15 @@ const COMPARED_WINDOWS = 3;
  */
 const FAST_BYTES_PER_MS = GP3_BASELINE.bytes / 1000;
 const TRIAL_FACTOR = 1.5;
-/** A trial of another write rate counts as having an effect if the throughput changes by at least this factor. */
+/**
+ * The broker briefly tries a higher or lower limit on WAL writes a second. It concludes that the limit matters only if the bytes written a
+ * second rise or fall by at least this factor.
+ */
 const SIGNIFICANT = 1.15;
-/** A faster write rate is tried if commits spend this share of the time waiting without receiving further appends. */
+/**
+ * WAL writes are held back so that more records can join them. Time after a write's last record has arrived is wasted. If at least this
+ * share of the elapsed time is wasted, the broker tries allowing more writes a second.
+ */
 const IDLE_SHARE = 0.2;
 /**
  * The shortest wait that a timer achieves in practice. A commit that is delayed by a timer may wait this long even if less was requested.
@@ -52,15 +58,17 @@ export class WritePace {
   #writes = 0;
   #bytes = 0;
   #idleMs = 0;
-  /** The write throughput in each of the last few measuring windows, oldest first. */
+  /** The WAL's write throughput is measured in windows of about 40 ms. These are the results of the last few windows, oldest first. */
   #bytesPerMs: readonly number[] = [];
   /**
-   * True if most recent windows had more than the throughput of a gp3 volume. The result is cached, because every waiting commit needs it.
+   * True if, in a majority of the last few 40 ms windows, the WAL wrote faster than the baseline throughput of an EBS gp3 volume. It is
+   * stored instead of computed, because it is read for every delayed write.
    */
   #isFastVolume = false;
   /**
-   * Measures how much time was wasted by delaying commits that got no further appends. It is the sum of the wasted share of each
-   * consecutive measuring window. A window with less than IDLE_SHARE resets the sum to 0.
+   * WAL writes are held back so that more records can join them. Time after a write's last record has arrived is wasted. This sums the
+   * wasted share of consecutive 40 ms windows: windows with 30 % and 40 % give 0.7. A window with a share below IDLE_SHARE resets the sum
+   * to 0.
    */
   #idleShares = 0;
 
@@ -83,8 +91,8 @@ export class WritePace {
   noteWrite(nowMs: number, bytes: number, idleMs: number): boolean {
     this.#writes += 1;
     this.#bytes += bytes;
-    // A commit's idle time counts only up to the longest delay that the write rate limit can cause. Anything longer was a pause of the
-    // event loop.
+    // `idleMs` is how long a WAL write was held back after its last record arrived. It counts only up to the longest delay that the limit
+    // on writes a second can cause, such as 2 ms at 500 writes a second. Anything longer was a pause of the event loop.
     this.#idleMs += Math.min(idleMs, Math.max(TIMER_MS, 1000 / this.perSecond));
     const elapsedMs = nowMs - this.#windowStartMs;
     if (elapsedMs < WINDOW_MS) return false;
