@@ -17,9 +17,9 @@ type PageReplaced = Extract<Change, { kind: "page-replaced" }>;
 const CHANGED = "the image no longer has the entries that it lists";
 
 /**
- * Rejects an object key that the metadata has already, and returns undefined for a new key.
- * It also rejects a key whose broker has reported it as committed or marked for deletion, by a counter of finished keys. The metadata of
- * such an object may have moved from memory to the bucket while the object is in use. Marking the key for deletion would then destroy data.
+ * Returns a rejection if an object key was used before, and undefined if it is new. A key counts as used if the in-memory metadata has it.
+ * But the metadata of a live object may have moved from memory to the bucket, and treating its key as new could get the object deleted. So
+ * brokers number their uploads, and report for example "all below 500 are committed or marked for deletion". Those count as used too.
  */
 export function refuseUsedKey({ draft }: DraftEditor, objectKey: string): ChangeOutcome | undefined {
   if (draft.getObject(objectKey) !== undefined) return refused("object-known", `${objectKey} is in the log`);
@@ -44,8 +44,8 @@ export function pageOut(editor: DraftEditor, change: PageOut | PageReplaced, { n
 type Written = Pick<Extract<MetadataRecord, { type: "ranges-paged" }>, "objectKey" | "sizeBytes" | "nodeId" | "walId">;
 
 /**
- * Returns the metadata record that replaces a partition's consecutive offset ranges by one object that lists them (a page), or the reason
- * why they cannot be replaced.
+ * Checks a request to move the list of a partition's data objects from memory to one object in the bucket (a metadata page). Returns the
+ * metadata record that does so, or the reason why the request is rejected.
  */
 function judgeRanges({ draft }: DraftEditor, { stream, baseOffset, endOffset, hash }: PageOut, written: Written): MetadataRecord | string {
   const run = draft.getTopicOrHidden(stream.topicId)?.partitions[stream.partition]?.ranges.findExactly(baseOffset, endOffset);
@@ -78,9 +78,9 @@ export function pageIn(editor: DraftEditor, { objectKey, stream, members }: Extr
 }
 
 /**
- * Replaces a lost metadata page (an object that lists older objects) by a reconstructed list, which cannot be checked against the stored
- * hash. If other pages list the lost one, they are loaded first. Failures to load them are ignored, because an earlier repair in the same
- * request may have loaded them already.
+ * Repairs a lost metadata page, which is an object in the bucket that lists a partition's data objects or further pages. The rebuilt list
+ * (`members`) replaces it, and cannot be checked against the lost page's hash. The pages that lead to the lost one (`path`) are loaded into
+ * memory first. Failures of that step are ignored, because an earlier repair in the same request may have loaded them already.
  */
 export function repairPage(editor: DraftEditor, { objectKey, stream, baseOffset, path, members }: PageRepair): ChangeOutcome {
   const { draft } = editor;

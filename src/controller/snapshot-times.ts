@@ -2,14 +2,14 @@
 
 export const DEFAULT_SNAPSHOT_EVERY_SLOTS = 1_000;
 /**
- * A snapshot is due when the log since the last snapshot is as large as that snapshot, but the threshold stays between these limits.
- * A start or a failover must apply every record of that log, which takes a few hundred milliseconds for 1 MiB.
+ * A new metadata snapshot is due when the metadata log has grown by the size of the last snapshot, clamped to between 1 MiB and 32 MiB. A
+ * start or a failover must replay the log since the last snapshot, which takes a few hundred milliseconds for 1 MiB.
  */
 const MIN_LOG_BYTES = 1_048_576;
 const MAX_LOG_BYTES = 33_554_432;
 /**
- * In a cluster of several brokers, processes start while others serve, and each log entry costs a starting process one request.
- * So a snapshot is already due after 48 entries there, if they add up to a sixteenth of the last snapshot's size.
+ * A cluster of several brokers takes a metadata snapshot after only 48 log entries, if they total 1/16 of the last snapshot's size. There,
+ * processes start while other brokers serve, and each needs one object store request for every log entry since the last snapshot.
  */
 const SHARED_SNAPSHOT = { slots: 48, share: 1 / 16 };
 

@@ -141,7 +141,7 @@ export class CowMapEdit<V> {
     return true;
   }
 
-  /** Returns the next version of the map. The edit must not be used afterwards. */
+  /** Ends this batch of changes to the immutable map, and returns a new map that includes them. No method may be called afterwards. */
   done(): CowMap<V> {
     for (const leaf of this.#grown) leaf.entries = leaf.entries.slice();
     return new CowMap(this.#root, this.#size);
@@ -222,7 +222,9 @@ function* walk<Item>(nodes: readonly (Node | undefined)[], field: number): Gener
   }
 }
 
-/** The hash of the last key is cached, because an update of the map often reads and writes one key several times in a row. */
+/**
+ * The map key that was hashed most recently. Its hash is cached, because an update often reads and writes one key several times in a row.
+ */
 let hashedKey: string | undefined;
 let keyHash = 0;
 

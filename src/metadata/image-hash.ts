@@ -5,7 +5,7 @@
 import { type Entity, hashEntity } from "./entities.ts";
 
 export class ImageHash {
-  /** The running sum. It is truncated to 64 bits only when it is read. */
+  /** The sum of the hashes of all topics, objects and other items in the metadata. It is truncated to 64 bits only when it is read. */
   #value: bigint;
 
   constructor(value: bigint) {
@@ -16,7 +16,10 @@ export class ImageHash {
     return BigInt.asUintN(64, this.#value);
   }
 
-  /** Updates the hash for one changed entity. `before` is undefined for a new entity, and `after` is undefined for a removed one. */
+  /**
+   * Updates the hash of the whole metadata after one item, such as a topic, has changed. `before` is undefined for a new item, and `after`
+   * is undefined for a removed one.
+   */
   replace<Value>(entity: Entity<Value>, before: NoInfer<Value> | undefined, after: NoInfer<Value> | undefined): void {
     if (before !== undefined) this.#value -= hashEntity(entity, before);
     if (after !== undefined) this.#value += hashEntity(entity, after);

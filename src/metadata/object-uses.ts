@@ -6,25 +6,28 @@ import type { TopicState } from "./entities.ts";
 import type { RangeEntry, SegmentObject } from "./range-run.ts";
 
 /**
- * One partition's reference to a part of a segment object. `fromOffset` is never below the log start offset. So it is above `endOffset` if
- * the log start has passed the whole range.
+ * Describes the part of a data object in the bucket that one partition uses. `fromOffset` is the part's first offset or the log start
+ * offset, whichever is higher. For example, for offsets [0, 100) and a log start offset of 150, it is 150, and so above `endOffset`.
  */
 export interface ObjectUse extends UsedPart {
   readonly object: SegmentObject;
-  /** The partition that refers to the object. */
+  /** The partition whose data is in the object. */
   readonly stream: StreamId;
-  /** If true, log compaction has replaced the range. It is kept only to undo that compaction, and cannot move to another object. */
+  /**
+   * If true, these are records from before a log compaction, kept only so that it can be undone. They cannot be rewritten to another
+   * object.
+   */
   readonly isUncleaned: boolean;
   readonly baseOffset: number;
   /**
-   * The first offset of this part of the object that must be kept. It can be below the log start offset, because producer state may have to
-   * be rebuilt from deleted records.
+   * The first offset that must be kept, of the partition's records in this object. It can be below the log start offset. The broker may
+   * still need records that consumers can no longer read, to rebuild the state of idempotent and transactional producers.
    */
   readonly neededFrom: number;
   readonly maxTimestampMs: number;
 }
 
-/** Calls `visit` for each offset range of one partition, and for its checkpoint. */
+/** Calls `visit` for each part of a bucket object that a partition uses: its ranges of records, and its checkpoint of producer state. */
 export function forEachUse(topic: TopicState, partition: number, visit: (use: ObjectUse) => void): void {
   const { ranges, checkpoint, uncleaned = [], logStartOffset } = topic.partitions[partition]!;
   const stream = { topicId: topic.topicId, partition };

@@ -45,36 +45,40 @@ const TAKEOVER_RECORDS = {
   "side-listed": record(29, { walId: STRING, side: SIDE }),
   "broker-suspected": record(30, ACCUSATION),
   "suspicion-closed": record(31, { nodeId: VARINT }),
-  /** Begins the recovery of a failed broker's WAL. The recovering process has registered in that broker's name just before this record. */
+  /** Records that the recovery of a failed broker's WAL begins. The recovering process has just registered under that broker's node id. */
   "takeover-begun": record(32, { walId: STRING, recoveringBroker: optional(RECOVERING_BROKER) }),
   "wal-retired": record(33, { walId: STRING }),
-  /** Removes a WAL from the image. No partition and no broker registration may refer to that WAL any more. */
+  /** Removes a WAL from the cluster's metadata. This is allowed only if no partition and no broker registration refers to that WAL. */
   "wal-removed": record(34, { walId: STRING }),
 };
 
 const WRITTEN_PAGE = { objectKey: STRING, sizeBytes: VARINT, nodeId: VARINT, walId: SHARED_STRING, note: PAGE_NOTE };
 const SHARED_PARTITION = { topicIds: list(UUID), partition: VARINT };
 
-/** These records move the entries of old objects from the in-memory image to lists in the bucket (pages), and back (`pages/README.md`). */
+/**
+ * The metadata in memory lists the objects that hold each partition's records, so it would grow with the bucket. These metadata records
+ * move parts of that list to objects in the bucket (pages), and back (`pages/README.md`).
+ */
 const PAGE_RECORDS = {
   /**
-   * Moves the ranges that cover [baseOffset, endOffset) of a partition to a new metadata page. In each listed topic, one range that points
-   * to the page replaces them. Their objects are then listed in the page instead of the image.
+   * Saves memory by replacing the metadata of a partition's offsets [baseOffset, endOffset) with a pointer to a page in the bucket. For
+   * example, "offsets 0-99 are in object A, and 100-199 in B" becomes "0-199 are listed in page P". `topicIds` names all topics that share
+   * these objects.
    */
   "ranges-paged": record(35, { ...WRITTEN_PAGE, ...SHARED_PARTITION, baseOffset: VARINT, endOffset: VARINT }),
   /**
-   * Moves objects that merging or log compaction has replaced, and that nothing refers to any more, from the in-memory metadata to a new
-   * list in the bucket (a metadata page). Nothing refers to that list either.
+   * Frees the memory that tracks data objects which only await deletion, because merging or log compaction has rewritten their records. The
+   * metadata forgets these objects, and tracks one new object in the bucket that lists them (a metadata page).
    */
   "replaced-paged": record(36, { ...WRITTEN_PAGE, memberKeys: list(STRING) }),
   /**
-   * Moves a list of old objects from the bucket (a metadata page) back into the in-memory metadata. In each topic that the record names,
-   * their offset ranges replace the one range that pointed to the page. Nothing refers to the page afterwards.
+   * Loads a metadata page, which is an object in the bucket that lists data objects, back into the in-memory metadata. For example,
+   * "offsets 0-199 are listed in page P" becomes "0-99 are in object A, and 100-199 in B". P can then be deleted.
    */
   "paged-in": record(37, { objectKey: STRING, ...SHARED_PARTITION, members: PAGE_LIST }),
   /**
-   * Replaces an unreadable list of old objects in the bucket (a metadata page) by a rebuilt list, whose objects return to the in-memory
-   * metadata. The rebuilt list may lack some offsets.
+   * Repairs an unreadable metadata page, which is an object in the bucket that lists a partition's data objects. The record has a rebuilt
+   * list, which the in-memory metadata uses instead of the page. The rebuilt list may lack some of the partition's offsets.
    */
   "page-repaired": record(43, { objectKey: STRING, ...SHARED_PARTITION, baseOffset: VARINT, members: PAGE_LIST }),
 };
@@ -100,7 +104,10 @@ const RECORDS = {
     sizeBytes: VARINT,
     nodeId: VARINT,
     walId: SHARED_STRING,
-    /** The position up to which the WAL is now uploaded. If a commit is split into several records, only the last one has the position. */
+    /**
+     * The WAL position up to which all records are now in the bucket. If an uploaded object needs several metadata records, only the last
+     * one has this field.
+     */
     walCommitted: optional(WAL_POSITION),
     ranges: list(COMMITTED_RANGE),
   }),
@@ -118,11 +125,13 @@ const RECORDS = {
    */
   config: record(16, { resourceType: VARINT, resourceName: STRING, name: STRING, value: optional(STRING) }),
   /**
-   * Drops the stored ranges that end at or below `offset`, even if no checkpoint of producer state covers them. `offset` must not be above
-   * the log start offset.
+   * Drops a partition's references to the stored record batches that end at or below `offset`, which must not be above the log start
+   * offset. It does so even if those batches would be needed to rebuild the state of idempotent and transactional producers.
    */
   "ranges-released": record(17, { ...PARTITION, offset: VARINT }),
-  /** Raises the cluster format. Later entries may hold records that older releases cannot read. */
+  /**
+   * Raises the version of the format in which the cluster stores its data. Older releases may be unable to read later metadata log entries.
+   */
   "cluster-format": record(18, { level: VARINT }),
   /** Describes a broker's process. The record follows the broker's registration, and has the same broker epoch. */
   "broker-member": { number: 19, layout: MEMBER },
@@ -151,20 +160,25 @@ const RECORDS = {
    */
   "fork-limit": record(25, { ...PARTITION, offset: VARINT }),
   /**
-   * Keeps the ranges that cover [baseOffset, endOffset), which are about to be replaced, so that compaction can be undone (`uncleaned.ts`).
+   * Keeps a partition's data at the offsets [baseOffset, endOffset), which is about to be rewritten. Log compaction can later be undone
+   * from that data (`uncleaned.ts`).
    */
   "uncleaned-kept": record(26, { ...PARTITION, baseOffset: VARINT, endOffset: VARINT, replacedAtMs: I64 }),
   /**
-   * Drops the old offset ranges that were kept to undo log compaction, if they were replaced in metadata log entry `lastSlot` or earlier.
+   * A partition keeps its data from before each log compaction, so that the compaction can be undone. This record drops that data for the
+   * compactions that were committed in metadata log entry `lastSlot` or earlier.
    */
   "uncleaned-released": record(27, { ...PARTITION, lastSlot: VARINT }),
-  /** Creates a clone of a topic that also has the records that log compaction removed from the source, as far as those are still kept. */
+  /**
+   * Creates a clone of a topic with log compaction undone. This works as far back as the source still keeps its data from before
+   * compaction.
+   */
   "topic-restored": record(28, FORKED_TOPIC),
   /** Deletes a topic, but keeps it under the same id as a hidden copy that can be undeleted. */
   "topic-hidden": record(40, { topicId: UUID, hidden: HIDDEN }),
   /**
-   * Creates a copy of a topic that still exists, which clients do not see and which is kept for undeletion. The copy has all records that
-   * the topic has uploaded so far.
+   * Clones a topic whose retention was shortened, so that `weir topic undelete` can bring back the records that now expire. The clone has
+   * all records that the topic has uploaded so far. Clients do not see it.
    */
   "hidden-forked": record(41, { topicId: UUID, sourceTopicId: UUID, hidden: HIDDEN }),
   "retention-noted": record(42, { topicId: UUID, retention: RETENTION }),
@@ -187,7 +201,7 @@ export class UnknownRecord extends Error {
 }
 
 export function writeRecord(writer: ByteWriter, record: MetadataRecord): void {
-  // The record's type guarantees that its fields fit this encoding, but the compiler cannot infer that from the lookup by type.
+  // `record.type` selects the binary layout, so the record always fits it. TypeScript cannot infer that, hence `Layout<unknown>`.
   const { number, layout }: { number: number; layout: Layout<unknown> } = RECORDS[record.type];
   const body = new ByteWriter();
   layout.write(body, record);

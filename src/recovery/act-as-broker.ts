@@ -26,8 +26,8 @@ import { watchFence } from "./existing-cluster.ts";
 export interface ActingWal {
   readonly header: WalHeader;
   /**
-   * Stops all writes to the WAL's replicas, and returns a device to read them. It is called once the failed broker is fenced. `from` is the
-   * position up to which the WAL is uploaded. The device is closed together with the partitions' storage.
+   * Blocks further writes to the replicas of the failed broker's WAL, and returns a device that reads them. It is called once that broker
+   * is fenced. The WAL's records before `from` are already in the bucket. The device is closed together with the partitions' storage.
    */
   seal(from: WalPosition): Promise<WalDevice>;
   /** Where the WAL's device is, such as a file path. The registration stores it as `MemberInfo.walPlace`. */
@@ -42,23 +42,29 @@ export interface ActAsBrokerOptions {
   /** The cluster's metadata, opened under the failed broker's node id. */
   readonly cluster: OpenedCluster;
   readonly wal: ActingWal;
-  /** The epoch that the broker had when it was found dead. If it has registered again since, the call rejects and fences nobody. */
+  /**
+   * The broker epoch that the failed broker had when it was found dead. If that broker has registered again since, `actAsBroker` rejects,
+   * so that it does not fence the broker's new process.
+   */
   readonly expectedEpoch: number | undefined;
   /**
-   * Tells the controller which WAL replica the failover reads, and why the failed broker may be fenced. It is undefined if the WAL has no
-   * remote replica.
+   * Tells the controller which replica of the failed broker's WAL the failover reads, and what shows that the broker is down. The
+   * controller rejects the failover if either is out of date. The field is undefined if the WAL has no remote replica.
    */
   readonly takeover?: TakeoverClaim | undefined;
   readonly witness?: BrokerRegistration["witness"];
   readonly relay?: Relay | undefined;
   readonly onRegistered?: (brokerEpoch: number) => void;
-  /** Aborting this signal cancels the registration and all later metadata changes. */
+  /** Aborting this signal cancels the registration under the failed broker's node id, and this process's later metadata changes. */
   readonly signal?: AbortSignal;
   /** Records how long the registration (`registerMs`) and the scan of the WAL (`recoverMs`) take. */
   readonly steps?: StepTimes;
   /** Called with each metadata log entry that follows this process's registration under the failed broker's node id. */
   readonly onSlot?: (news: EvacuationNews) => void;
-  /** Called at shutdown. Returns whether this process records in the metadata log that it has stopped. By default it does not. */
+  /**
+   * Is called at shutdown. Its result says whether the recovery process writes to the metadata log that it has stopped. By default it
+   * writes nothing.
+   */
   readonly getSignOff?: () => Parameters<BrokerMetadata["close"]>[0];
 }
 
@@ -66,9 +72,12 @@ export interface ActingBroker extends OwnedPartitions {
   readonly metadata: BrokerMetadata;
   /** The position after the last valid commit that the scan of the WAL has found. */
   readonly end: WalPosition;
-  /** Rejects when this process is fenced, because the broker itself or another recovery process has registered with the node id. */
+  /**
+   * Rejects when this recovery process is fenced, because the failed broker or another recovery process has registered with the same node
+   * id.
+   */
   readonly fenced: Promise<never>;
-  /** Unregisters the failed broker. If one of its partitions has not moved yet, the broker stays registered and the reason is returned. */
+  /** Unregisters the failed broker. If a partition is still assigned to it, the broker stays registered and the reason is returned. */
   leave(): Promise<string | undefined>;
 }
 
@@ -108,8 +117,8 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
 
   const leave = async (): Promise<string | undefined> => {
     const refusal = await metadata.leave("evacuated");
-    // No partition can have been placed on the failed broker's WAL in the meantime. That would need a broker to register with the WAL, but
-    // this process holds its lock or has retired it.
+    // Once the failed broker is unregistered, no partition may use its WAL. None can have been assigned to it during the recovery, because
+    // no broker can register with that WAL: this process holds its lock, or has marked it as permanently out of use.
     if (refusal === undefined) assert(!metadata.image.hasPartitionsOf(walId), `broker ${nodeId} has left, but WAL ${walId} has partitions`);
     return refusal;
   };

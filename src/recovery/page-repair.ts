@@ -11,7 +11,10 @@ import { findCluster } from "./existing-cluster.ts";
  */
 const OUTSIDER_NODE_ID = 2 ** 31 - 1;
 
-/** Writes the repairs to the metadata log. `askedId` is the setting `cluster.id`, which must match the bucket. Rejects with a Trouble. */
+/**
+ * Repairs unreadable metadata pages, which are objects in the bucket that list a partition's data objects. It writes a rebuilt list for
+ * each page to the metadata log. `askedId` is the setting `cluster.id`, which must match the id of the cluster in the bucket.
+ */
 export async function repairPages(world: World, repairs: readonly PageRepair[], askedId: string | undefined): Promise<void> {
   const undo = new Undo();
   try {

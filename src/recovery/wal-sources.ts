@@ -31,22 +31,24 @@ import type { WalDevice } from "../storage/wal/wal-device.ts";
 import { hasRemoteSide, type WalHeader } from "../storage/wal/wal-format.ts";
 
 export interface WalSource {
-  /** Names the replica that is read. The controller checks that the metadata log still lists this replica for the WAL. */
+  /**
+   * Names the WAL replica that the failover reads. The controller rejects the failover if the WAL has switched to another replica since.
+   */
   readonly claim: TakeoverSource;
   readonly header: WalHeader;
   /**
-   * True if closing this WAL replica to writes establishes for certain where the WAL ends. For any other replica the closing step changes
-   * nothing, so that replica may be read before the failed broker is fenced.
+   * True if this WAL replica, once `seal` has blocked writes to it, shows for certain where the failed broker's WAL ends. If false, `seal`
+   * changes nothing in the replica, so the replica may be read before the failed broker is fenced.
    */
   readonly notesEnd: boolean;
   /**
-   * True if the WAL replica was found in a bucket at another address than the metadata log names. That bucket may be a copy of the original
-   * which lacks the newest WAL objects.
+   * True if the WAL replica was found under another bucket address than the one in the metadata log. The bucket that was found may be only
+   * a copy of the original, and so may lack the newest WAL objects.
    */
   readonly isMoved?: boolean;
   /**
-   * Closes the replica to writes, and returns it as a device. `from` is the position up to which the WAL was uploaded when its broker was
-   * fenced. Rejects with a Trouble.
+   * Blocks further writes to this replica of a failed broker's WAL, and returns a device that reads it. `from` is the WAL position up to
+   * which the broker had uploaded its records when it was fenced.
    */
   seal(from: WalPosition): Promise<WalDevice>;
 }
@@ -57,7 +59,7 @@ export interface SourceStep {
   readonly image: ClusterImage;
   /** The failed broker, whose WAL is to be read. */
   readonly broker: BrokerState;
-  /** Collects the devices and stores that are opened, and closes them when the attempt ends. */
+  /** Collects the WAL devices and object store clients that one failover attempt opens, and closes them when the attempt ends. */
   readonly undo: Undo;
 }
 
@@ -120,8 +122,8 @@ async function reachAddress({ world, image, broker, undo }: SourceStep, sideNumb
 }
 
 /**
- * Opens the WAL's replica on the device of the broker that stores it. The device is opened read-only, because that broker keeps its lock.
- * That broker no longer writes to the replica.
+ * Opens the replica of a failed broker's WAL that a second broker stores on its own disk. The second broker has stopped writing to the
+ * replica, but still holds the lock on the disk. So the disk is opened read-only.
  */
 export async function reachReplica({ world, broker, undo }: Omit<SourceStep, "config">, copy: SealedReplica): Promise<WalSource> {
   const { devicePlace, offsetBytes, sideNumber } = copy;
@@ -163,7 +165,7 @@ export async function reachNothing({ world, broker }: Pick<SourceStep, "world" |
   return { claim: { kind: "none" }, header, notesEnd: true, seal };
 }
 
-/** Wraps the device so that it is closed only once. Both the WAL that is opened on it and the end of the attempt close it. */
+/** Wraps a WAL device so that only the first `close` takes effect. Both the WAL and the failover's cleanup (`undo`) call `close`. */
 function closeOnce(device: WalDevice, undo: Undo): WalDevice {
   let closing: Promise<void> | undefined;
   const close = (): Promise<void> => {

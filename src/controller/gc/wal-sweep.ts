@@ -26,7 +26,10 @@ import type { OtherBuckets } from "./removed-buckets.ts";
 import { Rescue, type RescueOptions } from "./rescue.ts";
 import { getFirstSweepPauseMs, getSecondSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
-/** The next cleanup step for one WAL: the first or second deletion of its obsolete objects, or its removal from the metadata. */
+/**
+ * The next step in deleting a WAL's obsolete objects from the bucket. They are listed and deleted twice, because a late PUT can create one
+ * again. If the whole WAL is out of use, a third step removes it from the metadata.
+ */
 interface Chore extends TimedChore {
   readonly remoteWal: RemoteWal;
   readonly step: "first" | "second" | "remove";
@@ -54,7 +57,10 @@ export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBucket
     return isSweptTwice(note) && !isStillNeeded(log.image, log.image.remoteWals(), remoteWal.walId) ? after("remove", 0) : undefined;
   }
 
-  /** Runs the due cleanup steps. The pass finishes even if another broker becomes the controller, because that may happen every second. */
+  /**
+   * Deletes the obsolete WAL objects that are due, and records that in the metadata log. It continues even if another broker becomes the
+   * controller meanwhile, because the controller may change every second.
+   */
   protected async pass(due: readonly Chore[]): Promise<void> {
     const { log, channel, sideStores = [] } = this.deps;
     const sweeps = due.filter(({ step }) => step !== "remove");
@@ -94,7 +100,10 @@ export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBucket
     return step === "second" && belowSide === ALL_SIDES ? [note, removal] : [note];
   }
 
-  /** Deletes the objects by which the removed brokers had reserved their node ids. Any that stay are deleted after the next removal. */
+  /**
+   * A broker reserves its node id by writing an object to the bucket. This deletes those objects for brokers that the metadata no longer
+   * lists. A failed deletion is retried the next time that a WAL is removed from the metadata.
+   */
   async #finishRemoval(count: number): Promise<void> {
     const { log, store, logger } = this.deps;
     logger.info("wal.removed", "fully uploaded WALs and the registrations of their stopped brokers were removed from the metadata", {

@@ -7,9 +7,15 @@ import type { ReplacementRecord } from "../record-parts.ts";
 export interface ReplacedPartition {
   readonly partition: PartitionState;
   readonly removed: readonly RangeEntry[];
-  /** The offset range in the new object. It is undefined if only the partition's checkpoint of producer state has moved to that object. */
+  /**
+   * The partition's offset range in the object that merging or log compaction has written. It is undefined if that object has none of the
+   * partition's records, but only its checkpoint of producer state.
+   */
   readonly added: RangeEntry | undefined;
-  /** The object that held the partition's checkpoint of producer state before. It is undefined if the checkpoint has not moved. */
+  /**
+   * The object that had the partition's checkpoint of producer state until merging or log compaction copied it to a new object. It is
+   * undefined if the checkpoint was not copied.
+   */
   readonly movedFrom: SegmentObject | undefined;
 }
 

@@ -21,7 +21,10 @@ export function isOwnTenant(link: LinkScope, tenant: string): boolean {
   return link.tenants?.includes(tenant) === true || link.topics.some((pattern) => pattern.startsWith(toTenantPrefix(tenant)));
 }
 
-/** Returns whether the link may change the topic, group or user with this name. The name includes any tenant prefix. */
+/**
+ * Returns whether a cluster link may change the topic, group or user with this name, which depends on the tenant that owns the name. `name`
+ * includes any tenant prefix, as in `shop.orders`.
+ */
 export function isInScope(source: ConfigSource, link: LinkScope, name: string): boolean {
   const tenant = findTenantOfName(source, name)?.name;
   return tenant === undefined ? link.tenant === undefined : isOwnTenant(link, tenant);
@@ -36,8 +39,8 @@ export function listOtherTenants(source: ResourceSource, link: LinkScope): strin
 }
 
 /**
- * Caches the possible tenant names among each cluster link's topics, by link name. The outer key is an object that is replaced whenever a
- * linked topic changes.
+ * Caches, for each cluster link, the prefixes of its topic names that could name a tenant, such as `shop` for `shop.orders`. The WeakMap's
+ * key is replaced whenever a linked topic changes, which invalidates the cache.
  */
 const TOPIC_PREFIXES = new WeakMap<object, Map<string, ReadonlySet<string | undefined>>>();
 

@@ -62,7 +62,7 @@ const SLOTS_PER_PAGE = 100;
 
 export class Snapshots {
   readonly #deps: SnapshotsDependencies;
-  /** The newest manifest that this broker wrote or read. */
+  /** The manifest (the list of objects) of the newest metadata snapshot that this broker wrote or read. */
   #newest: SnapshotManifest | undefined;
 
   constructor(dependencies: SnapshotsDependencies) {
@@ -126,8 +126,8 @@ export class Snapshots {
       chunks,
     };
     const { outcome } = await store.createOnce(manifestKey(image.slot), encodeManifest(manifest, crc32c));
-    // If another broker has written a snapshot of the same log entry first, it may consist of other objects. So its manifest, which lists
-    // them, is read.
+    // A metadata snapshot consists of several objects and a manifest that lists them. If another broker has already written the manifest
+    // for this log position, that one counts. It may list other objects than ours, so it is read back.
     this.#learn(outcome === "created" ? manifest : await this.#readManifest(image.slot));
   }
 
@@ -167,7 +167,8 @@ export class Snapshots {
         failure ??= error;
       }
     }
-    // Another broker may have deleted these snapshots as obsolete while they were read. The caller lists them again, and finds a newer one.
+    // None of the listed metadata snapshots could be read. Another broker may have written a newer one and deleted these meanwhile. So the
+    // caller lists the snapshots again, unless this was its last attempt.
     if (isLastAttempt) throw failure;
     return undefined;
   }

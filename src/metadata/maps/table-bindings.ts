@@ -15,24 +15,33 @@ export interface TableBinding {
   readonly catalog: string;
   readonly boundAtMs: number;
   /**
-   * When the Iceberg table was set up for the topic, the partitions with this index or a higher one had not deleted any record. So the
-   * table must have their records from offset 0.
+   * A partition index. When the topic's Iceberg table was set up, this partition and all with a higher index still began at offset 0. So
+   * the table must have their records from offset 0.
    */
   readonly wholeFrom: number;
-  /** When the Iceberg table was set up for the topic, the partitions with this index or a higher one had never been compacted. */
+  /**
+   * A partition index. When the topic's Iceberg table was set up, log compaction had never run on this partition or on any with a higher
+   * index.
+   */
   readonly uncompactedFrom: number;
   /**
-   * How many permanent deletions of schemas the registry had made when the Iceberg table was created. The field is absent if that count was
-   * 0 or is unknown.
+   * The schema registry's count of permanent schema deletions when the Iceberg table was created. If the count is higher now, a schema that
+   * the table used may be gone. The field is absent if the count was 0 or is unknown.
    */
   readonly schemaPurges?: number;
-  /** The end offset of each partition when `weir table resume` last ran. */
+  /**
+   * With `weir table resume`, an operator accepts that the Iceberg table lacks some of the topic's records. These are the partitions' end
+   * offsets when that command last ran. Missing records are accepted only below them.
+   */
   readonly acceptedEnds?: readonly number[] | undefined;
-  /** If true, the table was created for a deleted topic, and this topic inherited it by undeletion (`../undelete/kept-tables.ts`). */
+  /**
+   * True if `weir topic undelete` created this topic from a deleted one, and it took over that topic's Iceberg table
+   * (`../undelete/kept-tables.ts`).
+   */
   readonly isInherited?: boolean;
   /**
-   * This field is set if a cluster link has replaced the diverged topic `topicId` by this new copy of its source. The Iceberg table resumes
-   * at `endOffsets` at the latest, and waits until the new topic has reached those offsets.
+   * Is set if a cluster link has replaced a mirror topic, which had diverged from its source, by a fresh copy. `topicId` is the replaced
+   * topic. The Iceberg table continues with the fresh copy, from `endOffsets` at the latest. It waits until the copy has reached them.
    */
   readonly resynced?: { readonly topicId: string; readonly endOffsets: readonly number[] };
 }

@@ -33,8 +33,9 @@ export class HeaderNotes {
   }
 
   /**
-   * Writes higher limits for the size of commits to both header copies. They must be durable before a longer commit is written, because
-   * recovery relies on them. Rejects with the device's Trouble if a write fails.
+   * Raises two limits in both copies of the WAL's header: the size of one write (a commit), and the bytes of all writes in flight. Crash
+   * recovery uses them to decide how far to search the WAL, so they must be durable before a write exceeds the old limits. Rejects if the
+   * header cannot be written.
    */
   async allowCommits(limits: Pick<WalHeader, "maxCommitBlocks" | "maxInFlightBytes">): Promise<void> {
     for (let copy = 0; copy < HEADER_COPIES; copy++) {

@@ -19,7 +19,7 @@ const LOOK_EVERY_MS = 5_000;
 
 export interface ReadWatchOptions {
   readonly device: WalDevice;
-  /** The header that this broker wrote when it opened the WAL. The device must still have the same WAL id and epoch. */
+  /** The header that this broker wrote when it opened the WAL. If the device later shows another WAL id or WAL epoch, it counts as lost. */
   readonly header: WalHeader;
   readonly crc32c: Crc32c;
   readonly clock: Clock;
@@ -28,7 +28,7 @@ export interface ReadWatchOptions {
   readonly onUnreadable: (reason: string) => void;
   /** Is called when any read succeeds again after the WAL's header was unreadable. */
   readonly onReadable: () => void;
-  /** Is called once, when the device counts as lost. The watch has stopped by then. */
+  /** Is called once, when the WAL's device has stayed unreadable for `failAfterMs` or no longer holds this WAL. No more checks follow. */
   readonly onLost: (trouble: Trouble) => void;
 }
 

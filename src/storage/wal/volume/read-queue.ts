@@ -9,8 +9,8 @@ import { Allowance, type Rates } from "./allowance.ts";
 
 const PURPOSES: readonly ReadPurpose[] = ["upload", "catch-up"];
 /**
- * Reads have a small guaranteed share of the volume's rate. One read uses up that share for at most this long. Only the read of a very
- * large batch reaches this cap.
+ * Reads of the WAL have a small reserved share of the disk's throughput. After a read, the next one waits in proportion to that read's size
+ * before it can use the share. This constant caps the wait. Only the read of a very large batch reaches the cap.
  */
 const LONGEST_WAIT_MS = 1_000;
 
@@ -22,7 +22,7 @@ interface WaitingRead {
 
 export interface ReadQueueOptions {
   readonly clock: Clock;
-  /** Returns how long a read must wait until the volume has capacity that the writes do not need. */
+  /** Returns how long a read of the WAL must wait until the disk has IOPS and throughput to spare. Writes have priority. */
   readonly getWaitMs: (nowMs: number) => number;
   readonly onAdmitted: (nowMs: number, bytes: number, waitedMs: number) => void;
 }
@@ -42,7 +42,7 @@ export class ReadQueue {
     this.#reserves[purpose].rates = rates;
   }
 
-  /** Resolves when the read may begin. */
+  /** Resolves when the disk's rate limits allow a read of `bytes` bytes from the WAL. */
   admit(bytes: number, purpose: ReadPurpose): Promise<void> {
     return new Promise((admit) => {
       this.#waiting[purpose].push({ bytes, sinceMs: this.#options.clock.monotonicMs(), admit });
