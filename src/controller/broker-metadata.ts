@@ -306,8 +306,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Sets a mark, such as "leaving" or "slow", on a broker. The mark lasts until the wall time `untilMs`, or until it is removed.
-   * Returns the reason if the controller rejects it. At the deadline the call rejects with a Trouble, but the mark may still be written.
+   * Sets a status flag, such as "leaving" or "slow", on a broker. The flag lasts until the wall time `untilMs`, or until it is removed.
+   * Returns the reason if the controller rejects the change. After `deadlineMs` the call fails with a timeout error, but the flag may still
+   * be set later.
    */
   mark({ nodeId, brokerEpoch }: Registered, mark: Mark, deadlineMs: number, untilMs?: number): Promise<string | undefined> {
     return this.#askToMark({ kind: "mark", nodeId, brokerEpoch, mark, isSet: true, untilMs }, deadlineMs);
@@ -318,7 +319,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return this.#askToMark({ kind: "mark", nodeId, brokerEpoch, mark, isSet: false }, deadlineMs);
   }
 
-  /** Keeps the balancer from moving these partitions until `untilMs`. It does nothing in an old cluster format. Rejects with a Trouble. */
+  /**
+   * Keeps the balancer from moving these partitions until `untilMs`. It does nothing if the cluster's metadata format is too old for that.
+   */
   async pin(partitions: readonly StreamId[], untilMs: number, deadlineMs: number): Promise<void> {
     if (allows(this.image, "balance")) await this.#changeWithin({ kind: "pin", partitions, untilMs }, deadlineMs);
   }
@@ -357,20 +360,26 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Records that this process has stopped with an empty WAL. It is the last request of a recovery process that has uploaded everything, but
-   * has found no broker to take the partitions.
+   * Records in the metadata log that this process has stopped and that all records of its WAL are uploaded. A process that recovers a
+   * failed broker's WAL ends with this call if it has found no broker to take over the partitions.
    */
   async signOffEmpty(): Promise<void> {
     await this.#poller.close();
     await this.#deps.channel.signOff(true);
   }
 
-  /** Gives up a lost WAL of this broker. The partitions of that WAL use this broker's current WAL from now on. */
+  /**
+   * Declares a former WAL of this broker lost, with all its records that were not uploaded. The partitions of that WAL use this broker's
+   * current WAL from now on.
+   */
   async abandonWal(walId: string): Promise<void> {
     await this.#change({ kind: "abandon-wal", walId });
   }
 
-  /** Unregisters this broker, as its last change. If a partition still depends on its WAL, it stays and the reason is returned. */
+  /**
+   * Unregisters this broker, which must submit no metadata change afterwards. If a partition still depends on the broker's WAL, the
+   * controller rejects the request, and its reason is returned.
+   */
   leave(reason: LeaveReason): Promise<string | undefined> {
     return this.#ask({ kind: "leave", reason });
   }
@@ -381,8 +390,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Returns the key for a new object. The caller must commit the object or mark it for deletion. Until then, the metadata of all objects
-   * that this broker creates later must stay in memory, and cannot be moved to the bucket (`key-ledger.ts`).
+   * Returns the key for a new object in the bucket. The caller must later commit the object to the metadata log, or mark it for deletion.
+   * An object that is left undecided costs memory: the metadata of this broker's later objects cannot be paged out to the bucket until then
+   * (`key-ledger.ts`).
    */
   makeObjectKey(request?: KeyRequest): string {
     return this.#deps.keys.make(request);
@@ -427,8 +437,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Loads the metadata of older objects back into memory from the object that lists them (a page). `stream` is any partition that has
-   * records in those objects. Returns the reason if the controller rejects that.
+   * Reverses `pageOut`: puts the metadata of offset ranges that was moved to the bucket object `objectKey` back into the brokers' memory.
+   * `stream` is any partition that has records in those ranges. Returns the reason if the controller rejects that.
    */
   pageIn(objectKey: string, stream: StreamId, members: readonly PageMember[]): Promise<string | undefined> {
     return this.#ask({ kind: "page-in", objectKey, stream, members });
@@ -459,8 +469,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Records the stop in the metadata log. A normal stop waits only 2 s for the object store. If the stop is not recorded, the broker must
-   * be restarted with the same node id and WAL.
+   * Records in the metadata log that this broker has stopped. Unless `waitsForStore` is set, it waits only 2 s for the object store. If the
+   * stop is not recorded, the broker must be restarted with the same node id and WAL.
    */
   async #signOff(isWalEmpty: boolean, waitsForStore: boolean): Promise<void> {
     try {
@@ -518,9 +528,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Rejects at the deadline, and withdraws the metadata changes that were submitted with the ticket. The caller may retry through another
-   * broker, and a change that was written late could undo what the caller has done since. Nothing is withdrawn if there is no ticket, or if
-   * the deadline is 1 s or less.
+   * Waits for `work`, a metadata change, and fails with a timeout error after `deadlineMs`. On a timeout, the queued changes that `ticket`
+   * identifies are withdrawn. Otherwise one could be written late, and undo what the caller has since done through another broker. Nothing
+   * is withdrawn if there is no ticket, or if the deadline is 1 s or less.
    */
   #withDeadline<T>(work: Promise<T>, deadlineMs: number, ticket?: Ticket): Promise<T> {
     return withDeadline(this.#deps.clock, deadlineMs, work, () => {

@@ -108,9 +108,15 @@ export interface RegisterOptions {
   readonly side?: BrokerRegistration["side"];
   readonly takeover?: BrokerRegistration["takeover"];
   readonly witness?: BrokerRegistration["witness"];
-  /** Set in a process that recovers a failed broker's WAL. It sends requests to the controller through the broker that started it. */
+  /**
+   * Forwards requests to the controller through the broker that started this process. It is set only in a child process that recovers a
+   * failed broker's WAL.
+   */
   readonly relay?: Relay | undefined;
-  /** Aborting this signal rejects the registration and all later changes. A request that was already sent may still be written. */
+  /**
+   * Aborting this signal cancels the broker's registration and fails all its later metadata changes. A request that was already sent may
+   * still be written to the metadata log.
+   */
   readonly signal?: AbortSignal;
 }
 
@@ -157,19 +163,22 @@ export class OpenedCluster {
   }
 
   /**
-   * The metadata log, for checking that the bucket still has the entries that this broker saw earlier. It may also be used after this
-   * broker has registered.
+   * Gives access to the metadata log, for checking that the bucket has not lost entries that this broker has already read. The log may be
+   * used both before and after this broker registers.
    */
   get log(): Pick<MetadataLog, "image" | "mark" | "findLoss"> {
     return this.#log;
   }
 
-  /** Reads the metadata log up to the entry `slot`. It is meant for the time before the registration. */
+  /** Reads the metadata log up to the entry with the number `slot`. It is meant for a process that has not yet registered as a broker. */
   reach(slot: number): Promise<void> {
     return this.#log.reach(slot);
   }
 
-  /** Reads the new log entries, and returns the cluster as opened under another node id. This object must not be used afterwards. */
+  /**
+   * Catches up with the metadata log, and returns a new handle on the cluster's metadata for acting as the broker `nodeId`. This handle
+   * must not be used afterwards.
+   */
   async reopenAs(nodeId: number): Promise<OpenedCluster> {
     await this.#log.readToEnd();
     return new OpenedCluster(this.#log, this.clusterStore, nodeId, { ...this.#options, nodeId });
@@ -248,7 +257,7 @@ export class OpenedCluster {
       const occupation = await channel.register();
       if (occupation !== undefined) throw await occupiedTrouble(occupation, nodeId, store);
     } catch (error) {
-      // After an abort the controller is not closed, because `close` would wait for a read of the object store that hangs.
+      // If the registration was aborted, the controller is left open. Its `close` could block on a read of the object store that hangs.
       if (signal?.aborted !== true) await controller.close();
       throw error;
     }

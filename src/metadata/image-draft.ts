@@ -376,7 +376,7 @@ export class ImageDraft {
     this.#addPartitions(topicId, placements);
   }
 
-  /** Deletes a topic, or a copy of one that was kept for undeletion. */
+  /** Removes a topic from the metadata. It also removes the hidden copies of topics that keep deleted records for `weir topic undelete`. */
   #deleteTopic(topicId: string): void {
     const topic = this.#topics.require(topicId);
     topic.partitions.forEach((partition, index) => {
@@ -387,7 +387,10 @@ export class ImageDraft {
     this.#topics.remove(topic);
   }
 
-  /** Makes a new topic a clone of its source. The record lists no offset ranges, because every broker copies them from its own image. */
+  /**
+   * Makes a new topic a clone of an existing one, with which it shares the stored records. The metadata log entry need not list those
+   * records, because every broker finds them in its own metadata of the existing topic.
+   */
   #forkTopic({ topicId, sourceTopicId, endOffsets }: RecordBodies["topic-forked"], isUncleaned: boolean): void {
     this.#requireFormat(isUncleaned ? "uncleaned" : "merging");
     const source = this.#topics.require(sourceTopicId);
@@ -526,8 +529,9 @@ export class ImageDraft {
   }
 
   /**
-   * Drops the partition's offset ranges that end at or below `offset`, and lowers the reference counts of their objects. The count of the
-   * object `counted` is left to the caller. The result is the number of dropped ranges that were in that object.
+   * Removes a partition's stored offset ranges that end at or below `offset`. Each range holds one reference to the bucket object with its
+   * records, and that reference is released. References to the object passed as `counted` are an exception: their number is returned, and
+   * the caller must release them.
    */
   #dropRanges(topicId: string, index: number, offset: number, counted?: SegmentObject): number {
     const partition = this.#topics.requirePartition(topicId, index);

@@ -2,8 +2,8 @@
 import { FLAG, I64, type Layout, optional, readList, STRING, struct, U32, UUID, VARINT, type ValueOf } from "./layout.ts";
 
 /**
- * The encodings of two parts of undeletion's state. HIDDEN says why and when a copy of a topic was kept, and RETENTION has a topic's
- * retention settings.
+ * The command `weir topic undelete` brings deleted records back from a hidden copy of their topic. HIDDEN encodes why and when such a copy
+ * was made. RETENTION encodes a topic's retention settings for the same feature.
  */
 export const HIDDEN = struct({ cause: STRING, hiddenAtMs: I64, slot: VARINT, sizeBytes: VARINT, oldestMs: optional(I64) });
 export const RETENTION = struct({ policy: STRING, ms: STRING, bytes: STRING });
@@ -30,7 +30,10 @@ const COMMITTED_FIELDS = struct({
   hasCheckpoint: FLAG,
 });
 
-/** The reader of a committed offset range is written by hand for speed, because every broker reads every range of the cluster. */
+/**
+ * The encoding of one partition's offset range in an uploaded object. Its `read` function is written by hand for speed, because every
+ * broker decodes every such range in the cluster.
+ */
 export const COMMITTED_RANGE: typeof COMMITTED_FIELDS = {
   ...COMMITTED_FIELDS,
   read: (r) => ({
@@ -47,8 +50,8 @@ export const COMMITTED_RANGE: typeof COMMITTED_FIELDS = {
 export type CommittedRangeRecord = ValueOf<typeof COMMITTED_RANGE>;
 
 /**
- * Replaces the stored ranges that cover exactly [baseOffset, endOffset) of a partition by one range in a new object. If the two offsets are
- * equal, only the partition's checkpoint moves to the new object.
+ * The encoding of a metadata change after merging or log compaction. It says that a partition's records in [baseOffset, endOffset) are now
+ * stored in one new object. If the two offsets are equal, the new object holds only the partition's checkpoint of producer state.
  */
 export const REPLACEMENT = struct({
   topicId: UUID,

@@ -53,7 +53,7 @@ export interface LostPartition extends StreamId {
   readonly topic: string;
   /** The offset at which the uploaded records end. Any records from this offset on are lost. */
   readonly committedEndOffset: number;
-  /** How many offsets the partition skips, so that no lost offset is assigned again. */
+  /** How many offsets the partition skips after the loss of its WAL, so that no new record gets the offset of a lost record. */
   readonly skippedOffsets: number;
 }
 
@@ -67,7 +67,7 @@ export interface Loss {
 
 export interface AbandonRequest {
   readonly walId: string;
-  /** Is shown what would be lost, before anything is changed. If it returns false, the command changes nothing. */
+  /** `weir wal abandon` passes this callback a description of what would be lost with the WAL. If it returns false, nothing is changed. */
   readonly accept: (loss: Loss) => boolean;
   /** True if `--force` was given, which skips the checks that cannot tell whether the broker or its WAL still exists. */
   readonly isForced?: boolean;
@@ -92,8 +92,8 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
     const walIds = [...new Set([walId, ...listUnfinished(image, nodeId)])];
     const partitions = walIds.flatMap((id) => listPartitions(image, id));
     const transactions = await listOpenTransactions({ config, world, cluster, walIds });
-    // A WAL that the metadata lists with a remote replica must be given up even if it has no partitions. Until then, no broker can start
-    // with the node id of that WAL's broker.
+    // A lost WAL that has a remote replica on record must be declared lost in the metadata even if no partition depends on it. Otherwise no
+    // broker could start with the node id of the WAL's owner.
     const isNeeded = partitions.length > 0 || awaitsHandOver(image, nodeId) || isInUse(image.getRemoteWal(walId));
     if (!accept({ nodeId, partitions, transactions }) || !isNeeded) return;
     await liveness.refuseWriting();
@@ -106,7 +106,10 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
   }
 }
 
-/** Lists the temporary in-memory WALs that interrupted runs of `weir wal abandon` have left in the metadata. They are lost too. */
+/**
+ * The command `weir wal abandon` moves the partitions of a lost WAL to a temporary WAL in its own memory. If the command is interrupted,
+ * that WAL is lost too. This lists such temporary WALs on which partitions still depend.
+ */
 function listUnfinished(image: ClusterImage, nodeId: number): readonly string[] {
   const broker = image.getBroker(nodeId);
   const finishedId = broker !== undefined && isEmptyWalNoted(image, broker) ? broker.walId : undefined;
@@ -119,8 +122,8 @@ function isInMemory(image: ClusterImage, walId: string): boolean {
 }
 
 /**
- * Whether an earlier `weir wal abandon` has skipped the lost offsets but not reassigned the partitions, and a running broker could now take
- * them.
+ * Whether a run of `weir wal abandon` has left its last step undone, which is to move the lost WAL's partitions to other brokers. The
+ * result is true only if a broker is running that could take them now.
  */
 function awaitsHandOver(image: ClusterImage, nodeId: number): boolean {
   const broker = image.getBroker(nodeId);
@@ -135,9 +138,12 @@ export interface ContinueStep {
   readonly cluster: OpenedCluster;
   readonly walIds: readonly string[];
   readonly transactions: readonly TransactionAtGap[];
-  /** The epoch that the broker had when it was found dead. If it has restarted since, giving up its WALs fails and it is not fenced. */
+  /**
+   * The broker epoch that the lost WAL's broker had when it was found dead. If the broker has restarted since, its epoch differs. The
+   * operation then fails instead of fencing a live broker.
+   */
   readonly expectedEpoch: number | undefined;
-  /** True if no broker is left to take the partitions. The next broker that starts then gets them all. */
+  /** True if no broker is left to take over the lost WAL's partitions. The next broker that starts then gets them all. */
   readonly isClusterLost: boolean;
 }
 
@@ -157,7 +163,8 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
     const getSignOff = () => ({ signOff: true, isWalEmpty, waitsForStore: isWalEmpty });
     const acting = await actAsBroker({ config, world, cluster, wal, expectedEpoch, getSignOff }, undo);
     metadata = acting.metadata;
-    // The partitions are listed again, because running brokers may have placed new ones on the lost WAL until this process registered.
+    // The partitions that depend on the lost WAL are listed a second time. Running brokers may have assigned new partitions to the dead
+    // broker between the first listing and the moment when this process registered under its node id.
     const lost = new Map([...lostBefore, ...listLost()].map((id) => [streamKey(id), id]));
     isWalEmpty = await Promise.race([reopenPartitions(acting, lost, step), acting.fenced]);
   } finally {
@@ -203,8 +210,8 @@ async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<StreamKe
 }
 
 /**
- * Stores in the bucket where the lost WAL is assumed to end. If a replica of the WAL reappears, the records after that position are saved
- * for the operator.
+ * Stores in the bucket the position up to which a lost WAL was uploaded, as the WAL's assumed end. If a replica of the WAL turns up later,
+ * its records beyond that position are saved for the operator to inspect.
  */
 async function noteAssumedEnd(walId: string, image: ClusterImage, { world, cluster }: ContinueStep): Promise<void> {
   if (!isInUse(image.getRemoteWal(walId))) return;
@@ -251,8 +258,9 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
   const skippedOffsets = countSkippedOffsets(metadata.image, topicId, partition);
   if (skippedOffsets === 0) return;
   const { leaderEpoch, committedEndOffset } = view;
-  // DeleteRecords may have moved the log start offset into the lost records. The empty batches that replace those records must still begin
-  // where the uploaded records end.
+  // A DeleteRecords request may have moved the log start offset past the uploaded records, into those that were lost with the WAL. The lost
+  // offsets are filled with empty batches, which must begin where the uploaded records end. So the log start offset that is used here is
+  // capped at that point.
   const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);
   // This process saves no snapshot of the partition's state. The next leader rebuilds that state by replaying the batches appended here.
   const checkpointSource = { takeCheckpoint: () => undefined };
@@ -271,8 +279,9 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
     await append(batch, MAX_EMPTY_OFFSETS, NO_TIMESTAMP);
   }
   for (const commit of commits) {
-    // Skips the commit marker if another upload of the dead broker was committed after the open transactions were listed. The producer may
-    // have begun a new transaction in that upload, which the marker would wrongly commit.
+    // A transaction that was open when the WAL was lost gets its commit marker only if the partition's uploaded records still end where
+    // they did when the open transactions were listed. Otherwise a late upload of the dead broker has added records. They may begin a new
+    // transaction of the same producer, which the marker would wrongly commit.
     if (commit.committedEndOffset !== committedEndOffset) continue;
     const nowMs = world.clock.latestWallMs();
     await append(makeMarker({ ...commit, isCommit: true, transactionVersion: 0 }, nowMs, false, world.crc32c), 1, nowMs);

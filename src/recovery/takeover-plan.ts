@@ -34,9 +34,9 @@ export interface TakeoverPlan {
 
 export interface PlanStep extends RemoteStep {
   readonly machineId: string;
-  /** The broker epoch under which this process registered in its previous attempt, if there was one. */
+  /** The broker epoch that this process got in an earlier try at recovering the same failed broker's WAL, if there was such a try. */
   readonly ownEpoch: number | undefined;
-  /** The longest wait for the WAL's other replica, from `takeover.side.wait.ms`. */
+  /** A failover that has reached only one of a WAL's replicas waits at most this long for the other (`takeover.side.wait.ms`). */
   readonly sideWaitMs: number;
   /** Called repeatedly during the wait for a WAL replica, so that the parent broker does not kill this process as stalled. */
   readonly onWaiting: () => void;
@@ -88,7 +88,8 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const pause = (forMs: number): Promise<void> => watchLog(step, () => forMs).then(step.onWaiting);
   const mostMs = remote.isGone && device !== undefined ? 0 : step.sideWaitMs;
   const sources = await awaitOtherSide(reached, { ...step, remoteWal, mostMs, reachMore: () => remote.reachMore(), pause });
-  // The result names the WAL replica that will be read. The controller rejects the failover if the broker has since switched to another.
+  // The failover request (`claim`) names the replica from which the failed broker's WAL will be read. The controller rejects the request if
+  // that broker has meanwhile begun to write to another replica.
   return { sources, claim: { source: sources.at(-1)!.claim, suspicionSlot, recoveringBroker: order.verdict?.recoveringBroker } };
 }
 
@@ -117,8 +118,9 @@ function mayRun({ world, image, broker }: PlanStep): boolean {
 
 /** If another process is already failing over this broker, waits for as long as that process makes progress. */
 async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice: boolean): Promise<void> {
-  // An earlier failover attempt that no running broker ordered came from a restart of the failed broker on this WAL device. That process
-  // has ended, because this one could lock the device, so there is nothing to wait for.
+  // There is no need to wait for an earlier recovery of the failed broker's WAL if no running broker ordered it and this process has locked
+  // the WAL device. Such a recovery was run by the failed broker itself, after a restart on that device. Its process must have ended,
+  // because it would otherwise still hold the lock.
   if (attempt === undefined || isGivenUp(attempt, step.broker) || (hasDevice && attempt.recoveringBroker === undefined)) return;
   const mostMs = hasDevice ? DEVICE_PATIENCE_MS : Number.POSITIVE_INFINITY;
   const getBroker = (nodeId: number) => step.cluster.image.getBroker(nodeId);

@@ -43,8 +43,8 @@ export interface OpenSuspicion {
   /** The time left for a broker that is suspected of having failed to show that it is alive. It is 0 or less after the deadline. */
   readonly leftMs: number;
   /**
-   * True if the other broker was already suspected of having failed before this broker registered, and this broker has since waited
-   * `takeover.wait.ms` for its response.
+   * True if another broker was reported as unresponsive before this broker registered, and has still not responded after this broker has
+   * itself waited `takeover.wait.ms`.
    */
   readonly isInherited: boolean;
 }
@@ -75,21 +75,30 @@ interface Watched {
 /** What this broker remembers about another broker that seems to have failed. It is dropped when that broker's pings are normal again. */
 interface Doubt {
   readonly brokerEpoch: number;
-  /** When the other broker first seemed to have failed, by the clock that stops while this broker is paused or cannot read the bucket. */
+  /**
+   * When this broker first noticed that another broker seems to have failed. The time is read from a clock that stands still while this
+   * broker is paused or cannot read the bucket.
+   */
   readonly sinceMs: number;
   sentCount: number;
   /** The earliest time at which the silent broker may be asked for a sign of life again, by the monotonic clock. */
   nextMs: number;
   /**
-   * True if the broker has written to the metadata log while it does not respond to pings, to accuse another broker of having failed or to
-   * refute such an accusation. It is then alive, and the network is at fault.
+   * True if a broker that does not respond to pings has nevertheless written to the metadata log. It has either reported another broker as
+   * unresponsive, or responded to such a report about itself. So it is alive, and the network between the brokers is at fault.
    */
   hasSpoken: boolean;
 }
 
-/** The extended time to show a sign of life, for a broker that may need more than `takeover.wait.ms`, such as after a bucket outage. */
+/**
+ * A broker that is suspected of having failed normally has `takeover.wait.ms` to show that it is alive. It gets at least this long when it
+ * is likely to be slow, such as after an outage of the bucket.
+ */
 export const LONG_WAIT_MS = 10_000;
-/** The time to respond for a suspected broker whose network was saturated, because it may lose several packets in a row. */
+/**
+ * A broker that is suspected of having failed gets at least this long to show that it is alive if its network was saturated. Such a broker
+ * may lose several packets in a row.
+ */
 const BUSY_WAIT_MS = 5_000;
 /** A broker that was never reached is suspected only after this time, because either broker may still be starting. */
 const FIRST_CONTACT_MS = 1_000;
@@ -99,8 +108,8 @@ const FIRST_CONTACT_MS = 1_000;
  */
 const AFTER_OUTAGE_MS = 2_000;
 /**
- * A failed broker on this machine can often be proven dead by its process or its WAL lock. It is asked for a sign of life through the
- * metadata log only if it has not been failed over after this long.
+ * When a broker on the same machine fails, its missing process or its free WAL lock often proves that at once. This is how long to wait for
+ * a failover on such proof. After that, the broker is asked through the metadata log to show that it is alive.
  */
 const NEIGHBOUR_MS = 5_000;
 /**
@@ -247,7 +256,8 @@ export class Suspicions {
     const { metadata, observer, logger } = this.#options;
     const watched = this.#watched.get(own.nodeId);
     if (watched === undefined || this.#sending.has(own.nodeId)) return;
-    // A broker whose WAL has no remote replica always responds when asked for a sign of life, because no other machine could recover it.
+    // A broker whose WAL has no remote replica never lets itself be failed over, because no other machine could recover its WAL. So it
+    // always responds when it is asked to show that it is alive.
     const hasRemoteSide = metadata.image.getRemoteWal(own.walId) !== undefined;
     // A broker that cannot reach the bucket should be failed over, so it does not refute the suspicion that it has failed. It otherwise
     // could, because the controller would write the response to the metadata log on its behalf.
@@ -303,8 +313,8 @@ export class Suspicions {
     const { nodeId, brokerEpoch } = report.broker;
     const doubt = this.#getDoubt(report.broker);
     if (this.#watched.has(nodeId) || this.#sending.has(nodeId)) {
-      // A broker is asked for a sign of life again only after a backoff. The backoff restarts here while the previous request is
-      // unanswered, so that it counts from the response.
+      // A broker that seems to have failed is asked to show that it is alive, with a pause between two such requests. While a request is
+      // unanswered, the end of the pause is pushed back here. So the pause counts from the broker's response.
       if (doubt.sentCount > 0) doubt.nextMs = clock.monotonicMs() + longestPauseMs(PAUSE, doubt.sentCount);
       return;
     }
@@ -324,8 +334,9 @@ export class Suspicions {
   }
 
   /**
-   * Sends a change to the controller, and ignores expected failures, because the next check decides again. A change fails when this broker
-   * is fenced or closing, or when too many changes are queued.
+   * Sends the controller a report that a broker is unresponsive, or this broker's response to such a report. Sending fails when this broker
+   * is fenced or closing, or when too many requests are queued. Such failures are ignored, because the next periodic health check sends the
+   * request again if it is still needed.
    */
   #send(nodeId: number, change: () => Promise<void>): void {
     this.#sending.add(nodeId);

@@ -13,10 +13,13 @@ import type { Change, Request } from "../changes.ts";
 import type { EventWriter } from "./event-writer.ts";
 import { type Before, noteStart, noteTakeoverBegun, noteTakeoverEnd } from "./failure-rules.ts";
 
-/** Compares the metadata with its state before the request, and adds events. It is called after the request has been applied. */
+/**
+ * A function that records cluster events for operators, such as a broker's start. It runs after the controller has applied a request, and
+ * compares the metadata with its state before that request.
+ */
 type Check = () => void;
 
-/** Setting these status marks on a broker records no cluster event, because that happens at every shutdown and at many starts. */
+/** No cluster event is recorded when a broker gets one of these status flags, because they are set at every shutdown and at many starts. */
 const EVERYDAY_MARKS: readonly string[] = ["leaving", "unproven"];
 
 /** Calls `decide`, which applies the request to the draft of the metadata, and then adds the events that the request has caused. */
@@ -53,8 +56,8 @@ function listChecks(writer: EventWriter, request: Request): readonly Check[] {
     case "changes": {
       const asker = draft.getBroker(request.nodeId);
       if (asker === undefined) return [];
-      // A request may have two changes of one kind for the same broker or WAL. They share one check for events, so no event is recorded
-      // twice.
+      // One request to the controller may have two changes of the same kind for the same broker or WAL. The map keeps only one function
+      // that records cluster events for them, so that no event is recorded twice.
       const checks = new Map<string, Check>();
       for (const change of request.changes) {
         const check = watchChange(writer, change, asker);
@@ -129,7 +132,10 @@ function readBefore(draft: ImageDraft, nodeId: number): Before {
   return { broker, partitions: draft.countPartitionsOf(nodeId), isWalEmpty: broker !== undefined && isEmptyWalNoted(draft, broker) };
 }
 
-/** Returns a check that runs the callback if the request has changed the broker's epoch. A registration and a clean stop both do that. */
+/**
+ * Returns a function to call after the controller has applied a request. That function calls `note` if the request has changed the broker
+ * epoch of `nodeId`, as a registration or a clean stop does.
+ */
 function whenRegistered(draft: ImageDraft, nodeId: number, note: (before: Before) => void): Check {
   const before = readBefore(draft, nodeId);
   return whenChanged(
@@ -153,8 +159,9 @@ function watchSuspicion(writer: EventWriter, nodeId: number): Check {
 }
 
 /**
- * Adds an event when a WAL's replica falls back to the cluster's own bucket, and when it leaves that bucket again. A new WAL may also begin
- * there, so leaving is reported only after a fallback.
+ * A WAL's remote replica falls back to the cluster's main bucket when its usual location fails. This records a cluster event for the
+ * fallback, and another when the replica leaves the main bucket. A new WAL may also begin in the main bucket, and leaving it is then not
+ * reported.
  */
 function watchSide(writer: EventWriter, { nodeId, walId }: BrokerState): Check {
   const { draft } = writer.editor;

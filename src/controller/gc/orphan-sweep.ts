@@ -77,8 +77,8 @@ export class OrphanSweep {
       const planned = this.#planned.get(epoch);
       if (planned !== undefined && (planned.isLast || firstAtMs === undefined)) continue;
       const pauseMs = firstAtMs === undefined ? this.#getFirstPauseMs() : getSecondSweepPauseMs(firstAtMs, sweepIntervalMs, clock);
-      // The epoch `undefined` means that the objects of all epochs are searched for uncommitted ones. That search runs only once, because
-      // each epoch that ends later is recorded and gets its own search.
+      // The bucket is normally searched twice for the uncommitted objects of each broker epoch that has ended. The epoch `undefined` stands
+      // for a search across all broker epochs. That one runs only once, because every epoch that ends later gets its own searches.
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + pauseMs, isLast: epoch === undefined || firstAtMs !== undefined });
     }
     this.#sweeps.reschedule();
@@ -102,13 +102,15 @@ export class OrphanSweep {
     const swept = last.map((epoch) => ({ epoch, walParts: epoch === undefined ? [] : listUnsweptWriters(log.image, epoch) }));
     const isDone = (await this.#deleteOrphans(epochs)) && (await this.#note(swept, first));
     for (const [epoch, { isLast }] of due) {
-      // While this epoch's uncommitted objects were being deleted, a metadata change may have cancelled or rescheduled that task.
+      // Skips a broker epoch whose cleanup of uncommitted objects is no longer due. A metadata change has then cancelled or rescheduled the
+      // cleanup during the deletions above, and that newer schedule must not be overwritten.
       if ((this.#planned.get(epoch)?.dueMs ?? Number.POSITIVE_INFINITY) > clock.monotonicMs()) continue;
       const afterMs = isDone ? sweepIntervalMs : Math.min(graceMs, sweepIntervalMs);
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + afterMs, isLast: isLast || isDone });
     }
-    // This forces the deletions to be planned anew. Some epochs are planned only because the metadata has their counter of finished
-    // uploads. Such a counter may be gone now, although the list of ended epochs, whose changes normally trigger the planning, is the same.
+    // Clearing the token makes `#plan` rebuild the schedule for deleting uncommitted objects. Otherwise it does so only when the list of
+    // ended broker epochs changes. That would miss an epoch that is not on the list, and was scheduled only because the metadata had upload
+    // counters for it. The deletion that has just finished may have removed those counters.
     this.#token = undefined;
     this.#plan();
   }
@@ -165,8 +167,8 @@ async function* listOrphans(
 }
 
 /**
- * Whether objects for relaying between zones may exist. A cluster that has never had a second broker has none. The current settings and
- * zones prove nothing, because they may have changed.
+ * Whether the bucket may hold parcels, the temporary objects through which brokers pass records to another availability zone. A cluster
+ * that has never had a second broker has none. The current settings are not consulted, because parcels may remain from earlier settings.
  */
 function mayHaveParcels(image: ClusterImage): boolean {
   return allows(image, "zones") && (image.brokers().length > 1 || image.removedNodeId > 0);

@@ -31,8 +31,9 @@ const SMALL_RANGE_BYTES = 1024 * 1024;
 const RELEASES_PER_CHANGE = 100;
 
 /**
- * Returns the newest compaction of a partition whose original data need no longer be kept for undoing it. The data of a compaction after
- * the time `sinceMs` is kept, unless later compactions keep 1,000 or more offset ranges of under 1 MiB.
+ * The records that log compaction replaces are kept for a while, so that the compaction can be undone. Of a partition's compactions
+ * (`steps`), this returns the newest whose replaced records may now be deleted. That is allowed if it ran at or before `sinceMs`. To bound
+ * memory, it is also allowed if the later compactions together keep 1,000 or more recent offset ranges of under 1 MiB.
  */
 export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number): UncleanedStep | undefined {
   const countSmall = ({ ranges }: UncleanedStep): number =>
@@ -85,7 +86,8 @@ export class UncleanedExpiry {
         await channel.submit({ kind: "release-uncleaned", releases: releases.splice(0, RELEASES_PER_CHANGE) });
       }
     } catch (error) {
-      // The queue to the controller is full or closed. The next pass finds the same expired data again, here or on another broker.
+      // An expected error here means that the queue of requests to the controller is full or closed. It can be ignored, because the next
+      // periodic check for expired data, on this broker or another, submits the same request again.
       if (!(error instanceof Trouble)) throw error;
     }
   }

@@ -16,9 +16,9 @@ import { OwnResourceType } from "../own-resources.ts";
 export interface Quarantine {
   /** The broker epoch of the process that could not write to the object store. */
   readonly brokerEpoch: number;
-  /** The number of times in a row that writes from this address were found to fail. */
+  /** How many times in a row a broker at this host and port was found unable to write to the object store. */
   readonly count: number;
-  /** The size of the write to the object store that failed. */
+  /** The size of the write to the object store whose failure caused the broker to be cordoned. */
   readonly bytes: number;
 }
 
@@ -27,7 +27,10 @@ interface Addressed {
 }
 
 const RESOURCE = "addresses";
-/** At most this many addresses stay in quarantine. Most addresses never return, so the oldest entries are dropped. */
+/**
+ * The metadata remembers the addresses of brokers that could not write to the object store, so that they stay cordoned after a restart. At
+ * most this many addresses are kept, and the oldest are dropped first, because most are never used again.
+ */
 const MAX_ADDRESSES = 64;
 
 export const QUARANTINES = new MetadataMap<string, Quarantine>({

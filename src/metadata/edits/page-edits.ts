@@ -37,8 +37,9 @@ export class PageEdits {
   }
 
   /**
-   * Moves objects that merging or log compaction has replaced from the in-memory metadata to a list in the bucket (a metadata page). That
-   * list is due for deletion as soon as its oldest object is.
+   * Data objects that merging or log compaction has rewritten are kept for a while before they are deleted. To save memory, this replaces
+   * the in-memory entries of many such objects by one entry for a list of them in the bucket (`page`). The list counts as rewritten at the
+   * earliest time at which any of its objects was.
    */
   takeReplaced(page: SegmentObject, { memberKeys }: RecordBodies["replaced-paged"]): void {
     const members = memberKeys.map((key) => toReplacedMember(this.#objects.require(key)));
@@ -63,8 +64,9 @@ export class PageEdits {
       const { ranges, logStartOffset } = this.#topics.requirePartition(topicId, index);
       const range = ranges.find(baseOffset);
       assert(range?.object.key === objectKey, `${topicId}-${index} has no range in ${objectKey}`);
-      // Restored offset ranges below the log start are dropped only if no other range comes before them. A restored topic may have earlier
-      // ranges below its log start, and dropping the ranges after those would leave a hole.
+      // Offset ranges that are loaded back into memory from an index object (a page) may lie below the partition's log start offset. They
+      // are dropped only if the page is the partition's first range. A restored topic may keep earlier ranges below its log start offset,
+      // and dropping the ones after them would leave a hole in the offsets.
       const isFirst = ranges.find(0)?.baseOffset === range.baseOffset;
       const keepFrom = isFirst ? Math.min(logStartOffset, findCheckpointEnd(this.#topics.require(topicId), index)) : 0;
       const kept = cutMembers(members, range.endOffset).filter(({ endOffset }) => endOffset > keepFrom);

@@ -29,8 +29,8 @@ export interface Link {
   /** If set, all names that the link copies get this tenant's prefix. The topic patterns still match the names at the source. */
   readonly tenant?: string;
   /**
-   * If the cluster link does not belong to a tenant, it may change the topics, groups and users of only these tenants. Each of them exists
-   * in the source cluster too, or has taken over topics of the link.
+   * The tenants whose topics, groups and users a cluster-wide link may change. The field is not used for a link that belongs to one tenant.
+   * Each listed tenant also exists in the source cluster, or has taken over topics that the link copies.
    */
   readonly tenants?: readonly string[];
   readonly createdAtMs: number;
@@ -64,11 +64,12 @@ export interface LinkedTopic {
   readonly link: string;
   readonly state: LinkedState;
   /**
-   * Counts the changes of `state`. A request to change the topic names the count that it has read, so a delayed request about an earlier
-   * promotion cannot end a later one.
+   * A version number that rises whenever the linked topic changes its state. A request to change the state carries the version that its
+   * sender has read, and is rejected if that is outdated. So a delayed request about an earlier promotion of the topic cannot affect a
+   * later one.
    */
   readonly revision: number;
-  /** The wall time of the last change of `state`. */
+  /** The wall time at which the linked topic last changed its state, for example to "promoted". */
   readonly changedAtMs: number;
   /** The topic's id in the source cluster, or null if that cluster has no topic ids. */
   readonly sourceTopicId: string | null;
@@ -78,8 +79,8 @@ export interface LinkedTopic {
    */
   readonly firstTerm: number; // The first leader epoch. The name is stored.
   /**
-   * A wall time at which the cluster link was copying all partitions of the topic. It is seldom updated, so the last such time may be
-   * later. The field is removed when a WAL is lost.
+   * A wall time at which the cluster link was known to be copying all partitions of the topic. The field is updated only now and then, so
+   * copying may have continued after this time. It is removed when a WAL is declared lost.
    */
   readonly followingAtMs?: number;
   /**
@@ -88,8 +89,9 @@ export interface LinkedTopic {
    */
   readonly sourceEnds?: readonly number[];
   /**
-   * This flag is set if a WAL was given up as lost while the topic had records that clients produced to this cluster. A gap in the topic's
-   * offsets may then mean lost records. Without the flag, a gap was copied from the source cluster or made by the link's failover.
+   * This flag is set on a topic that a cluster link has copied, if clients have also produced to it here and a WAL was then declared lost.
+   * A gap in the topic's offsets may then mean lost records. Without the flag, every gap was copied from the source cluster or made by the
+   * link's failover.
    */
   readonly hasLostWal?: true;
   /** In the state "stopped", this field says why the link has stopped copying the topic. */
@@ -149,8 +151,8 @@ export interface LinkedGroup {
 export const LEADER_EPOCH_DISTANCE = 2 ** 20;
 
 /**
- * A cluster link stores the source's end offsets rounded down to a multiple of this number. After a failover, new offsets begin about four
- * times this number higher.
+ * A cluster link stores the end offset of each source partition rounded down to a multiple of this number, so that the stored value rarely
+ * changes. The rounding is safe, because a failover from the source to this cluster skips about four times as many offsets.
  */
 export const SOURCE_END_STEP = 2 ** 30;
 
@@ -170,8 +172,9 @@ export const LINKED_TOPICS = jsonMap<LinkedTopic>(OwnResourceType.LINKED_TOPIC);
 export const LINKED_GROUPS = jsonMap<LinkedGroup>(OwnResourceType.LINKED_GROUP);
 
 /**
- * The value to which the counter of producer ids jumped when the cluster's first link was created. A source cluster may have assigned any
- * lower id too. The entry is stored under the empty name, which no link can have.
+ * When the first cluster link is created, this cluster's producer id counter jumps to a high value, which is stored here. That keeps new
+ * ids apart from the lower ids in batches copied from a source cluster. The entry is stored under the empty link name, which no real link
+ * can have.
  */
 export const PRODUCER_ID_FLOOR = new MetadataMap<null, number>({
   type: OwnResourceType.LINK,

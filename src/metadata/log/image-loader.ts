@@ -56,7 +56,10 @@ interface OpenRanges {
 }
 
 export class ImageLoader {
-  /** The sum of the hashes of the entities so far. `finish` truncates it to 64 bits. */
+  /**
+   * The checksum of the metadata snapshot that is being loaded. It is the sum of the hashes of the entries (topics, brokers and so on) read
+   * so far. `finish` truncates it to 64 bits and compares it with the checksum that the snapshot states.
+   */
   #hash = 0n;
   #controller: ControllerState;
   #counters: CounterState;
@@ -155,8 +158,7 @@ export class ImageLoader {
         const { objectNumber, note } = ENTITY.page.read(reader);
         const loaded = this.#object(objectNumber);
         const { number, key, sizeBytes, nodeId, walId } = loaded.state.object;
-        // The object is rebuilt with every property named. Spreading the old object and adding `page` would make the JavaScript engine
-        // allocate extra memory.
+        // The properties are listed one by one to save memory. With `{ ...object, page }`, the JavaScript engine would allocate more.
         loaded.state = { ...loaded.state, object: { number, key, sizeBytes, nodeId, walId, page: note } };
         return;
       }

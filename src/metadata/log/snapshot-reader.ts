@@ -37,7 +37,7 @@ async function* readChunks(store: ObjectStore, chunks: readonly SnapshotChunkRef
   for (const chunk of chunks) {
     for (; begunCount < chunks.length && aheadBytes < READ_AHEAD_BYTES; begunCount++) {
       const read = readChunk(store, chunks[begunCount]!);
-      // This handler prevents an unhandled rejection. The read is awaited later, unless an earlier chunk fails first.
+      // The prefetch of a snapshot chunk may fail before it is awaited. This empty handler keeps that from being an unhandled rejection.
       read.catch(() => {});
       reads.push(read);
       aheadBytes += chunks[begunCount]!.sizeBytes;

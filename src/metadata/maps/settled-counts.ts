@@ -32,8 +32,9 @@ export interface WriterSource extends ConfigSource {
 }
 
 /**
- * This value says that none of a broker's uploads is left uncommitted. A broker gets it after the last search for such objects, and keeps
- * it until the other brokers with the same broker epoch are done too.
+ * A broker's upload counter says below which sequence number its objects are all committed or recorded for deletion. The counter is set to
+ * this maximum after the last cleanup of a stopped broker's uncommitted objects. It stays in the metadata until the other brokers with the
+ * same broker epoch have been cleaned up too.
  */
 export const ALL_SETTLED = Number.MAX_SAFE_INTEGER;
 const RESOURCE = "";
@@ -68,8 +69,9 @@ export function findSettledCount(source: ConfigSource, key: string): number | un
 }
 
 /**
- * Returns whether the metadata log says that the uploading broker's objects, up to and including this one, were all committed or recorded
- * for deletion. The controller must not do either again, even if the in-memory metadata no longer has the key.
+ * Returns whether the sequence number in the object key `key` is below its broker's upload counter in the metadata. Every object below that
+ * counter is already committed or recorded for deletion. So the controller must neither commit this object nor record it for deletion
+ * again, even if the in-memory metadata no longer lists it.
  */
 export function isBelowSettled(source: ConfigSource, key: string): boolean {
   return (parseWriterKey(key)?.count ?? 0) < (findSettledCount(source, key) ?? 0);
@@ -91,8 +93,9 @@ export function listUnsweptWriters(source: WriterSource, epoch: number): readonl
 }
 
 /**
- * Lists the broker epochs that still track their brokers' uploads, although one of those brokers has ended or none is listed. The bucket
- * must be searched for uncommitted objects of these epochs, even if no log entry has requested that.
+ * Lists the broker epochs for which the bucket must still be searched for objects that were uploaded but never committed. The metadata
+ * keeps an upload counter for each broker of an epoch until that search is done. An epoch is listed if a broker that has ended still awaits
+ * the search, or if the epoch's set of counters is empty.
  */
 export function listUnsweptEpochs(source: WriterSource): readonly number[] {
   const epochs = Array.from(SETTLED_COUNTS.getTexts(source, RESOURCE).keys(), Number);

@@ -72,9 +72,12 @@ export const ACCUSATION = {
   /** The node id of the broker that is reported as unresponsive. */
   nodeId: VARINT,
   brokerEpoch: VARINT,
-  /** The node id of the broker that sent the report. If the sender is not registered, this is the suspected broker's own node id. */
+  /**
+   * The node id of the broker that reports another broker as unresponsive. If the reporting process is not a registered broker, this holds
+   * the node id of the unresponsive broker instead.
+   */
   senderNodeId: VARINT,
-  /** The number of brokers that the sender of the report can reach, including itself. */
+  /** How many brokers are reachable from the broker that reports another as unresponsive. The count includes the reporting broker. */
   reachedCount: VARINT,
 };
 

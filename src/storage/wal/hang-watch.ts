@@ -35,7 +35,7 @@ export class HangWatch {
   /** The device operations that have begun and not finished, oldest first. */
   readonly #unfinished = new Set<Operation>();
   #timer: TimerHandle | undefined;
-  /** The operation that was logged as hanging. It is cleared when the device responds again. */
+  /** The I/O operation on the WAL device that was logged as hanging. The field is cleared when the device responds again. */
   #reported: Operation | undefined;
 
   constructor({ clock, logger, metrics }: HangWatchOptions) {

@@ -41,7 +41,9 @@ export class Prewriter {
   readonly #options: PrewriterOptions;
   #zeros: Uint8Array | undefined;
   #smallCommits = 0;
-  /** The LSN at which the latest write ends that fills unused blocks of the WAL file with zeros. */
+  /**
+   * Unused blocks of the WAL file are filled with zeros in advance. This is the log sequence number at which the latest such write ends.
+   */
   #writtenLsn = 0;
   #piece: { readonly lsn: number; readonly settled: Promise<void> } | undefined;
   #hasFailed = false;

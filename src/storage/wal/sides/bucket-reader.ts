@@ -37,8 +37,9 @@ export interface SideObject extends ObjectHead {
 }
 
 /**
- * What was found at a key of a WAL replica. A "fence" is an empty object that blocks further writes. A "damaged" object has no readable
- * head, so the key of the next object is unknown.
+ * The result of reading one object of a WAL replica in a bucket. "fence" is an empty object that a failover has written to block the failed
+ * broker's next write. "damaged" means that the object's header is unreadable. The next object then cannot be located, because its key
+ * follows from that header.
  */
 export type FoundObject = SideObject | "fence" | "damaged" | "missing";
 
@@ -60,7 +61,8 @@ export class BucketReader {
   /** The cached objects by their first LSN, oldest first. `bytes` resolves to undefined if the object is missing from the bucket. */
   readonly #cache = new Map<number, { readonly bytes: Promise<Uint8Array | undefined>; readonly sizeBytes: number }>();
   /**
-   * Where the commits lie in each object that was read once, by the object's first LSN. Later reads use this to fetch only a byte range.
+   * The positions of the WAL writes (commits) inside each WAL object that has been downloaded before. The key is the object's first log
+   * sequence number. Later reads use the positions to fetch a byte range instead of the whole object.
    */
   readonly #commits = new Map<number, readonly StoredCommit[]>();
   #cachedBytes = 0;

@@ -22,16 +22,19 @@ export interface HeaderWatchOptions extends PeriodicOptions {
   /** The name of the WAL replica in log and error messages. */
   readonly description: string;
   /**
-   * If true, the header object is also checked once a minute while nothing is written. It is false for a bucket that other health checks
-   * cover.
+   * If true, a check that the bucket still has the WAL replica's header object also runs once a minute while nothing is written. It is
+   * false for the cluster's main bucket, which other health checks cover.
    */
   readonly checksWhenIdle: boolean;
   /**
-   * Rejects if a failover has fenced this broker. A missing header is then no loss, because the controller deletes the header of a
-   * recovered WAL.
+   * Reads the metadata log, and rejects if a failover has fenced this broker. It is called when the header object of the WAL's replica is
+   * missing from the bucket. After a failover that is expected, because the controller deletes the header of a recovered WAL.
    */
   readonly confirmByLog: () => Promise<void>;
-  /** Is called when the header object is missing, so that the WAL switches to another replica. It is undefined if the WAL cannot switch. */
+  /**
+   * Is called when the bucket has lost the WAL replica's header object, without which no failover can use the replica. The callback
+   * switches the WAL to a new replica. It is undefined if the WAL cannot switch.
+   */
   readonly onLost: ((trouble: Trouble) => void) | undefined;
   readonly logger: Logger;
 }
@@ -47,11 +50,14 @@ export class HeaderWatch {
   #writtenLsn: number;
   #trimmedLsn: number;
   #checkedMs = Number.NEGATIVE_INFINITY;
-  /** True if the header object needs a check, because a WAL object was created since the last check began or because that check failed. */
+  /**
+   * True if it is time to check that the bucket still has the WAL replica's header object. That is so after each write to the replica, and
+   * after a check that failed.
+   */
   #isDue = false;
   /**
-   * The LSN up to which objects had been sent when the WAL replica's header object was found missing. The bucket may have lost any of those
-   * objects too. It is undefined while the header is not known to be missing.
+   * How far the WAL replica had been written, as a log sequence number, when its header object was found missing from the bucket. The
+   * bucket may also have lost any WAL object below that position. The field is undefined while the header is not known to be missing.
    */
   #lostBelowLsn: number | undefined;
 
@@ -116,7 +122,10 @@ export class HeaderWatch {
     this.#lostBelowLsn = undefined;
   }
 
-  /** Schedules another check after a failed one. Nothing is logged here, because the WAL's PUTs already report an outage of the bucket. */
+  /**
+   * Schedules a retry after the check for the WAL replica's header object has failed. Nothing is logged, because the WAL's own PUTs already
+   * report an outage of the bucket.
+   */
   #noteFailure(error: unknown): void {
     if (this.#tasks.isClosed) return;
     ignoreTrouble(error);

@@ -17,14 +17,15 @@ const SAME_LIMIT_SHARE = 0.1;
  */
 const HELPED_SHARE = 0.5;
 /**
- * A suspected volume limit is tested by slowing down, which must reduce the time in write stalls. A volume that throttles by queueing
- * improves less, because writes still wait behind reads. Its stall time need only fall below 75% (`helpedShare`) of what it was. That
- * applies only if its stalls were measured within 1 s (`mostSpanMs`), as is typical for a queue's short stalls.
+ * The broker tests whether its disk volume has a rate limit by slowing down, which should halve the time that writes stall. A volume that
+ * throttles by queueing requests improves less, because writes still wait behind reads. For such a volume it is enough that the stall time
+ * falls below 75% (`helpedShare`) of what it was. This applies only if the stalls were observed within 1 s (`mostSpanMs`), as is typical
+ * for a queue's short stalls.
  */
 const QUEUE = { helpedShare: 0.75, mostSpanMs: 1_000 };
 /**
- * A suspected volume limit is tested by slowing down. It is confirmed only if write stalls return soon after the slowdown ends. "Soon" is
- * twice the time that measuring the stalls took, plus this margin.
+ * The broker tests whether its disk volume has a rate limit by slowing down and then resuming its full load. The limit is confirmed only if
+ * writes soon stall again. They must do so within twice the time over which the stalls were measured, plus this margin.
  */
 const RETURN_MS = 500;
 
@@ -37,13 +38,15 @@ export class LimitTrial {
   #isPacing = true;
   #pacedUntilMs: number;
   /**
-   * To test a suspected volume limit, the broker slows down. If writes then still stall for this share of the time, that has not helped.
+   * The broker tests whether its disk volume has a rate limit by slowing down its own I/O. If writes still stall for at least this fraction
+   * of the time during the slowdown, the limit is not confirmed.
    */
   readonly #uselessShare: number;
   #stalledMs = 0;
   /**
-   * A suspected volume limit is tested by slowing down and then letting the load through again. This is how long the load has been near
-   * that limit since the slowdown ended. A lower load cannot reveal the limit, so its time is not counted.
+   * The broker tests whether its disk volume has a rate limit by slowing down and then resuming its full load. This is how long the I/O
+   * rate has been near the suspected limit since the slowdown ended. Time at a lower rate is not counted, because such a rate cannot reveal
+   * the limit.
    */
   #loadedMs = 0;
 
@@ -62,8 +65,8 @@ export class LimitTrial {
   }
 
   /**
-   * Advances the test of a suspected volume limit, in which the broker first slows down and then lets the load through again. `loadedMs` is
-   * how long the load was near that limit since the last call.
+   * Advances the test of whether the disk volume has a rate limit, in which the broker slows down and then resumes its full load.
+   * `loadedMs` is how long the I/O rate was near the suspected limit since the last call.
    */
   review(nowMs: number, loadedMs: number): void {
     if (!this.#isPacing) this.#loadedMs += loadedMs;
@@ -71,13 +74,14 @@ export class LimitTrial {
   }
 
   /**
-   * Decides whether new throttling confirms the suspected limit of the volume. `delivered` is the rate that the volume reached while it
-   * throttled. The result is "paced" if the broker was slowing itself down during the measurement, which then proves nothing.
+   * The broker tests whether its disk volume has a rate limit by slowing down and then resuming its full load. This judges write stalls
+   * that occur during the test, while the volume reached the rate `delivered`. Returns whether they confirm the limit, or "paced" if they
+   * overlap the slowdown and so prove nothing.
    */
   judge(nowMs: number, delivered: number, { spanMs, stalledShare }: Throttling): "paced" | "confirmed" | "unconfirmed" {
     const isSame = isSameLimit(delivered, this.rate);
-    // Writes stall about as much although the broker has slowed down, so a rate limit of the volume is not the cause. The slowdown ends
-    // early.
+    // The broker is slowing down to test whether its disk volume has a rate limit. If writes still stall, and at a rate clearly below the
+    // suspected limit, that limit is not the cause. The slowdown then ends early.
     if (this.#isPacing && stalledShare >= this.#uselessShare && !isSame && delivered < this.rate) {
       this.#stalledMs = Number.POSITIVE_INFINITY;
       this.#endPacing(nowMs);
