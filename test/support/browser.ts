@@ -94,6 +94,19 @@ export class Tab {
     return tab;
   }
 
+  /** Opens the menu `menu`, and clicks its button `item`. */
+  async clickInMenu(menu: string, item: string): Promise<void> {
+    await this.page.getByRole("button", { name: menu, exact: true }).click();
+    await this.page.getByRole("group", { name: menu }).getByRole("button", { name: item, exact: true }).click();
+  }
+
+  /** Opens the menu `menu`, selects `option` in its field `label`, and closes the menu. */
+  async selectInMenu(menu: string, label: string, option: string): Promise<void> {
+    await this.page.getByRole("button", { name: menu, exact: true }).click();
+    await this.page.getByRole("group", { name: menu }).getByLabel(label).selectOption(option);
+    await this.page.keyboard.press("Escape");
+  }
+
   /** What axe finds in the page as it is now, one line for each element. */
   async findAxeViolations(): Promise<string[]> {
     // The debugger's evaluation is not subject to the Content-Security-Policy.

@@ -126,6 +126,7 @@ check("no page offers a viewer who may read records a change, and an admin is of
     "/topics": "orders",
     "/topics/~deleted": "gone",
     "/topics/orders": "Broker 1",
+    "/topics/orders/messages": "1 record",
     "/topics/orders/messages?view=record&partition=0&offset=0": "Record as JSON",
     "/topics/orders/settings": "cleanup.policy",
     "/groups": "billing",
@@ -143,6 +144,10 @@ check("no page offers a viewer who may read records a change, and an admin is of
       await page.locator("main").getByText(text).first().waitFor();
       // The session is loaded too.
       await page.getByText(user, { exact: true }).first().waitFor({ state: "attached" });
+      if (path.endsWith("/messages")) {
+        await page.getByRole("button", { name: "More", exact: true }).click();
+        await page.getByRole("button", { name: user === ROOT ? "Import" : "Export" }).waitFor();
+      }
       const offered = page.locator("main").getByRole("button", { name: changes });
       if (user === ROOT) await offered.first().waitFor();
       else expect(await offered.allTextContents(), path).toEqual([]);

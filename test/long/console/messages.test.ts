@@ -22,7 +22,8 @@ beforeAll(async () => {
   using connection = await KafkaConnection.open(weir.kafkaPort);
   await createTopicRaw(connection, "orders", { partitions: 3 });
   await createTopicRaw(connection, "odd", { configs: { "max.message.bytes": "10100000" } });
-  for (const name of ["numbers", "invoices", "counted"]) await createTopicRaw(connection, name);
+  for (const name of ["numbers", "invoices", "counted", "screen"]) await createTopicRaw(connection, name);
+  await createTopicRaw(connection, "menus", { partitions: 2 });
   http = new HttpRecords(weir);
   origin = new URL(http.url).origin;
   browser = await launchBrowser();
@@ -95,7 +96,7 @@ check("10 MB, markup, right-to-left text and control characters are shown as tex
   const save = async (click: () => Promise<void>) =>
     Bun.file(await (await Promise.all([page.waitForEvent("download"), click()]))[0].path()).text();
   expect((await save(() => page.getByRole("link", { name: "Download the value" }).last().click())) === large).toBe(true);
-  await page.getByRole("button", { name: "Export" }).click();
+  await tab.clickInMenu("More", "Export");
   const lines = (await save(() => page.getByRole("dialog").getByRole("button", { name: "Export" }).click())).split("\n");
   expect(JSON.parse(lines[0]!).value === large).toBe(true);
 });
@@ -118,7 +119,7 @@ check("numbers and UUIDs are shown as such, and the user's decoder is remembered
   await page.getByRole("button", { name: "1633837924 1700000000000" }).click();
   await page.getByText("int32 is a guess").waitFor();
   await page.getByText("UUID 123e4567-e89b-12d3-a456-426614174000").waitFor();
-  expect(await page.getByLabel("Keys as").locator(":checked").textContent()).toBe("auto: int32");
+  expect(await page.locator(".messages-guess").textContent()).toBe("Keys look like int32. Values look like int64.");
   expect(await tab.findAxeViolations()).toEqual([]);
   await tab.screenshot("messages-decoders");
   await page.getByRole("button", { name: "Edit and resend" }).click();
@@ -126,10 +127,12 @@ check("numbers and UUIDs are shown as such, and the user's decoder is remembered
   await page.getByText("at offset 3").waitFor();
   const [original, copy] = (await http.read("numbers", "offset=2")).records.map(({ key, value, headers }) => ({ key, value, headers }));
   expect([copy, copy?.headers[1]]).toMatchObject([original, { keyBase64: "/w==", value: null }]);
-  await page.getByLabel("Keys as").selectOption("hex");
+  await tab.selectInMenu("Format", "Keys as", "hex");
   await page.reload();
   await page.getByRole("button", { name: "hex 61 62 63 64 1700000000000" }).first().waitFor();
+  await page.getByText("Keys as hex").waitFor();
   await page.goto("/topics/orders/messages");
+  await page.getByRole("button", { name: "Format" }).click();
   expect(await page.getByLabel("Keys as").inputValue()).toBe("auto");
 });
 
@@ -194,12 +197,12 @@ check("the dialogs propose the kind of the topic's keys, and wait after a warnin
     await page.getByLabel("Key", { exact: true }).fill("42");
     if (kind === "text") await page.getByLabel("Kind of key").selectOption(kind);
     await click("Produce");
-    await (kind === "text" ? page.getByText("look like int64").waitFor() : page.getByRole("dialog").waitFor({ state: "detached" }));
+    await (kind === "text" ? page.getByText("counted look like int64").waitFor() : page.getByRole("dialog").waitFor({ state: "detached" }));
     expect(await listKeys()).toEqual([8, 8]);
   }
   await click("Produce anyway");
   await page.getByRole("dialog").waitFor({ state: "detached" });
-  await click("Import");
+  await tab.clickInMenu("More", "Import");
   const line = JSON.stringify({ value: "v", timestamp: Date.now() - 8 * 86_400_000 });
   await page.getByLabel("File").setInputFiles({ name: "old.ndjson", mimeType: "text/plain", buffer: Buffer.from(line) });
   await click("Import");
@@ -208,4 +211,75 @@ check("the dialogs propose the kind of the topic's keys, and wait after a warnin
   expect(await tab.findAxeViolations()).toEqual([]);
   await click("Import anyway");
   await page.getByText("Imported 1 record").waitFor();
+});
+
+check("the first screen of a desktop and of a phone has the position, the search and several whole records", async () => {
+  await http.postLines(
+    "screen",
+    Array.from({ length: 30 }, (_, index) => ({ key: `${index}`.padEnd(200, "k"), value: "v".repeat(2000) })),
+  );
+  for (const { least, ...size } of [
+    { width: 1440, height: 900, least: 12 },
+    { width: 390, height: 844, least: 4 },
+    { width: 390, height: 667, least: 2 },
+  ]) {
+    await using tab = await Tab.open(browser, origin, size);
+    const { page } = tab;
+    await page.goto("/topics/screen/messages");
+    const lastRequired = page.locator(".messages-list > li").nth(least - 1);
+    await lastRequired.waitFor();
+    for (const part of [page.getByLabel("Records to show"), page.getByLabel("Filter records"), lastRequired]) {
+      const { y, height } = (await part.boundingBox())!;
+      expect(y + height, `the bottom of ${part} at ${size.width} px`).toBeLessThanOrEqual(size.height);
+    }
+    expect(await tab.overflows()).toBe(false);
+  }
+});
+
+check("the menus work by keyboard on a phone, and an option that is set in a closed menu shows as a chip", async () => {
+  await http.postLines("menus", [
+    { key: "a", value: "in zero", partition: 0 },
+    { key: "b", value: "in one", partition: 1 },
+  ]);
+  await using tab = await Tab.open(browser, origin, { width: 390, height: 844 });
+  const { page } = tab;
+  const button = (name: string) => page.getByRole("button", { name, exact: true });
+  const awaitFocus = (name: string) => button(name).and(page.locator(":focus")).waitFor();
+  const chips = page.getByRole("list", { name: "Active filters and formats" }).getByRole("listitem");
+  await page.goto("/topics/menus/messages?partition=1&filter=^b&regex=1&in=key&uncommitted=1");
+  await page.getByText("1 match in 1 record").waitFor();
+  expect(await chips.allTextContents()).toEqual(["Partition 1", "Search by pattern", "Search in the key", "Including uncommitted"]);
+
+  for (const name of ["Actions", "Filters", "Format", "More"]) {
+    const panel = page.getByRole("group", { name });
+    await button(name).press("Enter");
+    await panel.waitFor();
+    await page.keyboard.press("Tab");
+    await panel.locator(":focus").waitFor();
+    const { x, width } = (await panel.boundingBox())!;
+    expect({ name, isInWindow: x >= 0 && x + width <= 390 }).toEqual({ name, isInWindow: true });
+    if (name === "Filters" || name === "More") expect(await tab.findAxeViolations()).toEqual([]);
+    await page.keyboard.press("Escape");
+    await panel.waitFor({ state: "detached" });
+    await awaitFocus(name);
+  }
+
+  await page.keyboard.press("Enter");
+  await button("Produce a record").press("Enter");
+  await page.getByRole("dialog").waitFor();
+  await page.keyboard.press("Escape");
+  await awaitFocus("More");
+
+  // A click on the label of a field leaves the menu open, and a click outside closes it.
+  await button("Filters").click();
+  await page.getByText("Include uncommitted").click();
+  await chips.getByText("Including uncommitted").waitFor({ state: "detached" });
+  expect(await button("Filters").getAttribute("aria-expanded")).toBe("true");
+  await page.getByRole("heading", { name: "menus" }).click();
+  await page.getByRole("group", { name: "Filters" }).waitFor({ state: "detached" });
+
+  await button("Clear “Partition 1”").press("Enter");
+  await page.getByText("1 match in 2 records").waitFor();
+  await awaitFocus("Filters");
+  expect(new URL(page.url()).search).toBe("?filter=%5Eb&regex=1&in=key");
 });

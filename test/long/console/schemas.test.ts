@@ -149,7 +149,7 @@ check("a user decodes and searches plain Protobuf by a subject, and the browser 
     const { page } = tab;
     const click = (name: string) => page.getByRole("button", { name, exact: true }).click();
     await page.goto("/topics/plain/messages");
-    await click("Decode by a subject");
+    await tab.clickInMenu("Format", "Decode by a subject");
     await page.getByLabel("Value subject").fill("shop.proto");
     await click("Decode");
     await page.getByRole("alert").getByText("Choose one of shop.Key, shop.Order").waitFor();
@@ -166,7 +166,7 @@ check("a user decodes and searches plain Protobuf by a subject, and the browser 
     await page.keyboard.press("Enter");
     await page.getByText("saw only the bytes of 1 record").waitFor();
     expect(await page.locator(".messages-list > li").allInnerTexts()).toEqual([expect.stringContaining("Chur")]);
-    await click("Stop decoding by a subject");
+    await click("Clear “Values without an id: shop.proto, message Order”");
     await page.locator(".messages-list").waitFor({ state: "detached" });
   }
 });

@@ -177,7 +177,7 @@ check("a topic grows, loses records, is forked, and is deleted only after its na
   await page.setViewportSize({ width: 390, height: 800 });
   await inspect(tab, "topics-topic-narrow");
   await weir("config set topic replay weir.table=append");
-  await button(page, "Delete").click();
+  await tab.clickInMenu("Actions", "Delete");
   expect(await button(page, "Delete topic").isDisabled()).toBe(true);
   await page.getByText("4 partitions with 2 records").waitFor();
   await page.getByText("It can be undeleted for 1 d.").waitFor();
@@ -224,7 +224,7 @@ check("a key is deleted where it is, by typing it or from its record, and the to
   await inspect(tab, "topics-list");
 
   await page.goto("/topics/accounts/messages");
-  await button(page, "Delete a key").click();
+  await tab.clickInMenu("More", "Delete a key");
   const key = page.getByRole("dialog").getByLabel("Key", { exact: true });
   await key.fill("alic");
   await button(page, "Find the key").click();
@@ -262,7 +262,7 @@ check("a key with a schema is found by its JSON, and a topic that is not compact
   await using tab = await openTab({});
   const { page } = tab;
   await page.goto("/topics/visits/messages");
-  await button(page, "Delete a key").click();
+  await tab.clickInMenu("More", "Delete a key");
   await page.getByText("is not compacted, so a tombstone removes nothing").waitFor();
   await page.getByRole("dialog").getByLabel("Key", { exact: true }).fill('{"id": 7}');
   await page.getByLabel("Written as").selectOption("schema");

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect } from "bun:test";
 import { join } from "node:path";
 import { Kafka, logLevel, Partitioners } from "kafkajs";
-import type { Browser, Page } from "playwright-core";
+import type { Browser } from "playwright-core";
 import { browserMissing, canBrowse, launchBrowser, Tab } from "../../support/browser.ts";
 import { LocalBrokers } from "../../support/local-brokers.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
@@ -57,16 +57,18 @@ function makeMessage(index: number) {
   };
 }
 
-async function exportFile(page: Page, format: string) {
-  await page.getByRole("button", { name: "Export" }).click();
+async function exportFile(tab: Tab, format: string) {
+  const { page } = tab;
+  await tab.clickInMenu("More", "Export");
   await page.getByLabel("Format").selectOption(format);
   const click = page.getByRole("dialog").getByRole("button", { name: "Export" }).click();
   return (await Promise.all([page.waitForEvent("download"), click]))[0];
 }
 
-async function importFile(page: Page, topic: string, name: string): Promise<void> {
+async function importFile(tab: Tab, topic: string, name: string): Promise<void> {
+  const { page } = tab;
   await page.goto(`/topics/${topic}/messages`);
-  await page.getByRole("button", { name: "Import" }).click();
+  await tab.clickInMenu("More", "Import");
   await page.getByLabel("File", { exact: true }).setInputFiles(join(folder, name));
   await page.getByRole("dialog").getByRole("button", { name: "Import" }).click();
 }
@@ -85,11 +87,11 @@ check("100,000 records with binary keys, repeated headers and tombstones are equ
   const { page } = tab;
   await page.goto("/topics/source/messages");
   await Promise.all([
-    exportFile(page, "Lines of JSON").then((download) => download.saveAs(join(folder, "console.ndjson"))),
+    exportFile(tab, "Lines of JSON").then((download) => download.saveAs(join(folder, "console.ndjson"))),
     shell("weir consume source --from beginning --until-end --format json >command.ndjson"),
   ]);
   await shell("cmp <(LC_ALL=C sort console.ndjson) <(LC_ALL=C sort command.ndjson)");
-  await importFile(page, "by-console", "command.ndjson");
+  await importFile(tab, "by-console", "command.ndjson");
   await Promise.all([
     shell("weir produce by-command --format json <console.ndjson"),
     page.getByText("Imported 100,001 records").waitFor({ timeout: 240_000 }),
@@ -108,9 +110,9 @@ check("an import refuses a bad line and a missing partition, and says what it ha
   await Bun.write(join(folder, "saved.ndjson"), Buffer.from(`\uFEFF${lines.join("\r\n")}\r\n\r\n`, "utf16le"));
   await using tab = await Tab.open(browser, cluster.originOf(1), { width: 390, expectedStatuses: [400, 404, 413] });
   const { page } = tab;
-  await importFile(page, "small", "bad.ndjson");
+  await importFile(tab, "small", "bad.ndjson");
   await page.getByText('Line 3: unknown field "vaule"').waitFor();
-  await importFile(page, "small", "saved.ndjson");
+  await importFile(tab, "small", "saved.ndjson");
   await page.getByText("Line 2: topic small has only the partition 0, not 1").waitFor();
   await page.getByText("Nothing was stored").waitFor();
   await page.getByLabel("Keep the partitions").uncheck();
@@ -132,7 +134,7 @@ check("an export has the range or the search of the page, and one that breaks of
   await using tab = await Tab.open(browser, cluster.originOf(3));
   const { page } = tab;
   await page.goto("/topics/some/messages?view=offset&offset=100&filter=99");
-  const rows = (await Bun.file(await (await exportFile(page, "CSV")).path()).text()).split("\r\n").slice(1, -1);
+  const rows = (await Bun.file(await (await exportFile(tab, "CSV")).path()).text()).split("\r\n").slice(1, -1);
   const matches = Array.from({ length: 5900 }, (_, at) => `'=${at + 101}`).filter((value) => value.includes("99"));
   expect(rows.map((row) => row.split(",")[4])).toEqual(matches);
   const url = `${cluster.originOf(3)}/api/v1/topics/some/export`;
@@ -142,7 +144,7 @@ check("an export has the range or the search of the page, and one that breaks of
   await Bun.write(join(folder, "wide.ndjson"), JSON.stringify({ value: "wide", headers: Array(10_001).fill({ key: "h" }) }));
   await shell("weir produce some --format json <wide.ndjson");
   await page.goto("/topics/some/messages?view=offset");
-  expect(await (await exportFile(page, "Lines of JSON")).failure()).not.toBeNull();
+  expect(await (await exportFile(tab, "Lines of JSON")).failure()).not.toBeNull();
   expect(await shell(`if curl -s ${url} >cut.ndjson; then echo complete; fi; tail -1 cut.ndjson`)).toStartWith('{"exportFailed":');
   await expect(shell("weir produce some --format json <cut.ndjson")).rejects.toThrow(/broke off.*no record was stored/);
 });
@@ -158,7 +160,7 @@ check("the lines of kcat -J are imported byte for byte, by the command and by th
     echo v | kcat -b $BROKER -P -t appended; kcat -b $BROKER -CqeJ -t appended | tee appended.json | weir produce appended --format json`);
   expect(await Bun.file(join(folder, "appended.json")).text()).toContain('"tstype":"logappend"');
   await using tab = await Tab.open(browser, cluster.originOf(1));
-  await importFile(tab.page, "kcat-console", "kcat.json");
+  await importFile(tab, "kcat-console", "kcat.json");
   await tab.page.getByText("Imported 4 records").waitFor();
   const source = await readWithKcat("for-kcat");
   expect(source.toString()).toContain("deleted -1 ");

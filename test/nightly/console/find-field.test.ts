@@ -79,7 +79,7 @@ check("a user finds a field in JSON, Avro, Protobuf and JSON Schema", async () =
   const { page } = tab;
   for (const topic of ["json", "avro", "protobuf", "json-schema"]) {
     await page.goto(`/topics/${topic}/messages`);
-    await page.getByLabel("Search by").selectOption("Field");
+    await tab.selectInMenu("Filters", "Search by", "Field");
     for (const [path, value, key] of [
       ["id", "9007199254740993", "order-1"],
       ["customer.city", "Zürich", "order-77"],

@@ -104,3 +104,16 @@ export function useNavigate(): (url: string, replace?: boolean) => void {
 export function usePath(): string {
   return withoutPrefix(useLocation().path);
 }
+
+/** Whether the window is as narrow as a phone's. The style sheets change their layout at the same width. */
+export function useIsNarrow(): boolean {
+  const [query] = useState(() => matchMedia("(max-width: 820px)"));
+  const [isNarrow, setNarrow] = useState(query.matches);
+  useEffect(() => {
+    const update = () => setNarrow(query.matches);
+    update();
+    query.addEventListener("change", update);
+    return () => query.removeEventListener("change", update);
+  }, []);
+  return isNarrow;
+}

@@ -9,6 +9,7 @@ export * from "./fields.tsx";
 export * from "./format.ts";
 export * from "./hooks.ts";
 export * from "./icons.tsx";
+export * from "./menu.tsx";
 export * from "./page-header.tsx";
 export { toBrowserUrl } from "./prefix.ts";
 export * from "./schema-types.ts";

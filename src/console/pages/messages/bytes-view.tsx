@@ -15,7 +15,7 @@ import {
   toVisibleText,
   UserText,
 } from "../kit/kit.ts";
-import { nameDecoder } from "./decoder-bar.tsx";
+import { nameDecoder } from "./decoder-choices.tsx";
 import { type Decoder, hasFixedSize, type Part, type PartName } from "./pick-decoder.ts";
 import { isJson, type JsonToken, layOutJson, toBytes, toHexDump, toText } from "./record-text.ts";
 

@@ -1,17 +1,6 @@
 /** Exports the selected records as a file. The browser downloads them, so their size has no limit, and it reports a file that breaks off. */
 import { useState } from "preact/hooks";
-import {
-  apiUrl,
-  DialogButton,
-  describeZone,
-  FormDialog,
-  formatInteger,
-  formatTime,
-  type Query,
-  Select,
-  TextField,
-  topicUrl,
-} from "../kit/kit.ts";
+import { apiUrl, describeZone, FormDialog, formatInteger, formatTime, type Query, Select, TextField, topicUrl } from "../kit/kit.ts";
 
 const FORMATS = [
   ["ndjson", "Lines of JSON"],
@@ -27,6 +16,7 @@ interface ExportProps {
   topic: string;
   /** As the page reads its records. */
   query: Query;
+  onClose: () => void;
 }
 
 function describe({ partitions, offset, time, filter, filterName, isolation }: Query): string {
@@ -37,7 +27,7 @@ function describe({ partitions, offset, time, filter, filterName, isolation }: Q
   return `${which} in ${where}${from}, oldest first. Those of open and aborted transactions are ${uncommitted}.`;
 }
 
-function ExportDialog({ topic, query, onClose }: ExportProps & { onClose: () => void }) {
+export function ExportDialog({ topic, query, onClose }: ExportProps) {
   const [format, setFormat] = useState<Format>("ndjson");
   const [end, setEnd] = useState("");
   const isByOffset = "offset" in query;
@@ -62,13 +52,5 @@ function ExportDialog({ topic, query, onClose }: ExportProps & { onClose: () => 
         />
       )}
     </FormDialog>
-  );
-}
-
-export function ExportButton(props: ExportProps) {
-  return (
-    <DialogButton small icon="download" dialog={(onClose) => <ExportDialog {...props} onClose={onClose} />}>
-      Export
-    </DialogButton>
   );
 }

@@ -8,7 +8,6 @@ import {
   Button,
   Checkbox,
   Dialog,
-  DialogButton,
   ErrorNotice,
   formatCount,
   formatRanges,
@@ -65,9 +64,10 @@ interface ImportProps {
   topic: string;
   partitions: number;
   onImported: () => void;
+  onClose: () => void;
 }
 
-function ImportDialog({ topic, partitions, onImported, onClose }: ImportProps & { onClose: () => void }) {
+export function ImportDialog({ topic, partitions, onImported, onClose }: ImportProps) {
   const id = useId();
   const [file, setFile] = useState<File>();
   const [keepPartitions, setKeepPartitions] = useState(true);
@@ -156,13 +156,5 @@ function ImportDialog({ topic, partitions, onImported, onClose }: ImportProps & 
         </div>
       </form>
     </Dialog>
-  );
-}
-
-export function ImportButton(props: ImportProps) {
-  return (
-    <DialogButton icon="upload" dialog={(onClose) => <ImportDialog {...props} onClose={onClose} />}>
-      Import
-    </DialogButton>
   );
 }

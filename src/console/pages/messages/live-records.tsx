@@ -4,7 +4,6 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { RecordPage, TopicRecord } from "../../api/records/record-schemas.ts";
 import { ApiError, apiUrl, Button, Empty, ErrorNotice, fetchApi, formatCount, formatInteger, type Query, StatusBadge } from "../kit/kit.ts";
 import { countBetween } from "../topics/count-between.ts";
-import { ExportButton } from "./export-dialog.tsx";
 import { RecordList } from "./record-list.tsx";
 import { recordsPath } from "./record-urls.ts";
 import { UncommittedNotice } from "./uncommitted-notice.tsx";
@@ -96,7 +95,6 @@ export function LiveRecords({ topic, query }: { topic: string; query: Query }) {
         <Button small icon={isOn ? "pause" : "play"} onClick={() => setState(isOn ? "paused" : "connecting")}>
           {isOn ? "Pause" : "Resume"}
         </Button>
-        <ExportButton topic={topic} query={query} />
       </div>
       <ErrorNotice error={error} />
       {records.length === 0 && uncommitted.length > 0 && <UncommittedNotice topic={topic} ranges={uncommitted} />}

@@ -16,7 +16,7 @@ import {
   useAction,
   useApi,
 } from "../kit/kit.ts";
-import { nameDecoder } from "./decoder-bar.tsx";
+import { nameDecoder } from "./decoder-choices.tsx";
 import type { Warnings } from "./file-import.ts";
 import type { PartName } from "./pick-decoder.ts";
 import {

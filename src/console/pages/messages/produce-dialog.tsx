@@ -3,7 +3,7 @@ import { useState } from "preact/hooks";
 import type { RecordPage } from "../../api/records/record-schemas.ts";
 import type { SubjectList } from "../../api/schemas/subject-schemas.ts";
 import { api, FormDialog, Notice, TextArea, useApi, useLoad } from "../kit/kit.ts";
-import { useColumns } from "./decoder-bar.tsx";
+import { useColumns } from "./decoder-choices.tsx";
 import { PartEditor, PartitionField, WriteWarnings } from "./part-editor.tsx";
 import { type Column, hasFixedSize, type PartName } from "./pick-decoder.ts";
 import { type Draft, parseHeaders, toRequest } from "./record-draft.ts";
@@ -43,7 +43,7 @@ export function ProduceDialog({ topic, partitions, mayRead, onProduced, onClose 
     async (signal) => (mayRead ? (await api<RecordPage>(recordsPath(topic), { query: SAMPLE, signal })).records : []),
     [],
   );
-  const [columns] = useColumns(topic, newest.data ?? []);
+  const columns = useColumns(newest.data ?? []);
   const key = useDraft("key", topic, subjects.data, columns.key);
   const value = useDraft("value", topic, subjects.data, columns.value);
   const [partition, setPartition] = useState("");

@@ -6,7 +6,7 @@ import type { Bytes, TopicRecord } from "../../api/records/record-schemas.ts";
 import { Badge, Button, formatBytes, formatCount, formatInteger, formatTime, Icon, isAllowed, LinkButton, UserText } from "../kit/kit.ts";
 import { ChosenSubjects } from "../schemas/chosen-subjects.tsx";
 import { BytesView } from "./bytes-view.tsx";
-import { type Columns, DecoderBar, nameDecoder, useColumns } from "./decoder-bar.tsx";
+import { type Columns, listParts, nameDecoder, useColumns } from "./decoder-choices.tsx";
 import { type Column, type Decoder, hasFixedSize, type Part, type PartName, pickDecoder, tryGetPart } from "./pick-decoder.ts";
 import { toBytes, toPreview, toText } from "./record-text.ts";
 import { recordFileUrl, recordUrl } from "./record-urls.ts";
@@ -19,7 +19,7 @@ export const KeyDeletion = createContext<((key: Uint8Array) => void) | undefined
 const LONG_KEY_BYTES = 16;
 
 export function RecordList({ topic, records, isOpen = false }: { topic: string; records: readonly TopicRecord[]; isOpen?: boolean }) {
-  const [columns, choose] = useColumns(topic, records);
+  const columns = useColumns(records);
   // The dialog outlives its row, which a live list soon drops.
   const [resent, setResent] = useState<TopicRecord>();
   const offsetDigits = records.reduce((most, { offset }) => Math.max(most, offset.length), 0);
@@ -27,7 +27,7 @@ export function RecordList({ topic, records, isOpen = false }: { topic: string; 
   const hasLongKeys = records.some(({ key, decodedKey }) => (decodedKey?.json?.length ?? key?.bytes ?? 0) >= LONG_KEY_BYTES);
   return (
     <>
-      <DecoderBar records={records} columns={columns} onChoose={choose} />
+      <GuessNote records={records} columns={columns} />
       <div style={{ "--offset-digits": `${offsetDigits}`, "--key-share": isInternal ? "7fr" : hasLongKeys ? "2.6fr" : "1fr" }}>
         <div class="messages-row messages-titles" aria-hidden="true">
           <span />
@@ -54,6 +54,26 @@ export function RecordList({ topic, records, isOpen = false }: { topic: string; 
   );
 }
 
+/** Whether a line above the list names the decoder of this part. Its row then needs no badge. */
+function isNamedAbove({ decoded }: Part, decoder: Decoder, { usual }: Column): boolean {
+  return decoder === "schema" ? decoded?.type === "INTERNAL" : hasFixedSize(decoder) && decoder === usual;
+}
+
+/** Names the decoders that the page has picked for a whole column. A decoder that the user has chosen has a chip instead. */
+function GuessNote({ records, columns }: { records: readonly TopicRecord[]; columns: Columns }) {
+  const describe = (name: PartName, title: string): string[] => {
+    const column = columns[name];
+    for (const part of listParts(records, name)) {
+      const decoder = pickDecoder(part, column);
+      if (decoder === column.choice || !isNamedAbove(part, decoder, column)) continue;
+      return [decoder === "schema" ? `${title} are decoded from Kafka's format.` : `${title} look like ${nameDecoder(decoder)}.`];
+    }
+    return [];
+  };
+  const sentences = [...describe("key", "Keys"), ...describe("value", "Values")];
+  return sentences.length === 0 ? null : <p class="messages-guess muted small">{sentences.join(" ")}</p>;
+}
+
 function toPreviewText({ bytes, decoded }: Part, decoder: Decoder): string {
   // Without the names of its fields, the key of a coordinator's record fits its column.
   if (decoder === "schema" && decoded?.type === "INTERNAL" && decoded.json?.startsWith('{"type":') && !decoded.isCut)
@@ -69,8 +89,7 @@ function Preview({ part, column }: { part: Part | undefined; column: Column }) {
   if (part === undefined) return <span class="muted">null</span>;
   const decoder = pickDecoder(part, column);
   const schemaTone = part.decoded?.type === undefined ? "warning" : "info";
-  const isNamedAbove = decoder === "schema" ? part.decoded?.type === "INTERNAL" : hasFixedSize(decoder) && decoder === column.usual;
-  const hasBadge = decoder !== "text" && !isNamedAbove;
+  const hasBadge = decoder !== "text" && !isNamedAbove(part, decoder, column);
   return (
     <>
       {hasBadge && <Badge tone={decoder === "schema" ? schemaTone : "neutral"}>{nameDecoder(decoder, part.decoded)}</Badge>}{" "}

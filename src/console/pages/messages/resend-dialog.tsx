@@ -20,7 +20,7 @@ import {
   useLoad,
 } from "../kit/kit.ts";
 import { isErrorHeader, isTopicName, type Origin, tryGuessOriginalTopic, tryReadOrigin } from "./dead-letter-origin.ts";
-import { type Columns, nameDecoder } from "./decoder-bar.tsx";
+import { type Columns, nameDecoder } from "./decoder-choices.tsx";
 import { PartEditor, PartitionField, WriteWarnings } from "./part-editor.tsx";
 import { type Column, type Part, type PartName, pickDecoder, tryGetPart } from "./pick-decoder.ts";
 import {

@@ -1,5 +1,5 @@
 /** The search of the Messages page: its controls, and how its part of the URL becomes a query of the API. */
-import { Checkbox, type Query, SearchField, Select } from "../kit/kit.ts";
+import { Checkbox, type Query, SearchField, Select, type SetOption } from "../kit/kit.ts";
 
 /** `regex` is how older links say `by=regex`. */
 export const SEARCH_DEFAULTS = { by: "text", name: "", filter: "", in: "all", regex: "", everywhere: "", uncommitted: "" };
@@ -40,34 +40,66 @@ export function toSearchQuery(search: Search): Query {
   return { isolation, filterType: kind, filter, ...(hasPlace(kind) ? { filterIn: search.in } : { allPartitions: everywhere && true }) };
 }
 
-export function SearchBar({ search, change }: { search: Search; change: (changes: Partial<Search>) => void }) {
+interface SearchProps {
+  search: Search;
+  change: (changes: Partial<Search>) => void;
+}
+
+export function SearchBar({ search, change }: SearchProps) {
   const kind = getKind(search);
   return (
-    <div class="toolbar">
-      <Select<string> label="Search by" hideLabel value={kind} onChange={(by) => change({ by, regex: "" })} options={KINDS} />
+    <>
       {hasName(kind) && (
-        <SearchField
-          label={kind === "field" ? "Path of the field" : "Name of the header"}
-          placeholder={kind === "field" ? "Path, such as customer.city" : undefined}
-          value={search.name}
-          onChange={(name) => change({ name })}
-        />
+        <div class="messages-search-name">
+          <SearchField
+            label={kind === "field" ? "Path of the field" : "Name of the header"}
+            placeholder={kind === "field" ? "Path, such as customer.city" : undefined}
+            value={search.name}
+            onChange={(name) => change({ name })}
+          />
+          <span class="muted">is</span>
+        </div>
       )}
-      {hasName(kind) && <span class="muted">is</span>}
       <SearchField
         label="Filter records"
         placeholder={HINTS[kind]}
         value={search.filter}
         onChange={(filter) => change({ filter, everywhere: "" })}
       />
+    </>
+  );
+}
+
+/** The fields of the search in the menu "Filters". */
+export function SearchOptions({ search, change }: SearchProps) {
+  const kind = getKind(search);
+  return (
+    <>
+      <Select<string> label="Search by" value={kind} onChange={(by) => change({ by, regex: "" })} options={KINDS} />
       {hasPlace(kind) && (
-        <Select<string> label="Where to search" hideLabel value={search.in} onChange={(place) => change({ in: place })} options={PLACES} />
+        <Select<string> label="Where to search" value={search.in} onChange={(place) => change({ in: place })} options={PLACES} />
       )}
+      <hr />
       <Checkbox
         label="Include uncommitted"
+        hint="Open and aborted transactions"
         value={search.uncommitted !== ""}
         onChange={(isOn) => change({ uncommitted: isOn ? "1" : "" })}
       />
-    </div>
+    </>
   );
+}
+
+/** Lists the fields of `SearchOptions` that differ from their defaults. */
+export function listSearchOptions(search: Search, change: SearchProps["change"]): SetOption[] {
+  const kind = getKind(search);
+  // A URL can have a value that the menu does not offer.
+  const toWords = (options: typeof KINDS | typeof PLACES, value: string) =>
+    options.find(([known]) => known === value)?.[1].toLowerCase() ?? value;
+  const options: SetOption[] = [];
+  if (kind !== "text") options.push({ text: `Search by ${toWords(KINDS, kind)}`, clear: () => change({ by: "text", regex: "" }) });
+  if (hasPlace(kind) && search.in !== "all")
+    options.push({ text: `Search ${toWords(PLACES, search.in)}`, clear: () => change({ in: "all" }) });
+  if (search.uncommitted !== "") options.push({ text: "Including uncommitted", clear: () => change({ uncommitted: "" }) });
+  return options;
 }

@@ -1,6 +1,6 @@
 /** Pages of stored records, and the progress of a search through them. */
-import { Button, Empty, ErrorNotice, ErrorState, formatCount, Loading, Meter, type Query } from "../kit/kit.ts";
-import { ExportButton } from "./export-dialog.tsx";
+import type { ComponentChildren } from "preact";
+import { Button, Empty, ErrorNotice, ErrorState, formatCount, IconButton, Loading, Meter, type Query } from "../kit/kit.ts";
 import { RecordList } from "./record-list.tsx";
 import type { Search } from "./search-bar.tsx";
 import { GapNotices, KeyNotice, NoMatch } from "./search-notices.tsx";
@@ -15,9 +15,11 @@ interface StoredRecordsProps {
   onRefresh: () => void;
   /** Goes to another view. */
   onChange: (changes: Partial<Search & { cursor: string }>) => void;
+  /** The button that an empty topic offers. */
+  firstStep: ComponentChildren;
 }
 
-export function StoredRecords({ topic, partitions, query, onRefresh, onChange }: StoredRecordsProps) {
+export function StoredRecords({ topic, partitions, query, onRefresh, onChange, firstStep }: StoredRecordsProps) {
   const pages = usePages(topic, query);
   const { records, last, keySearch, matches, scannedRecords, error, isRunning, setRunning } = pages;
   if (last === undefined) return error === undefined ? <Loading /> : <ErrorState error={error} onRetry={() => setRunning(true)} />;
@@ -34,7 +36,7 @@ export function StoredRecords({ topic, partitions, query, onRefresh, onChange }:
   return (
     <>
       <div class="toolbar messages-status">
-        <p class={isSearch ? "muted grow messages-searching" : "muted grow"} role="status">
+        <p class={isSearch && (!isAtEnd || hasExactKey) ? "muted grow messages-searching" : "muted grow"} role="status">
           <span class="strong">{isSearch ? formatCount(matches, "match", "matches") : formatCount(records.length, "record")}</span>
           {isSearch && ` in ${formatCount(scannedRecords, "record")}, `}
           {isSearch && (isAtEnd ? "searched to the end" : state)}
@@ -54,10 +56,7 @@ export function StoredRecords({ topic, partitions, query, onRefresh, onChange }:
             </Button>
           </>
         )}
-        <Button small icon="refresh" onClick={onRefresh}>
-          Refresh
-        </Button>
-        <ExportButton topic={topic} query={query} />
+        <IconButton icon="refresh" label="Refresh" onClick={onRefresh} />
       </div>
       {keySearch && <KeyNotice keySearch={keySearch} count={partitions} onSearchAll={() => onChange({ everywhere: "1" })} />}
       {last.uncommitted.length > 0 && <UncommittedNotice topic={topic} ranges={last.uncommitted} onShow={showUncommitted} />}
@@ -65,7 +64,9 @@ export function StoredRecords({ topic, partitions, query, onRefresh, onChange }:
       <ErrorNotice error={error} />
       {records.length > 0 && <RecordList topic={topic} records={records} />}
       {records.length === 0 && isSearch && <NoMatch progress={pages} query={query} />}
-      {records.length === 0 && !isSearch && isAtEnd && <NoRecords progress={pages} query={query} onShow={showUncommitted} />}
+      {records.length === 0 && !isSearch && isAtEnd && (
+        <NoRecords progress={pages} query={query} onShow={showUncommitted} firstStep={firstStep} />
+      )}
       {!isAtEnd && (!isSearch || isFull) && (
         <div class="row messages-more">
           <Button busy={isRunning} onClick={more}>
@@ -77,7 +78,12 @@ export function StoredRecords({ topic, partitions, query, onRefresh, onChange }:
   );
 }
 
-function NoRecords({ progress: { last, scannedBytes }, query, onShow }: { progress: Progress; query: Query; onShow: () => void }) {
+interface NoRecordsProps extends Pick<StoredRecordsProps, "query" | "firstStep"> {
+  progress: Progress;
+  onShow: () => void;
+}
+
+function NoRecords({ progress: { last, scannedBytes }, query, onShow, firstStep }: NoRecordsProps) {
   if (last?.uncommitted.length) return <Empty icon="message" title="No committed records yet" />;
   if (scannedBytes > 0 && query.isolation === undefined) {
     return (
@@ -88,7 +94,7 @@ function NoRecords({ progress: { last, scannedBytes }, query, onShow }: { progre
   }
   const isWhole = query.order === "newest" && !query.partitions && !query.cursor;
   return (
-    <Empty icon="message" title={isWhole ? "This topic has no records" : "No records from here on"}>
+    <Empty icon="message" title={isWhole ? "This topic has no records" : "No records from here on"} action={isWhole && firstStep}>
       {isWhole ? "Produce one here, or with any Kafka client." : "Choose an earlier start or another partition."}
     </Empty>
   );

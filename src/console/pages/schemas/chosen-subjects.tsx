@@ -2,7 +2,7 @@
 import { createContext } from "preact";
 import { useState } from "preact/hooks";
 import type { SubjectList } from "../../api/schemas/subject-schemas.ts";
-import { api, apiUrl, DialogButton, FormDialog, IconButton, TextField, topicUrl, tryStorage, UserText, useApi } from "../kit/kit.ts";
+import { api, apiUrl, FormDialog, type SetOption, TextField, topicUrl, tryStorage, useApi } from "../kit/kit.ts";
 
 const PARTS = ["value", "key"] as const;
 const TITLES = { key: "Key", value: "Value" } as const;
@@ -27,6 +27,7 @@ interface SubjectsProps {
   topic: string;
   subjects: Subjects;
   onChoose: (subjects: Subjects) => void;
+  onClose: () => void;
 }
 
 function PartFields({ part, draft, onChange }: { part: Part; draft: Subjects; onChange: (draft: Subjects) => void }) {
@@ -51,7 +52,7 @@ function PartFields({ part, draft, onChange }: { part: Part; draft: Subjects; on
   );
 }
 
-function SubjectsDialog({ topic, subjects, onChoose, onClose }: SubjectsProps & { onClose: () => void }) {
+export function SubjectsDialog({ topic, subjects, onChoose, onClose }: SubjectsProps) {
   const [draft, setDraft] = useState(subjects);
   const apply = async () => {
     const isUsed = (name: string) => PARTS.some((part) => name.startsWith(part) && draft[`${part}Subject`]);
@@ -70,27 +71,13 @@ function SubjectsDialog({ topic, subjects, onChoose, onClose }: SubjectsProps & 
   );
 }
 
-export function SubjectsBar(props: SubjectsProps) {
-  const { subjects, onChoose } = props;
-
-  const sentences = PARTS.filter((part) => subjects[`${part}Subject`]).map((part) => {
+export function listChosenSubjects(subjects: Subjects, choose: (subjects: Subjects) => void): SetOption[] {
+  return PARTS.filter((part) => subjects[`${part}Subject`]).map((part) => {
     const [version, message] = [subjects[`${part}Version`], subjects[`${part}Message`]];
     const schema = `${subjects[`${part}Subject`]}${version ? `, version ${version}` : ""}${message ? `, message ${message}` : ""}`;
-    return `${TITLES[part]}s without an id: ${schema}.`;
+    return {
+      text: `${TITLES[part]}s without an id: ${schema}`,
+      clear: () => choose(Object.fromEntries(Object.entries(subjects).filter(([name]) => !name.startsWith(part)))),
+    };
   });
-  return (
-    <div class="row">
-      <DialogButton small dialog={(onClose) => <SubjectsDialog {...props} onClose={onClose} />}>
-        Decode by a subject
-      </DialogButton>
-      {sentences.length > 0 && (
-        <>
-          <IconButton icon="close" label="Stop decoding by a subject" onClick={() => onChoose({})} />
-          <span class="muted small">
-            <UserText text={sentences.join(" ")} multiline />
-          </span>
-        </>
-      )}
-    </div>
-  );
 }

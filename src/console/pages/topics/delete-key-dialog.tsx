@@ -17,7 +17,7 @@ import {
   toast,
   toSentence,
 } from "../kit/kit.ts";
-import { nameDecoder } from "../messages/decoder-bar.tsx";
+import { nameDecoder } from "../messages/decoder-choices.tsx";
 import { toBytes } from "../messages/record-text.ts";
 import { recordsPath } from "../messages/record-urls.ts";
 

@@ -2,7 +2,20 @@
 import { type ComponentChildren, Fragment } from "preact";
 import { useState } from "preact/hooks";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
-import { Await, Badge, Button, Card, isAllowed, LinkButton, PageHeader, topicUrl, useApi, withQuery } from "../kit/kit.ts";
+import {
+  Await,
+  Badge,
+  Button,
+  Card,
+  isAllowed,
+  LinkButton,
+  Menu,
+  PageHeader,
+  topicUrl,
+  useApi,
+  useIsNarrow,
+  withQuery,
+} from "../kit/kit.ts";
 import { EmptyTopicDialog } from "./empty-topic-dialog.tsx";
 import { CopyNotice } from "./notices.tsx";
 import { DeleteTopicDialog, ForkDialog } from "./topic-dialogs.tsx";
@@ -20,7 +33,8 @@ const CRUMBS = [{ href: "/topics", label: "Topics" }];
 function TopicActions({ topic, onEmptied }: { topic: TopicDetail; onEmptied: () => void }) {
   const [dialog, setDialog] = useState<"fork" | "empty" | "delete">();
   const close = () => setDialog(undefined);
-  return (
+  const isNarrow = useIsNarrow();
+  const buttons = (
     <>
       <LinkButton icon="groups" href={withQuery("/groups", { topic: topic.name })}>
         Groups that read it
@@ -35,11 +49,26 @@ function TopicActions({ topic, onEmptied }: { topic: TopicDetail; onEmptied: () 
           Fork
         </Button>
       )}
-      {topic.allowed.empty && topic.copy === null && <Button onClick={() => setDialog("empty")}>Empty</Button>}
+      {topic.allowed.empty && topic.copy === null && (
+        <Button icon="empty" onClick={() => setDialog("empty")}>
+          Empty
+        </Button>
+      )}
       {topic.allowed.delete && (topic.copy?.isStopped ?? true) && (
         <Button icon="trash" onClick={() => setDialog("delete")}>
           Delete
         </Button>
+      )}
+    </>
+  );
+  return (
+    <>
+      {isNarrow ? (
+        <Menu label="Actions" icon="down">
+          {buttons}
+        </Menu>
+      ) : (
+        buttons
       )}
       {dialog === "fork" && <ForkDialog topic={topic} onClose={close} />}
       {dialog === "empty" && <EmptyTopicDialog name={topic.name} onDone={onEmptied} onClose={close} />}

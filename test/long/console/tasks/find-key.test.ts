@@ -19,7 +19,7 @@ testIf(canBrowse && hasTool("kcat"), canBrowse ? "kcat is not on the PATH" : bro
     const { page } = tab;
     const [status, rows] = [page.getByRole("status"), page.getByRole("list", { name: "Records" }).getByRole("listitem")];
     await page.goto("/topics/orders/messages");
-    await page.getByLabel("Search by").selectOption("Exact key");
+    await tab.selectInMenu("Filters", "Search by", "Exact key");
     await page.getByLabel("Filter records").fill("order-1234");
     await status.getByText(/^1 match in 8\d,\d{3} records, searched to the end$/).waitFor();
     expect(await rows.allTextContents()).toEqual([expect.stringContaining('{"id":1234,')]);

@@ -1,0 +1,84 @@
+/** Menus for the controls that a page needs less often, and chips that show which of these controls are set. */
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { Button, IconButton } from "./buttons.tsx";
+import type { IconName } from "./icons.tsx";
+import { toVisibleText, UserText } from "./user-text.tsx";
+
+interface MenuProps {
+  label: string;
+  icon: IconName;
+  /** The button shows only its icon. The label is then its tooltip, and its name for screen readers. */
+  hideLabel?: boolean;
+  /** A field in the menu differs from its default, so the button is highlighted. */
+  isSet?: boolean;
+  /** Buttons, links and fields. They exist only while the menu is open, so a dialog that they open belongs outside the menu. */
+  children: ComponentChildren;
+}
+
+/**
+ * A button that opens a panel below itself. Tab moves through the panel. Escape, or a click on a button or link in the panel, closes it
+ * and returns the focus to the menu's button. A change of a field leaves it open.
+ *
+ * The body of a flush card would clip the panel, so a menu belongs in the `actions` of a `Card` or a `PageHeader`.
+ */
+export function Menu({ label, icon, hideLabel, isSet, children }: MenuProps) {
+  const [isOpen, setOpen] = useState(false);
+  const menu = useRef<HTMLDivElement>(null);
+  const focusButton = () => menu.current?.querySelector("button")?.focus();
+  const isOnItem = ({ target }: Event) => (target as Element).closest("button, a") !== null;
+  useLayoutEffect(() => {
+    if (!isOpen) return;
+    const closed = new AbortController();
+    const { signal } = closed;
+    const closeIfOutside = ({ target }: Event) => {
+      if (!menu.current?.contains(target as Node)) setOpen(false);
+    };
+    const closeOnEscape = ({ key }: KeyboardEvent) => {
+      if (key !== "Escape") return;
+      focusButton();
+      setOpen(false);
+    };
+    document.addEventListener("pointerdown", closeIfOutside, { signal });
+    document.addEventListener("focusin", closeIfOutside, { signal });
+    document.addEventListener("keydown", closeOnEscape, { signal });
+    return () => closed.abort();
+  }, [isOpen]);
+  return (
+    <div ref={menu} class={isSet ? "menu menu-set" : "menu"}>
+      <Button icon={icon} label={hideLabel ? label : undefined} expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        {hideLabel ? undefined : label}
+      </Button>
+      {isOpen && (
+        // biome-ignore lint/a11y/useKeyWithClickEvents: the clicks come from the buttons and links inside, which also take keys.
+        <fieldset
+          class="menu-panel"
+          aria-label={label}
+          // Without this, a click on a label or on the padding would focus the page's `main`, which closes the menu.
+          tabIndex={-1}
+          // The focus moves before the item acts. A dialog that the item opens then returns the focus to the menu's button.
+          onClickCapture={(event) => isOnItem(event) && focusButton()}
+          onClick={(event) => isOnItem(event) && setOpen(false)}
+        >
+          {children}
+        </fieldset>
+      )}
+    </div>
+  );
+}
+
+/** A field of a menu that differs from its default. */
+export interface SetOption {
+  /** For example "Partition 2". */
+  readonly text: string;
+  readonly clear: () => void;
+}
+
+export function Chip({ text, clear }: SetOption) {
+  return (
+    <span class="chip">
+      <UserText text={text} />
+      <IconButton icon="close" label={`Clear “${toVisibleText(text)}”`} onClick={clear} />
+    </span>
+  );
+}
