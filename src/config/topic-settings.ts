@@ -39,7 +39,7 @@ export type TopicValues = { [Setting in Declared as Setting["name"]]: ValueOf<Se
 type Configs = ReadonlyMap<string, string>;
 
 const BY_NAME: ReadonlyMap<string, TopicSetting> = new Map(TOPIC_SETTINGS.map((setting) => [setting.name, setting]));
-const DEFAULTS = new Map(TOPIC_SETTINGS.map((setting) => [setting, parseValue(setting, setting.defaultValue)]));
+const DEFAULTS = new Map(BY_NAME.values().map((setting) => [setting, parseValue(setting, setting.defaultValue)]));
 
 export function getTopicSetting(name: string): TopicSetting | undefined {
   return BY_NAME.get(name);
