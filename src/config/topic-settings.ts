@@ -1,15 +1,15 @@
 /**
- * Validates and reads the settings of a topic. `kafka-topic-settings.ts` and `weir-topic-settings.ts` declare them.
+ * Validates and reads the settings of a topic. `topics/kafka-topic-settings.ts` and `topics/weir-topic-settings.ts` declare them.
  *
  * A value is stored as the client wrote it, such as " TRUE " or "0.5d". The getters use the parser of the validation, so they understand
  * every value that was accepted. They parse on each call. Produce and Fetch read `partition/topic-rules.ts`, which keeps the results.
  */
 import { findValueError, listOf, oneOf, type ParsedSetting, parseSetting, type SettingCheck } from "./checks/setting-checks.ts";
 import type { Config } from "./config.ts";
-import { KAFKA_TOPIC_SETTINGS } from "./kafka-topic-settings.ts";
 import type { SettingName } from "./settings.ts";
 import type { TopicSetting, TopicSynonym } from "./topic-setting.ts";
-import { CONFLUENT_TOPIC_SETTINGS, RECORD_PARTS, WEIR_TOPIC_SETTINGS } from "./weir-topic-settings.ts";
+import { KAFKA_TOPIC_SETTINGS } from "./topics/kafka-topic-settings.ts";
+import { CONFLUENT_TOPIC_SETTINGS, RECORD_PARTS, WEIR_TOPIC_SETTINGS } from "./topics/weir-topic-settings.ts";
 
 export const RESTORE_SETTING = "weir.restore";
 const TABLE_PREFIX = "weir.table";

@@ -1,8 +1,8 @@
 /** A topic's configs as appends and reads need them, parsed once for each change of the topic or of the broker's configs. */
 import type { Config } from "../config/config.ts";
 import { getTopicValue, type TopicSettingName, type TopicValues } from "../config/topic-settings.ts";
+import { RECORD_PARTS, type SubjectStrategy } from "../config/topics/weir-topic-settings.ts";
 import type { RelayMode } from "../config/weir-settings.ts";
-import { RECORD_PARTS, type SubjectStrategy } from "../config/weir-topic-settings.ts";
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 import type { BatchRules } from "./batch/batch-validation.ts";
 

@@ -12,7 +12,7 @@ import { toKafkaValue } from "../../client/admin/setting-values.ts";
 import { TopicRestore } from "../../client/admin/topics/topic-restore.ts";
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import { getTopicValue } from "../../config/topic-settings.ts";
-import { RECORD_PARTS } from "../../config/weir-topic-settings.ts";
+import { RECORD_PARTS } from "../../config/topics/weir-topic-settings.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";

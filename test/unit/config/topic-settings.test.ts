@@ -1,6 +1,5 @@
 /** The declarations of topic settings, and the getters that read them. `typed-names.test-d.ts` checks their types. */
 import { expect, test } from "bun:test";
-import { KAFKA_TOPIC_SETTINGS } from "../../../src/config/kafka-topic-settings.ts";
 import {
   findDescribedValue,
   findTopicConfigError,
@@ -8,6 +7,7 @@ import {
   TOPIC_SETTINGS,
   type TopicSettingName,
 } from "../../../src/config/topic-settings.ts";
+import { KAFKA_TOPIC_SETTINGS } from "../../../src/config/topics/kafka-topic-settings.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 
 test("no topic setting is declared twice", () => {

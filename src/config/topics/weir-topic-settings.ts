@@ -4,10 +4,10 @@
  * Internal topics cannot have a zone, a relay or a schema. The partitions of coordinators are spread by number, are never relayed, and
  * have records without schemas. They cannot have a table either, but `api/topics/table-topic.ts` rejects that with a message of its own.
  */
-import { atLeast, between } from "./checks/setting-checks.ts";
-import { MAX_TABLE_NAME_LENGTH, TABLE_MODES, TABLE_NAME } from "./tables/table-config.ts";
-import { acts, type TopicSetting } from "./topic-setting.ts";
-import { RELAY_MODES } from "./weir-settings.ts";
+import { atLeast, between } from "../checks/setting-checks.ts";
+import { MAX_TABLE_NAME_LENGTH, TABLE_MODES, TABLE_NAME } from "../tables/table-config.ts";
+import { acts, type TopicSetting } from "../topic-setting.ts";
+import { RELAY_MODES } from "../weir-settings.ts";
 
 export const RECORD_PARTS = ["key", "value"] as const;
 

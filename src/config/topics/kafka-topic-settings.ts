@@ -2,8 +2,8 @@
  * Declares all topic settings of Apache Kafka 4.4. The `doc` texts are those of Kafka's ConfigDef. A setting that has no effect in Weir,
  * such as `segment.index.bytes`, is still validated, stored and reported.
  */
-import { atLeast, between, betweenOr, throttledReplicas } from "./checks/setting-checks.ts";
-import { acts, noEffect, type TopicSetting } from "./topic-setting.ts";
+import { atLeast, between, betweenOr, throttledReplicas } from "../checks/setting-checks.ts";
+import { acts, noEffect, type TopicSetting } from "../topic-setting.ts";
 
 const SEGMENTS = noEffect(
   "There are no segment files: segment objects are limited by size and age, `upload.size.bytes` and `upload.interval.ms`.",
