@@ -23,7 +23,7 @@ import { forgetBroker, forgetWal, type RecordEditor } from "./removal-rules.ts";
 import { beginCounts } from "./settling-rules.ts";
 import { isClaimCurrent, retireWal } from "./takeover-rules.ts";
 
-/** The draft of the next metadata log entry, with the operations that a registration needs. */
+/** Builds the next metadata log entry while the controller handles a broker's registration. */
 export interface DraftEditor extends RecordEditor {
   moveToWal(fromWalId: string, nodeId: number, walId: string): void;
 }
@@ -57,8 +57,9 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   assert(current === undefined || brokerEpoch > current.brokerEpoch, `broker ${nodeId} registers twice in slot ${brokerEpoch}`);
   const isReplaceable = current !== undefined && current.walId !== walId && isEmptyWalNoted(draft, current);
   assert(!isReplaceable || !isRunning(current), `the WAL of broker ${nodeId} is noted as empty while the broker runs`);
-  // The broker's previous epoch is recorded as ended, so that objects which it uploaded but never committed get deleted. A clean stop has
-  // already done so. The stop itself gets a new epoch, but nothing is uploaded under that one.
+  // When a broker registers again, its previous broker epoch is recorded as ended. Objects that were uploaded in that epoch but never
+  // committed can then be deleted. This is skipped after a clean stop, which has already recorded the end. A clean stop also starts a new
+  // epoch, but nothing is uploaded in that one.
   if (current !== undefined && !hasLeft(current) && !isEmptyWalNoted(draft, current)) evaluation.add(endedEpochNote(current.brokerEpoch));
   if (current !== undefined && current.walId !== walId && !isReplaceable) noteFormerWal(evaluation, current);
   const isOverwritten = current !== undefined && side !== undefined && isFormattedOver(draft, current, member.walPlace);
@@ -71,8 +72,7 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   EMPTY_WAL_NOTES.remove(evaluation, nodeId);
   for (const record of markRemovals(draft, nodeId)) evaluation.add(record);
   if (readQuarantine(draft, registration) !== undefined) evaluation.add(markNote({ nodeId, brokerEpoch }, "unwritable", undefined));
-  // The broker returns with a new WAL. If it had uploaded all records of its old WAL before it stopped, its partitions switch to the new
-  // one.
+  // If a broker registers with a new WAL, and had fully uploaded its old WAL before it stopped, its partitions switch to the new WAL.
   if (isReplaceable) evaluation.moveToWal(current.walId, nodeId, walId);
   if (isOverwritten && !draft.hasPartitionsOf(current.walId)) forgetWal(evaluation, current.walId);
   if (allows(draft, "members")) {
@@ -168,8 +168,8 @@ export function tryRaiseFormat(evaluation: DraftEditor, level: number): boolean 
 }
 
 /**
- * Raises the cluster's metadata format. Format 1 has no record type for the details of a broker's process, and stores them as generic
- * key-value entries. Those entries are converted to records here.
+ * Upgrades the cluster's metadata format to the version `level`. Version 1 stores the details of each broker's process as generic key-value
+ * pairs. The upgrade converts those pairs to metadata records of their own type.
  */
 function raiseFormat(evaluation: DraftEditor, level: number): void {
   const { draft } = evaluation;
@@ -213,10 +213,14 @@ export function oldReleaseTrouble({ nodeId: oldId, listeners }: BrokerState, nod
   );
 }
 
-/** Records a broker's stop, as its last request. The broker is registered once more without listeners, and keeps its partitions. */
+/**
+ * Handles the last request of a stopping broker. The stop is stored as a new registration of that broker with no listeners. The broker
+ * keeps its partitions.
+ */
 export function signOff(evaluation: DraftEditor, { nodeId, brokerEpoch, isWalEmpty }: Extract<Request, { kind: "sign-off" }>): Verdict {
   const current = evaluation.draft.getBroker(nodeId);
-  // The epoch must match. Otherwise a late request could mark a newer process with the same node id as stopped.
+  // A request to record a broker's stop must name that broker's current epoch. Otherwise a late request could mark a newer process with the
+  // same node id as stopped.
   if (current?.brokerEpoch === brokerEpoch && !hasLeft(current)) {
     const { incarnation, walId, rack } = current;
     const state = evaluation.draft.getMember(nodeId);
@@ -224,8 +228,8 @@ export function signOff(evaluation: DraftEditor, { nodeId, brokerEpoch, isWalEmp
     evaluation.add({ type: "broker-registered", nodeId, incarnation, walId, rack, listeners: [] });
     if (isWalEmpty) evaluation.add(EMPTY_WAL_NOTES.record(nodeId, evaluation.draft.slot));
     if (isWalEmpty) retireWal(evaluation, walId);
-    // Recording the stop gave the broker a new epoch. Its registered details, such as the location of its WAL, are copied to that epoch, so
-    // that other brokers can still find the WAL.
+    // A broker's stop is stored as a new registration, which gives the broker a new epoch. The broker's details, such as the location of
+    // its WAL, are copied to that epoch, so that other brokers can still find the WAL.
     if (state?.brokerEpoch === brokerEpoch) evaluation.add({ ...state, type: "broker-member", brokerEpoch: evaluation.draft.slot });
   }
   return { kind: "signed-off" };

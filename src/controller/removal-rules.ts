@@ -17,7 +17,7 @@ import { type ChangeOutcome, type LeaveReason, refused } from "./changes.ts";
 
 export interface RecordEditor {
   readonly draft: ImageDraft;
-  /** Applies the record to the draft of the metadata, and adds it to the next log entry. */
+  /** Adds a record to the metadata log entry that is being built, and applies it to the working copy of the cluster's metadata. */
   add(record: MetadataRecord): void;
 }
 

@@ -8,8 +8,9 @@ export const DEFAULT_SNAPSHOT_EVERY_SLOTS = 1_000;
 const MIN_LOG_BYTES = 1_048_576;
 const MAX_LOG_BYTES = 33_554_432;
 /**
- * A cluster of several brokers takes a metadata snapshot after only 48 log entries, if they total 1/16 of the last snapshot's size. There,
- * processes start while other brokers serve, and each needs one object store request for every log entry since the last snapshot.
+ * A cluster with several brokers takes metadata snapshots more often. One is due after 48 metadata log entries, if their total size is at
+ * least 1/16 of the last snapshot's size. The reason is that processes start there while other brokers are serving clients. A starting
+ * process needs one object store request for every log entry since the last snapshot.
  */
 const SHARED_SNAPSHOT = { slots: 48, share: 1 / 16 };
 
@@ -20,7 +21,7 @@ export interface SnapshotRules {
   readonly snapshotBytes: number;
 }
 
-/** Whether a new snapshot is due. `since` has the number of log entries after the newest snapshot, and their bytes. */
+/** Whether a new metadata snapshot is due. `since` counts the metadata log entries written after the newest snapshot, and their bytes. */
 export function isSnapshotDue(since: { readonly slots: number; readonly bytes: number }, rules: SnapshotRules): boolean {
   const { isShared, everySlots, snapshotBytes } = rules;
   if (isShared && since.slots >= SHARED_SNAPSHOT.slots && since.bytes >= snapshotBytes * SHARED_SNAPSHOT.share) return true;

@@ -6,8 +6,9 @@ import type { TopicState } from "./entities.ts";
 import type { RangeEntry, SegmentObject } from "./range-run.ts";
 
 /**
- * Describes the part of a data object in the bucket that one partition uses. `fromOffset` is the part's first offset or the log start
- * offset, whichever is higher. For example, for offsets [0, 100) and a log start offset of 150, it is 150, and so above `endOffset`.
+ * Describes the part of a data object in the bucket that one partition uses. `fromOffset` is the part's first offset or the partition's log
+ * start offset, whichever is higher. It can exceed `endOffset`: a part with the offsets [0, 100) has a `fromOffset` of 150 if the log start
+ * offset is 150.
  */
 export interface ObjectUse extends UsedPart {
   readonly object: SegmentObject;
@@ -20,8 +21,8 @@ export interface ObjectUse extends UsedPart {
   readonly isUncleaned: boolean;
   readonly baseOffset: number;
   /**
-   * The first offset that must be kept, of the partition's records in this object. It can be below the log start offset. The broker may
-   * still need records that consumers can no longer read, to rebuild the state of idempotent and transactional producers.
+   * A data object in the bucket holds a range of a partition's records. Those from this offset on must be kept. The offset can be below the
+   * log start offset, because the broker may need older records to rebuild the state of idempotent and transactional producers.
    */
   readonly neededFrom: number;
   readonly maxTimestampMs: number;

@@ -9,8 +9,8 @@ export const SCHEMAS_TOPIC = "_schemas";
 /** Returns the name of the topic into which a tenant's cluster link copies the source cluster's `_schemas`. */
 export const toTenantSchemasTopic = (tenant: string): string => `${tenant}.${SCHEMAS_TOPIC}`;
 /**
- * After a cluster link fails over, the registry skips this many schema ids. The lost source may have assigned ids that were not copied yet,
- * and records may carry those ids.
+ * When a cluster that mirrors another one takes over from it, the schema registry skips this many schema ids. The lost source cluster may
+ * have assigned ids that were not mirrored yet, and records may carry those ids.
  */
 export const IDS_SKIPPED_AT_FAILOVER = 10_000;
 /** When this topic setting is true, `_schemas` belongs to Weir's built-in schema registry. */

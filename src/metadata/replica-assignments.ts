@@ -15,7 +15,7 @@ import { BY_PARTITION, type PartitionKey } from "./maps/partition-key.ts";
 import { OwnResourceType } from "./own-resources.ts";
 import type { MetadataRecord } from "./records.ts";
 
-/** In a replica list, this value stands for a replica for which the client has named no broker. */
+/** A placeholder for a broker id in a partition's replica assignment. It means that the client has not chosen a broker for that replica. */
 export const ANY_BROKER = -1;
 
 export interface Assignment {
@@ -53,7 +53,7 @@ export const ASSIGNMENTS = new MetadataMap<PartitionKey, StoredAssignment>({
       return { replicas: before === "" ? undefined : parseList(before), target: parseList(list), leaderEpoch: Number(leaderEpoch) };
     },
   },
-  // The parsed lists are cached, because every Metadata response reads them all.
+  // The partitions' replica lists are cached in parsed form, because every Kafka Metadata response reads them all.
   keepsParsed: true,
 });
 
@@ -64,7 +64,8 @@ export function getAssignment(source: ConfigSource, topicId: string, partition: 
 }
 
 /**
- * Returns the changes that store these assignments, and omits those that are stored already. If a partition has two edits, the last wins.
+ * Returns the metadata changes that store new replica assignments of partitions. An assignment that is already stored needs no change. If
+ * `edits` has two assignments for one partition, the last one wins.
  */
 export function planAssignments(source: ConfigSource, edits: readonly AssignmentEdit[]): ConfigChange[] {
   return ASSIGNMENTS.planChanges(

@@ -46,9 +46,9 @@ export interface SinglyOptions extends Pick<WavesOptions, "handOver"> {
 }
 
 /**
- * Reassigns the partitions one at a time, after the failover has failed several times, perhaps because of one bad batch. A partition that
- * fails stays offline, and the others go on. The order is random, so a partition that crashes the process does not block the same
- * partitions in every attempt.
+ * Gives a failed broker's partitions new leaders one at a time. This is the fallback after several failed failover attempts, whose cause
+ * may be one bad record batch. A partition that cannot be moved stays offline, and the others are still moved. The order is random, so a
+ * partition that crashes the process does not block the same partitions in every attempt.
  */
 export async function handOverSingly(ids: readonly StreamId[], { handOver, random, onFailed }: SinglyOptions): Promise<number> {
   const left = [...ids];
@@ -65,8 +65,8 @@ export async function handOverSingly(ids: readonly StreamId[], { handOver, rando
 }
 
 /**
- * Splits the partitions into groups (waves) that are uploaded and reassigned together. The partitions with the fewest bytes to upload come
- * first, and those with none form a group of their own.
+ * Splits a failed broker's partitions into groups (waves). A failover uploads the WAL records of a group together, and then gives its
+ * partitions new leaders. The partitions with the fewest bytes to upload come first. Those with nothing to upload form their own group.
  */
 export function planWaves(partitions: readonly { readonly id: StreamId; readonly bytes: number }[]): StreamId[][] {
   const totalBytes = partitions.reduce((sum, { bytes }) => sum + bytes, 0);

@@ -104,8 +104,8 @@ async function findLostWals(step: RemainsStep, liveness: Liveness): Promise<Pick
         continue;
       }
       const partitions = listPartitions(image, walId);
-      // A WAL that is on this machine and has no partitions is not reported as lost. A broker creates such an empty WAL when it is started
-      // after the loss of its previous one.
+      // `weir restore` does not report a WAL as lost if the WAL is on this machine and no partition uses it. A broker creates such an empty
+      // WAL when it is started after the loss of its previous WAL.
       if (partitions.length === 0 && (await liveness.isPresent(walId))) continue;
       await liveness.refusePresent(walId, nodeId);
       wals.push({ walId, nodeId, partitions });

@@ -38,7 +38,10 @@ export interface PlanStep extends RemoteStep {
   readonly ownEpoch: number | undefined;
   /** A failover that has reached only one of a WAL's replicas waits at most this long for the other (`takeover.side.wait.ms`). */
   readonly sideWaitMs: number;
-  /** Called repeatedly during the wait for a WAL replica, so that the parent broker does not kill this process as stalled. */
+  /**
+   * Reports that the failover is still waiting for a replica of the failed broker's WAL, and is called repeatedly. The failover runs in a
+   * child process of another broker, and that broker kills the process if it reports no progress.
+   */
   readonly onWaiting: () => void;
 }
 
@@ -59,8 +62,9 @@ const LISTENER_WAIT_MS = 1_500;
 const POLL_MS = 100;
 
 /**
- * Opens the failed broker's WAL, and establishes that the broker may be fenced. Rejects with BROKER_LIVES if the broker is alive, with
- * REGISTRATION_CHANGED if its registration changed meanwhile and the caller must start over, or with the reason why the WAL is unreachable.
+ * Prepares a failover: opens the failed broker's WAL, and checks that it is safe to fence that broker. Rejects with BROKER_LIVES if the
+ * broker is alive. Rejects with REGISTRATION_CHANGED if the broker's registration has changed meanwhile, and the caller must then start
+ * over. Also rejects if the WAL is unreachable.
  */
 export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const { image, broker, order } = step;
@@ -68,7 +72,8 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   const devicePlace = findDevicePlace(step);
   if (remoteWal === undefined) {
     if (devicePlace === undefined) throw unreachable(step, image.getMember(broker.nodeId)?.walPlace ?? "place unknown");
-    // Whether the broker is alive is checked before its WAL device is locked, because the lock would hold up a broker that is starting.
+    // A failover first checks that the broker is really down, and only then locks its WAL device. Locking first would hold up a broker that
+    // is just starting.
     if (order.doubtsDevice === true && mayRun(step)) await refuseLiving(step);
     return { sources: [await reachDevice(step, devicePlace)], claim: undefined };
   }
@@ -128,8 +133,9 @@ async function yieldToAttempt(step: PlanStep, { attempt }: RemoteWal, hasDevice:
 }
 
 /**
- * Rejects if the supposedly failed broker is alive, by trying its listeners. If the cluster's metadata format is 6 or later, it also asks
- * the broker for a sign of life through the metadata log. It is used for WALs without a remote replica.
+ * Checks that a broker is really down before its WAL is recovered, and rejects if it is alive. The check connects to the broker's
+ * listeners. From version 6 of the cluster's metadata format on, it also asks the broker to respond through the metadata log. It is used
+ * for WALs without a remote replica.
  */
 async function refuseLiving(step: PlanStep): Promise<void> {
   const { world, image, broker } = step;

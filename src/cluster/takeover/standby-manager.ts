@@ -47,7 +47,10 @@ export class StandbyManager {
     options.metrics.observedGauge("weir_takeover_standby_failing", help, () => Number(this.#isFailing));
   }
 
-  /** Returns a warning while the standby process keeps failing. /readyz and `weir cluster` show it. */
+  /**
+   * A broker keeps an idle child process ready to run failovers. Returns a warning if that process keeps failing. The /readyz endpoint and
+   * the command `weir cluster` show the warning.
+   */
   getWarnings(): readonly string[] {
     return this.#isFailing ? [FAILING] : [];
   }

@@ -62,7 +62,10 @@ export interface TakeoverOptions extends Omit<SuspicionsOptions, "observer"> {
   readonly cannotEvacuate: () => boolean;
   readonly evacuators: Evacuators;
   readonly offline: Pick<OfflinePartitions, "update">;
-  /** Closes this broker's replica of that WAL, so that it rejects further writes. Returns undefined if there is no such replica here. */
+  /**
+   * Closes the replica that this broker stores of another broker's WAL (`walId`), so that the replica rejects further writes. Returns
+   * undefined if this broker stores no replica of that WAL.
+   */
   readonly sealReplica: (walId: string) => Promise<SealedReplica | undefined>;
   readonly uploads: Pick<UploadWatch, "isUploaded">;
   /** When this broker's start began, by the monotonic clock. */
@@ -75,9 +78,9 @@ export interface TakeoverOptions extends Omit<SuspicionsOptions, "observer"> {
 /** The state of this broker's attempts to fail over one other broker. Times are those of the monotonic clock. */
 interface Case {
   readonly broker: BrokerState;
-  /** When the other broker last responded to pings, or when this broker first learned of it. */
+  /** When the monitored broker last responded to pings. If it never has, this is when the local broker first learned of it. */
   readonly openedMs: number;
-  /** Why the other broker needed a failover at the last check. It is undefined if none was needed. */
+  /** Why the monitored broker needed a failover at the last health check. It is undefined if that broker needed none. */
   cause: TakeoverTask["kind"] | SideReason | undefined;
   /** When this broker first saw the current reason to fail over the other broker. The delay before the failover counts from here. */
   sinceMs: number;
@@ -199,9 +202,9 @@ export class Takeover {
   }
 
   /**
-   * Whether to start the child process that recovers a failed broker's WAL in advance, so that it is ready when needed. That is so when a
-   * failover is about to begin. It is also so in a failover's first step, in which this broker fences its own replica of that WAL.
-   * `watchdog` is undefined during that step.
+   * A child process recovers a failed broker's WAL. Returns true if that process should be started now, so that it is ready in time. This
+   * is the case just before a failover. It is also the case during a failover's first step, in which this broker blocks writes to its
+   * replica of the failed broker's WAL. That step is recognized by `watchdog` being undefined.
    */
   #needsEvacuator(report: PeerReport): boolean {
     const { running, watchdog } = this.#getCase(report);
@@ -286,9 +289,9 @@ export class Takeover {
     const remoteWal = metadata.image.getRemoteWal(walId);
     const copy = tryHolderId(remoteWal?.side.place) === ownId ? await sealReplica(walId) : undefined;
     if (this.#tasks.isClosed) return;
-    // Before a failover relies on this broker's replica of the WAL, it waits a limited time for the failed broker's own disk to return.
-    // `sinceMs` is when that wait began. If the replica is older than this broker's last start, the wait counts from that start. The failed
-    // broker must have been down since then, because a live one would have switched to a new replica.
+    // A failover waits a limited time for the failed broker's disk to come back, before it relies on the WAL replica stored on this broker.
+    // `sinceMs` is when that wait began. If the replica was created before this broker's last start, the wait counts from that start. The
+    // failed broker must have been down ever since, because a live broker would have switched to a new replica.
     const sinceMs = (remoteWal?.listedSlot ?? Infinity) < metadata.brokerEpoch ? this.#options.startedMs : open.openedMs;
     const held = copy && { copy, waitedMs: Math.round(clock.monotonicMs() - sinceMs) };
     const outcome = await this.#evacuate(open, { nodeId, verdict: { ...verdict, ...held } });
@@ -323,7 +326,10 @@ export class Takeover {
     return undefined;
   }
 
-  /** Records in the metadata log that this broker's attempt has failed, because a recovery process that crashed could not do so itself. */
+  /**
+   * Records in the metadata log that this broker's attempt to recover a failed broker's WAL has failed. The child process that ran the
+   * attempt cannot record that itself if it has crashed.
+   */
   async #giveUpAttempt({ nodeId, walId }: BrokerState): Promise<void> {
     const { metadata, nodeId: ownId } = this.#options;
     const attempt = metadata.image.getRemoteWal(walId)?.attempt;
@@ -367,8 +373,8 @@ export class Takeover {
   }
 
   /**
-   * Applies a metadata log entry that the recovery process has written, and tells the other brokers. That process has no connections to
-   * them.
+   * In a failover, a child process of this broker recovers the failed broker's WAL and writes entries to the metadata log. This method
+   * applies such an entry here. It also notifies the other brokers, because the child process has no connections to them.
    */
   async #passOn({ slot, bytes }: EvacuationNews): Promise<void> {
     const { metadata } = this.#options;
@@ -376,7 +382,10 @@ export class Takeover {
     tellNewSlot(this.#options);
   }
 
-  /** Tells the other brokers that this one runs the failover. Their own attempts could not lock the device, and would only waste CPU. */
+  /**
+   * Tells the other brokers that this broker is running the failover of broker `nodeId`, so that they do not try it too. Their attempts
+   * would only waste CPU, because just one process can lock the failed broker's WAL device.
+   */
   #announce(nodeId: number): void {
     const { metadata, peers, nodeId: ownId } = this.#options;
     for (const place of listPeers(metadata.image, ownId)) if (place.nodeId !== nodeId) peers.tell(place.nodeId, TAKEOVER, { nodeId });

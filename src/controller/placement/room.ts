@@ -6,7 +6,10 @@ export interface Load {
   readonly capacity: number;
 }
 
-/** A broker counts as full at this utilization. Below it, the broker takes and keeps partitions so that they stay in its zone. */
+/**
+ * A broker counts as full when its load reaches this share of its capacity. Partitions are kept in their availability zone in preference to
+ * evening out the load, as long as the zone's brokers are not full.
+ */
 export const FULL_USE = 0.8;
 
 /** Returns the load, in bytes a second, below which placing or balancing partitions by load is not worthwhile. */
@@ -27,7 +30,7 @@ export function findRoom(
   return given === 0 || given < getLittleWork(getUsualCapacity(loads)) ? undefined : fillEvenly(listTakers(loads, takerIds), given);
 }
 
-/** Returns the load that these brokers can take together before they reach FULL_USE of their capacity. */
+/** Returns how many more bytes a second the brokers `nodeIds` can handle in total, if each is filled to 80 % of its capacity (FULL_USE). */
 export function sumHeadroom(loads: ReadonlyMap<number, Load>, nodeIds: readonly number[]): number {
   return listTakers(loads, nodeIds).reduce((sum, { work, capacity }) => sum + Math.max(0, FULL_USE * capacity - work), 0);
 }

@@ -20,7 +20,7 @@ export interface DottedNames {
 
 export const NO_DOTTED_NAMES: DottedNames = { byUnified: CowMap.empty(), partitionCounts: CowMap.empty() };
 
-/** Replaces each '.' by '_'. Two topics with the same result would have the same metric names. */
+/** Replaces each '.' in a topic name by '_'. Kafka's metric names do the same, so the topics `a.b` and `a_b` would collide there. */
 export function unifyCollisionChars(name: string): string {
   return name.replaceAll(".", "_");
 }

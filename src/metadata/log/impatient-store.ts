@@ -37,8 +37,9 @@ export class ImpatientStore {
   }
 
   /**
-   * Runs `call`, and repeats it while it stalls. The first request stays open, because the object store may only be slow. Only a failure of
-   * that first request rejects the promise. Each repetition aborts the previous repetition.
+   * Sends an object store request (`call`), and sends duplicates for as long as it stalls. The first success is returned. The original
+   * request stays open, because the store may only be slow, but each duplicate aborts the duplicate before it. The promise rejects only if
+   * the original request fails.
    */
   async #repeat<Value>(call: (options: StoreCallOptions) => Promise<Value>, options: StoreCallOptions = {}, extraMs = 0): Promise<Value> {
     const progress = new Progress(this.#clock, { getSendingMs: () => extraMs, getPauseMs: () => 0 });

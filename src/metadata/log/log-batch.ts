@@ -26,7 +26,10 @@ import { type MetadataRecord, readRecord, UnknownRecord, writeRecord } from "../
 export interface LogBatch {
   readonly clusterId: string;
   readonly slot: number;
-  /** The nonce is a random UUID, as 22 characters of base64url. A writer recognizes its own log entry by it after a lost response. */
+  /**
+   * A random UUID, as 22 characters of base64url, that identifies this metadata log entry. If the response to the entry's PUT is lost, the
+   * writer uses the UUID to tell whether the entry in the bucket is its own.
+   */
   readonly nonce: string;
   readonly writerNodeId: number;
   readonly controllerEpoch: number;
@@ -89,7 +92,10 @@ export function openChecked(bytes: Uint8Array, magic: string, version: number, c
   return reader;
 }
 
-/** Returns a writer that holds the header of a metadata object. `sealChecked` fills in the checksum at the end. */
+/**
+ * Begins to encode a metadata object for the bucket. Returns a byte writer that already holds the magic, the version and a placeholder for
+ * the checksum. `sealChecked` fills in the checksum once the body is written.
+ */
 export function beginChecked(magic: string, version: number): ByteWriter {
   const writer = new ByteWriter(4_096);
   writer.raw(Buffer.from(magic, "latin1"));

@@ -228,8 +228,8 @@ export class MetadataLog {
   }
 
   /**
-   * Looks for a newer snapshot that another broker has written. If there is one, the count of log bytes since the last snapshot starts
-   * again. Rejects with a Trouble.
+   * Looks in the bucket for a newer metadata snapshot that another broker has written. If there is one, this resets the counter of metadata
+   * log bytes since the last snapshot, which helps to decide when the next snapshot is due.
    */
   async findSnapshot(): Promise<void> {
     const { newestSlot } = this.snapshots;
@@ -239,8 +239,8 @@ export class MetadataLog {
   }
 
   /**
-   * Writes a snapshot of the current image, and deletes the log entries and snapshots that are no longer needed. A failure rejects with a
-   * Trouble, and does not affect the log.
+   * Writes a snapshot of the cluster's current metadata. Then deletes the metadata log entries and snapshots that are no longer needed. If
+   * that fails, the promise rejects, but the metadata log stays usable.
    */
   async takeSnapshot(): Promise<void> {
     const bytesBefore = this.#bytesSinceSnapshot;
@@ -254,11 +254,11 @@ export class MetadataLog {
       const first = this.#image.slot + 1;
       const keys = Array.from({ length: window }, (_, index) => slotKey(first + index));
       const found = await Promise.all(keys.map((key) => this.#store.get(key)));
-      // A poll that has found no new metadata log entry ends here, which saves a request. The entry might be missing only because it was
-      // deleted after a snapshot, but `pollFloor` checks for that separately.
+      // If a poll of the bucket finds no new metadata log entry, it returns here. That saves the request that checks whether the entry was
+      // deleted after a snapshot. `pollFloor` makes that check separately.
       if (onEnd !== undefined && found[this.#image.slot + 1 - first] === undefined && found.includes(undefined)) return;
-      // The floor is a number in the bucket. Metadata log entries below it are replaced by a snapshot and must not be applied. It must be
-      // read after the entries were fetched, because only that order proves that they were still valid at the time of the fetch.
+      // The bucket stores the number of the oldest valid metadata log entry (the floor). Older entries are replaced by a snapshot and must
+      // not be applied. The floor is read after the entries were fetched, because only that order proves that they were valid when fetched.
       const floor = await this.#floor.read();
       if (floor > first) {
         await this.#inTurn(async () => {

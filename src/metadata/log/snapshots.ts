@@ -89,7 +89,7 @@ export class Snapshots {
     }
   }
 
-  /** Looks in the bucket for a newer metadata snapshot that another broker has written, and remembers it. Rejects with a Trouble. */
+  /** Looks in the bucket for a newer metadata snapshot that another broker has written, and remembers it as the newest one. */
   async findNewest(): Promise<void> {
     await this.#findNewestOf(await this.#list());
   }
@@ -132,7 +132,8 @@ export class Snapshots {
   }
 
   /**
-   * Deletes the log entries and snapshots that the two newest complete snapshots make unnecessary. With fewer snapshots it does nothing.
+   * Keeps the two newest complete metadata snapshots, and deletes the older snapshots and metadata log entries that they make unnecessary.
+   * Does nothing if there are fewer than two complete snapshots.
    */
   async prune(): Promise<void> {
     const listing = await this.#list();
@@ -161,7 +162,8 @@ export class Snapshots {
         this.#learn(manifest);
         return image;
       } catch (error) {
-        // Only a damaged snapshot falls back to an older one. A snapshot in the format of a newer release is an error.
+        // If a metadata snapshot is damaged, an older one is tried. Any other error is thrown, such as a snapshot format of a newer
+        // release.
         if (!(error instanceof Trouble) || error.code !== "metadata-damaged") throw error;
         logger.error("metadata.snapshot-unreadable", error.message, { slot });
         failure ??= error;

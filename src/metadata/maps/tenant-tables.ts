@@ -21,7 +21,10 @@ export function findForeignTableName(source: ConfigSource, topic: string, table:
   return { cause: `Tables that begin with ${owner}_ are reserved for a tenant`, remedy: `Set ${TABLE_NAME_SETTING} to another name` };
 }
 
-/** Finds an Iceberg table that blocks the creation of a tenant. The table's name has the tenant's prefix, but its topic's name does not. */
+/**
+ * A tenant owns the names that begin with its prefix. Finds an Iceberg table whose name has the prefix of `tenant`, but whose source
+ * topic's name does not. Such a table blocks the creation of that tenant.
+ */
 export function findTableInTheWay(
   image: ConfigSource & Pick<ImageView, "topics">,
   tenant: string,

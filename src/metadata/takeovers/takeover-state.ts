@@ -58,7 +58,8 @@ export const REMOTE_WAL = struct({
   /** All buckets that have ever held a replica of this WAL, except the cluster's own bucket. */
   stores: list(STRING),
   /**
-   * The newest attempt to recover the WAL after its broker has failed. From the first attempt on, the WAL's committed position is frozen.
+   * The newest attempt to recover this WAL after its broker has failed. The metadata also stores the position up to which the WAL is
+   * uploaded to the bucket. Once the first attempt has begun, uploads no longer advance that position.
    */
   attempt: optional(ATTEMPT),
   /**

@@ -12,7 +12,7 @@ export interface GroupCommitOptions extends Pick<OpenWalOptions, PassedOn> {
   readonly ring: MemoryRing;
   /** The WAL's header as it is stored on the device. It already names this broker as the owner, and has the new epoch. */
   readonly header: WalHeader;
-  /** All records below this position are already in objects in the bucket. */
+  /** All records below this position in the WAL are already uploaded to the bucket. */
   readonly trimmed: WalPosition;
   /** The position at which the next commit is appended. */
   readonly head: WalPosition;

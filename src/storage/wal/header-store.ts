@@ -75,7 +75,8 @@ export function newerFormat(device: Pick<WalDevice, "description">, what: string
 }
 
 /**
- * Writes the header with its generation raised by one. The two copies on the device are overwritten in turn. Returns the header as written.
+ * Writes the WAL's header with its version counter (`generation`) raised by one, and returns it as written. The device holds two copies of
+ * the header. Each call overwrites one of them, alternating between the two.
  */
 export async function writeNextHeader(device: WalDevice, crc32c: Crc32c, header: WalHeader): Promise<WalHeader> {
   const next = { ...header, generation: header.generation + 1 };

@@ -17,14 +17,17 @@ import type { OwnPayload, PayloadPlace, ReadPurpose, TakePayload } from "./wal.t
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import { decodeEntryHeader, deviceOffsetOf, ENTRY_HEADER_BYTES, type WalHeader } from "./wal-format.ts";
 
-/** The largest read that combines several payloads. Even when it is rounded to whole blocks, EBS counts it as one operation. */
+/**
+ * Neighboring record batches are read from the WAL's disk in one operation of at most this many bytes. Even when such a read is rounded to
+ * whole blocks, it stays within the 256 KiB that AWS EBS counts as one I/O operation.
+ */
 const SPAN_BYTES = 256 * 1024 - WAL_BLOCK_BYTES;
 /**
- * The largest combined read for a consumer that catches up, if the volume is fast or has no writes. A usual fetch of 1 MiB is then one
- * read.
+ * Neighboring record batches are read from the WAL's disk in one operation. This is the size limit of such a read for a lagging consumer.
+ * It applies only if the disk is fast or is not being written to. It is large enough for a usual fetch of 1 MiB.
  */
 const LONG_SPAN_BYTES = 5 * 256 * 1024 - WAL_BLOCK_BYTES;
-/** Two payloads share one read if at most this many unneeded bytes lie between them. */
+/** Two record batches are fetched from the WAL with a single read if at most this many unneeded bytes lie between them. */
 export const GAP_BYTES = 32 * 1024;
 const READ_DEPTH = 2;
 /** The number of parallel reads when a failover reads a WAL replica. It is high because each read may be a request to a bucket. */
@@ -51,8 +54,8 @@ export interface PayloadReaderOptions {
 }
 
 /**
- * One read from the device. It covers the requested payloads from index `first` up to, but not including, `end`. Its addresses count bytes
- * since the start of the WAL, and do not wrap.
+ * One read from the WAL device, which fetches several neighboring record batches. In the list of requested batches, they have the indexes
+ * [`first`, `end`). The addresses count bytes since the start of the WAL, and keep growing when the circular WAL wraps around.
  */
 interface Span {
   readonly first: number;
@@ -101,7 +104,7 @@ export class PayloadReader {
     return { payload: memory.subarray(ENTRY_HEADER_BYTES), memory };
   }
 
-  /** Reads one range of the device, and verifies the payloads in it. The caller must free the returned buffer. */
+  /** Reads one byte range of the WAL device, and verifies the record batches in it. The caller must free the returned buffer. */
   async #readSpan(span: Span, places: readonly PayloadPlace[], take: TakePayload, purpose: ReadPurpose): Promise<Uint8Array> {
     // A WAL read first waits until the disk's rate limits allow it, and only then takes its share of the memory for reads. In the other
     // order, throttled reads for consumers could hold the memory that reads for uploads need.

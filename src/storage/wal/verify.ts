@@ -85,7 +85,8 @@ export async function verifyWal(options: ScanOptions): Promise<VerifyReport> {
 }
 
 /**
- * Reports damage if a closed WAL replica lacks its last commits. Its header records the LSN at which it was closed, which they must reach.
+ * When a WAL replica is closed, its header records the log sequence number at which its data ends. If the data that was found ends earlier,
+ * this returns the missing range.
  */
 function findMissingEnd({ side }: WalHeader, last: Run | undefined): VerifiedGap[] {
   if (side?.endLsn === undefined) return [];

@@ -45,7 +45,7 @@ export type FoundObject = SideObject | "fence" | "damaged" | "missing";
 
 export const PARALLEL_REQUESTS = 48;
 const CACHE_BYTES = 64 * 1024 * 1024;
-/** A request that gets no response in this time is retried on another connection. The time doubles with each attempt. */
+/** The timeout of the first attempt of a request that reads a WAL replica from a bucket. It doubles with each retry, up to 30 s. */
 const FIRST_DEADLINE_MS = 3_000;
 const MAX_DEADLINE_MS = 30_000;
 const SLOWEST_BYTES_PER_MS = 2_048;
@@ -179,7 +179,7 @@ export class BucketReader {
     this.#drop(lsn);
     this.#cache.set(lsn, { bytes, sizeBytes: Math.max(sizeBytes, WAL_BLOCK_BYTES) });
     this.#cachedBytes += Math.max(sizeBytes, WAL_BLOCK_BYTES);
-    // A failed download is dropped from the cache. The current readers get the error, and the next read sends a new request.
+    // If the download of a WAL object fails, it is removed from the cache. Waiting readers get the error, and the next read tries again.
     bytes.catch(() => this.#drop(lsn));
   }
 
@@ -188,7 +188,7 @@ export class BucketReader {
     this.#cache.delete(lsn);
   }
 
-  /** Fetches `lengthBytes` of the object from offset `start`, or the whole object if `start` is undefined. */
+  /** Downloads `lengthBytes` bytes of the WAL object at `lsn`, from byte `start` on. Without `start`, it downloads the whole object. */
   #get(lsn: number, lengthBytes: number, start?: number): Promise<Uint8Array | undefined> {
     const { store, walId, sideNumber } = this.#place;
     const range = start === undefined ? undefined : { start, end: start + lengthBytes };

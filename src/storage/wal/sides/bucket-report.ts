@@ -37,7 +37,7 @@ export class FailureReport {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #side: string;
-  /** When the current series of failed PUTs began, and how many have failed. A successful PUT clears it. */
+  /** Tracks consecutive failed PUTs of WAL data: the time of the first failure, and the number of failures. A successful PUT clears it. */
   #failing: { readonly sinceMs: number; count: number } | undefined;
   #reportedMs = Number.NEGATIVE_INFINITY;
   #isReported = false;

@@ -6,10 +6,13 @@
  * next 200 objects.
  */
 
-/** The longest delay before a slow PUT is sent a second time. It is also the delay until enough PUTs have been measured. */
+/**
+ * A PUT of WAL data is sent a second time if it has had no response for a while. That wait depends on measured latencies, and this constant
+ * is its upper limit. The constant is also used as the wait while fewer than 20 PUTs of a similar size have been measured.
+ */
 const LONGEST_MS = 250;
 const RECENT_OBJECTS = 200;
-/** The p95 of the PUT latency is computed again after this many objects. */
+/** The p95 latency of the PUTs of WAL data is recomputed each time this many more PUTs of a similar size have been measured. */
 const SORT_EVERY = 20;
 const SIZE_CLASSES_BYTES = [128 * 1024, 1024 * 1024, Number.POSITIVE_INFINITY];
 
@@ -23,8 +26,8 @@ export class HedgeTimes {
   #wasSlow = false;
 
   /**
-   * Returns the delay before a PUT of this size is sent a second time. It is rounded up beyond the p95, so a store with constant latency
-   * gets no duplicates.
+   * Returns how many milliseconds to wait for a PUT of WAL data before sending a duplicate. The wait is just above the p95 latency of
+   * recent PUTs of a similar size, and at most 250 ms. Being above the p95 avoids duplicates when every PUT takes equally long.
    */
   getMs(bytes: number): number {
     return this.#getClass(bytes).hedgeMs;

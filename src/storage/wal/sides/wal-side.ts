@@ -84,7 +84,10 @@ export interface WalSide {
    * reading the replica there. `lsn` must be the end of the newest commit that has been written.
    */
   noteCut(lsn: Lsn): void;
-  /** Lets the replica discard everything below `lsn`. The metadata log must certainly have committed those records to segment objects. */
+  /**
+   * Lets the WAL replica discard everything below the log sequence number `lsn`. The caller must be sure that those records are uploaded to
+   * the bucket, and that the upload is committed in the metadata log.
+   */
   trim(lsn: Lsn): void;
   /** Checks that no failover had blocked this broker's writes to the WAL replica when the call began. Rejects if one had. */
   confirm(): Promise<void>;

@@ -58,7 +58,9 @@ export class StallWatch {
     return write;
   }
 
-  /** Records that a write has finished. Returns for how many milliseconds the volume stalled it, or 0 if it did not stall. */
+  /**
+   * Records that a write to the WAL's disk has finished. Returns for how many milliseconds the disk stalled the write, or 0 if it did not.
+   */
   end(nowMs: number, write: WatchedWrite): number {
     this.#writes.splice(this.#writes.indexOf(write), 1);
     this.#noteDuration(nowMs, nowMs - write.startedMs);
