@@ -41,7 +41,7 @@ import type { CommitRange, RangeCompaction, Replacement } from "../storage/ports
 import type { StreamId } from "../storage/types.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
 
-/** Describes the other broker that keeps a node id from registering, in a cluster that allows only one broker. */
+/** Describes the broker that already uses a single-broker cluster, and because of which another broker's registration is rejected. */
 export interface Occupation {
   readonly by: BrokerState;
   /** The topics in which the broker `by` still has partitions, if that broker has stopped. This is undefined while it runs. */
@@ -71,8 +71,8 @@ export interface BrokerRegistration {
   /** If the broker registers with a new WAL, this says which other broker or which bucket will store the replica of that WAL. */
   readonly side?: SideListing | undefined;
   /**
-   * A process sets this when it registers in order to recover a failed broker's WAL, if that WAL has a remote replica. It must then set
-   * `expectedEpoch` too.
+   * Set if the registering process is not a broker, but wants to recover a failed broker's WAL that has a remote replica. `expectedEpoch`
+   * must then be set too.
    */
   readonly takeover?: TakeoverClaim | undefined;
   /**
@@ -89,8 +89,8 @@ export interface BrokerRegistration {
 export type TakeoverSource = { readonly kind: "device" } | { readonly kind: "none" } | { readonly kind: "side"; readonly number: number };
 
 /**
- * What a process assumes when it asks the controller to let it take over from a failed broker. The controller rejects the request if the
- * broker has meanwhile replaced its WAL's replica, or has proved that it is alive.
+ * The conditions under which a process asks the controller for permission to recover a failed broker's WAL. The controller rejects the
+ * request if the broker has meanwhile replaced its WAL's replica, or has proved that it is alive.
  */
 export interface TakeoverClaim {
   readonly source: TakeoverSource;
@@ -112,9 +112,10 @@ export interface HandedPartition extends StreamId {
 }
 
 /**
- * Says who wants a partition's leader to change: an operator or the automatic balancer. After an operator's move, the balancer does not
- * move the partition until `pinUntilMs`. Times are by the current leader's wall clock.
- * With "renewal" the partition keeps its leader, and only its leader epoch goes up. That needs version 8 of the cluster's storage format.
+ * The reason for a request to change a partition's leader or leader epoch. Times are by the current leader's wall clock.
+ * - "operator": An operator moves the partition. The automatic balancer must then leave it in place until `pinUntilMs`.
+ * - "balancer": The automatic balancer moves the partition.
+ * - "renewal": The leader stays, and only the leader epoch goes up. This needs version 8 of the cluster's storage format.
  */
 export type MoveCause =
   | { readonly kind: "renewal" }
@@ -165,8 +166,8 @@ export interface RetentionNote {
 export interface PageRepair {
   readonly objectKey: string;
   /**
-   * The index object under repair lists data objects, and this is any one partition that has records in them. It is undefined if no
-   * partition uses them any more.
+   * Any one partition with records in the data objects that the damaged index object lists. It is undefined if no partition uses those data
+   * objects any more.
    */
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
@@ -210,7 +211,10 @@ export type Change =
       readonly walId: string;
       readonly replacedAtMs: number;
       readonly replacements: readonly Replacement[];
-      /** Set if log compaction has written the object. The field is sent between brokers, so renaming it would break rolling upgrades. */
+      /**
+       * Set if the new data object is the output of log compaction. Brokers send this field to each other by name, so renaming it would
+       * break rolling upgrades.
+       */
       readonly cleaning?: RangeCompaction | undefined;
     }
   /**
@@ -220,8 +224,8 @@ export type Change =
    */
   | ({ readonly kind: "page-out" } & WrittenPage & PagedRun)
   /**
-   * Some objects only wait to be deleted, because their records were copied into other objects. This change saves memory by replacing their
-   * metadata with a reference to one uploaded object (a page) that lists them.
+   * Saves memory by moving the metadata of replaced data objects to one index object in the bucket (a page). A replaced object only waits
+   * to be deleted, because its records were copied into other objects.
    */
   | ({ readonly kind: "page-replaced"; readonly memberKeys: readonly string[] } & WrittenPage)
   /**
@@ -344,7 +348,10 @@ export type ChangeOutcome =
   | { readonly kind: "producer-ids"; readonly firstId: number; readonly count: number }
   /** The result of changing settings or feature levels. Both are compare-and-set operations, so both can end in a conflict. */
   | { readonly kind: "config"; readonly outcome: ConfigOutcome }
-  /** The change contradicts the metadata log and was not made. The sender's metadata was out of date, or there is a bug. */
+  /**
+   * The controller has rejected a requested change that contradicts the current metadata. Either the requesting broker's metadata was out
+   * of date, or there is a bug.
+   */
   | { readonly kind: "refused"; readonly code: string; readonly message: string };
 
 export type Request =
@@ -368,15 +375,17 @@ export type Request =
       readonly kind: "changes";
       readonly nodeId: number;
       readonly brokerEpoch: number;
-      /** The number of the request, from 1 in each broker epoch. A broker has only one request in flight. */
+      /**
+       * The sequence number of a broker's request to the controller, from 1 in each broker epoch. A broker has only one request in flight.
+       */
       readonly sequence: number;
       readonly changes: readonly Change[];
     };
 
 export type Answer = Verdict & {
   /**
-   * The number of the metadata log entry as of which the controller's response is true. The requesting broker may not have applied that
-   * entry yet.
+   * The controller's response describes the cluster as of the metadata log entry with this number. The broker that receives the response
+   * may not have applied that entry yet.
    */
   readonly slot: number;
 };
@@ -392,10 +401,12 @@ export type Verdict =
   | { readonly kind: "old-release"; readonly broker: BrokerState }
   | { readonly kind: "taken" }
   | { readonly kind: "changed" }
-  /** The node id cannot get a new WAL yet, because its former WAL has a remote replica that must be recovered first. */
+  /**
+   * The controller rejects a broker that registers with a new WAL, because its previous WAL must first be recovered from a remote replica.
+   */
   | { readonly kind: "unretired" }
   | { readonly kind: "signed-off" }
-  /** The request is a late duplicate of an earlier one. Nothing was changed, and nobody waits for this response. */
+  /** The controller has ignored a broker's request, because it is a late duplicate of an earlier one. Nobody waits for this response. */
   | { readonly kind: "stale" }
   | { readonly kind: "outcomes"; readonly outcomes: readonly ChangeOutcome[] }
   /** The sender is fenced, because another process has registered with its node id, or because its WAL belongs to another broker. */
@@ -407,7 +418,7 @@ export function refused(code: string, message: string): ChangeOutcome {
 
 const OUTCOMES_VERSION = 1;
 const KIND = { done: 1, topic: 2, ranges: 3, producerIds: 4, refused: 5, config: 6 } as const;
-/** The metadata log stores an outcome as its index in this list, so new outcomes must be added at the end. */
+/** The possible results of a request to change a topic. The metadata log stores a result as its index here, so add new ones at the end. */
 const TOPIC_OUTCOMES: readonly TopicOutcomeKind[] = [
   "done",
   "exists",

@@ -23,7 +23,7 @@ export function findOccupation(image: ClusterImage, nodeId: number): Occupation 
   const [newest] = brokers;
   if (newest === undefined || newest.nodeId === nodeId) return undefined;
   if (isRunning(newest)) return { by: newest, topicNames: undefined };
-  // A broker may always register again if the cluster has partitions under its node id.
+  // In a single-broker cluster whose last broker has stopped, any broker that still has partitions under its node id may register.
   if (listTopics(image, nodeId).length > 0) return undefined;
   for (const by of brokers) {
     const topicNames = listTopics(image, by.nodeId);
@@ -38,7 +38,8 @@ function listTopics(image: ClusterImage, nodeId: number): readonly string[] {
 }
 
 /**
- * Builds the error for a broker that is rejected because another one uses the cluster. `clusterStore` is scoped to the cluster's prefix.
+ * Builds the error for a broker that may not register, because the cluster allows only one broker and already has another. `clusterStore`
+ * must add the cluster's prefix to every object key.
  */
 export async function occupiedTrouble({ by, topicNames }: Occupation, nodeId: number, clusterStore: ObjectStore): Promise<Trouble> {
   const { description } = clusterStore;

@@ -48,14 +48,17 @@ export const HiddenCause = { DELETION: "deletion", RETENTION: "retention" } as c
 export interface HiddenState {
   readonly cause: string;
   readonly hiddenAtMs: number;
-  /** The number of the metadata log entry that created the hidden copy. It orders such copies without relying on a clock. */
+  /**
+   * The number of the metadata log entry that created this hidden copy of a topic, from which deleted records can be restored. The number
+   * orders such copies by age without relying on a clock.
+   */
   readonly slot: number;
   /** The total size of the record batches in this copy of a topic, which is kept for undeletion. */
   readonly sizeBytes: number;
   /**
-   * A hidden copy of a topic is kept so that the topic can be undeleted. This timestamp shows whether retention would delete restored
-   * records at once. Each stored offset range expires by its newest timestamp, so this is the lowest of those, or undefined if none has
-   * one.
+   * The timestamp by which retention would first delete records of a topic that is restored after its deletion. Retention deletes a stored
+   * offset range as a whole, by the range's newest timestamp. For example, if two ranges have the newest timestamps 100 and 250, the value
+   * is 100. It is undefined if no range has a timestamp.
    */
   readonly oldestMs: number | undefined;
 }
@@ -80,7 +83,7 @@ export interface PartitionView {
   readonly ownerNodeId: number;
   /** The node id of the partition's last leader. It is set only while the partition has no leader. */
   readonly offlineOwnerNodeId?: number;
-  /** The leader epoch never decreases. */
+  /** The partition's leader epoch, which never decreases. */
   readonly leaderEpoch: number;
   readonly logStartOffset: number;
   readonly committedEndOffset: number;
@@ -94,8 +97,8 @@ export interface CompactionView {
   /** From this offset on, log compaction has removed nothing. */
   readonly completeFromOffset: number;
   /**
-   * The offset up to which log compaction has run. It is set only if it is below `completeFromOffset`, which happens when a compaction run
-   * ends inside a transaction.
+   * The offset up to which log compaction has run. It is set only if a compaction run has ended inside a transaction. It is then below
+   * `completeFromOffset`, the offset from which compaction has removed nothing.
    */
   readonly endOffset?: number;
   /**
@@ -174,10 +177,11 @@ export interface ImageView {
    */
   getConfigs(resourceType: number, resourceName: string): ReadonlyMap<string, string>;
   /**
-   * Returns an object that stays the same until a setting of any resource of this type changes. A cache compares it to see if it is stale.
+   * Returns a token by which a cache of settings can tell whether it is stale. The same token object is returned until a setting changes
+   * for any Kafka config resource of the given type, such as brokers or groups.
    */
   getConfigsToken(resourceType: number): object;
-  /** Lists the names of the resources of this type that have settings. */
+  /** Lists the names of all Kafka config resources of one type, such as brokers or groups, for which any setting is stored. */
   configuredResources(resourceType: number): Iterable<string>;
 }
 
@@ -209,15 +213,15 @@ export interface TopicFork {
   /** If true, the clone also gets the records that log compaction has removed, as far as they are still kept (`uncleaned.ts`). */
   readonly isUncleaned?: boolean;
   /**
-   * This field is set when the clone undeletes a topic. It says what becomes of the copy that was kept for undeletion.
+   * A deleted topic is restored by cloning a hidden copy of it. This field is set only for such a clone, and says what becomes of the copy.
    * - "removed": The copy is removed.
-   * - "kept": The copy stays, because the new topic's retention would delete records at once.
+   * - "kept": The copy stays, because the restored topic's retention would delete records at once.
    * - "protected": The copy stays, because the client is not allowed to delete it.
    */
   readonly hiddenSource?: "removed" | "kept" | "protected";
   /**
-   * Applies when a deleted topic is restored, and its records were also written to an Iceberg table. If true, the restored topic takes over
-   * that table. If false, the hidden copy of the deleted topic, from which it is restored, is not removed.
+   * Says whether a topic that is restored after its deletion takes over the deleted topic's Iceberg table, if there is one. The topic is
+   * restored from a hidden copy. If it does not take over the table, that copy is kept.
    */
   readonly takesTable?: boolean;
 }
@@ -241,7 +245,7 @@ export type TopicOutcome =
   | { readonly kind: "limit-exceeded"; readonly message: string }
   | { readonly kind: "invalid-fork"; readonly message: string };
 
-/** Sets or removes settings of one resource atomically. */
+/** A request to set or remove settings atomically, for one topic or one other Kafka config resource, such as a broker or a group. */
 export interface ConfigChange {
   readonly resource:
     | { readonly kind: "topic"; readonly topicId: string }
@@ -272,9 +276,9 @@ export interface LogStart {
   readonly leaderEpoch: number;
   readonly offset: number;
   /**
-   * The metadata stops referring to the partition's stored data below this offset, so that it can be deleted. Data below the log start
-   * offset is otherwise kept until a checkpoint has saved its producer state. Below this offset, that state has expired and needs no
-   * checkpoint. The value is at most the new log start offset.
+   * The offset below which the partition's data may be deleted from the bucket without a checkpoint of producer state. Normally, data below
+   * the log start offset is kept until a checkpoint has saved the state of the producers that wrote it. Below this offset, that state has
+   * expired. The value is at most the new log start offset.
    */
   readonly releaseBelow: number;
 }

@@ -20,8 +20,8 @@ export const CROWDED = {
   /** In a cluster with very many partitions, the job that merges uploaded objects runs this many times in each `merge.interval.ms`. */
   mergesPerInterval: 12,
   /**
-   * To save memory, brokers move the metadata of a partition's older data into index objects in the bucket (pages). In a cluster with very
-   * many partitions, one index object lists up to this many objects.
+   * The most objects that one index object (a page) lists in a cluster with very many partitions. Brokers write index objects to the bucket
+   * so that the metadata of a partition's older data need not stay in memory.
    */
   pageWidth: 8,
   /** The metadata of this many of a partition's oldest offset ranges stays in memory, because retention deletes those ranges next. */

@@ -46,7 +46,7 @@ import type { TakeoverState } from "./takeovers/takeover-state.ts";
 import { undoSteps } from "./uncleaned.ts";
 
 export class ImageDraft {
-  /** The number of the metadata log entry that this draft will become. */
+  /** The number of the metadata log entry whose changes are being applied to this editable copy of the cluster's metadata. */
   readonly slot: number;
   readonly #base: ImageParts;
   readonly #hash: ImageHash;
@@ -188,7 +188,7 @@ export class ImageDraft {
     return this.#objects.get(key);
   }
 
-  /** Returns the next image. The draft must not be used afterwards. */
+  /** Finishes this edit of the cluster's metadata, and returns the result as a new immutable image. No method may be called afterwards. */
   done(): ClusterImage {
     return new ClusterImage({
       clusterId: this.#base.clusterId,
@@ -337,7 +337,7 @@ export class ImageDraft {
     this.#brokers.set({ ...broker, lastSequence: 0, lastOutcomes: new Uint8Array(0) });
     this.#wals.register(walId, nodeId);
     this.#takeovers.closeSuspicion(nodeId);
-    // A broker's registration can take its partitions online or offline, so their topics are reported as changed.
+    // When a broker registers, its partitions may go online or offline. So the topics of those partitions are marked as changed.
     for (const topic of this.#base.topicsById.values()) {
       if (topic.partitions.some((partition) => partition.ownerNodeId === nodeId)) this.#topics.changedIds.add(topic.topicId);
     }
@@ -376,7 +376,7 @@ export class ImageDraft {
     this.#addPartitions(topicId, placements);
   }
 
-  /** Removes a topic from the metadata. It also removes the hidden copies of topics that keep deleted records for `weir topic undelete`. */
+  /** Removes one topic from the metadata. It may be a live topic, or a hidden copy that was kept for `weir topic undelete`. */
   #deleteTopic(topicId: string): void {
     const topic = this.#topics.require(topicId);
     topic.partitions.forEach((partition, index) => {
@@ -429,8 +429,8 @@ export class ImageDraft {
   #commitObject(record: RecordBodies["object-committed"]): void {
     const { objectKey, sizeBytes, nodeId, walId, walCommitted, ranges } = record;
     const object = this.#internObject(objectKey, sizeBytes, nodeId, walId);
-    // Many partitions have their previous checkpoint of producer state in the same object. The references that such an object loses are
-    // summed, so that its reference count is updated once.
+    // When a partition gets a new checkpoint of producer state, it drops its reference to the bucket object with the previous one. Many
+    // partitions may share that object. This map counts the dropped references per object, so that each reference count is updated once.
     const released = new Map<SegmentObject, number>();
     let references = 0;
     for (const range of ranges) references += this.#commitRange(object, range, released);
@@ -473,8 +473,8 @@ export class ImageDraft {
     const { objectKey, sizeBytes, nodeId, walId, replacedAtMs, replacements } = record;
     assert(this.#objects.get(objectKey) === undefined, `object ${objectKey} takes the place of others and is known`);
     const object = this.#internObject(objectKey, sizeBytes, nodeId, walId);
-    // A replaced object holds offset ranges of many partitions. The references that it loses are summed, so that its reference count is
-    // updated once.
+    // Each offset range that moves to the new object drops a reference to an old object, which may hold ranges of many partitions. This map
+    // counts the dropped references per old object, so that each reference count is updated once.
     const released = new Map<SegmentObject, number>();
     let references = 0;
     for (const replacement of replacements) references += this.#replaceRange(object, replacement, released);

@@ -62,9 +62,9 @@ export interface EvacuationOptions {
    */
   readonly standby?: Standby;
   /**
-   * Lets the recovery process send requests to the controller through its parent broker. It is used only when that broker has ordered a
-   * failover from a remote WAL replica. Controllers of older releases reject such forwarded requests, but a cluster with remote WAL
-   * replicas never has such a controller.
+   * A broker starts a child process to recover a failed broker's WAL. With this relay, the child sends its requests to the controller
+   * through the broker that started it. It is used only for a failover from a remote WAL replica. Controllers of older releases reject
+   * relayed requests, but a cluster with remote WAL replicas never has such a controller.
    */
   readonly relay?: Relay;
 }
@@ -80,8 +80,9 @@ interface Attempts {
  */
 const ATTEMPT_PAUSE_MS = 1_000;
 /**
- * From this attempt on, a failover tries to get past whatever made the earlier attempts fail. It recovers the partitions with records in
- * the WAL one by one. It also skips a temporarily unreadable WAL replica if another one can be read.
+ * A failover that fails is retried. From the attempt with this number on, it works around likely causes of the earlier failures. It
+ * recovers the partitions that have records in the WAL one by one. It also skips a temporarily unreadable WAL replica if another one can be
+ * read.
  */
 const CAREFUL_FROM_ATTEMPT = 3;
 const FENCED_EXIT_CODE = 70;
@@ -104,8 +105,8 @@ export async function evacuate(
       return await attempt({ config, world, order, attempts, onSlot, relay, standby: reader });
     } catch (error) {
       if (!(error instanceof Trouble) || !REPEATED_CODES.includes(error.code)) throw error;
-      // This recovery process was started by a broker that judged another broker dead. If the dead broker's registration has changed since,
-      // that judgment may be outdated. So the process does not retry, and its parent broker decides again.
+      // When broker A finds broker B dead, A starts this child process to recover B's WAL. If B's registration has changed since then, B
+      // may be alive again. So this process gives up instead of retrying, and A checks B again.
       if (error.code === REGISTRATION_CHANGED && order.verdict !== undefined) throw overtaken(nodeId);
       const message = `the WAL of broker ${nodeId} is released, and its failover begins again: ${error.message}`;
       world.logger.warn("takeover.interrupted", message, { peer: nodeId, code: error.code });
@@ -136,7 +137,8 @@ async function attempt(step: AttemptStep): Promise<EvacuationResult> {
     const isDeviceOnly = image.getWal(broker.walId) !== undefined && image.getRemoteWal(broker.walId) === undefined;
     if (order.doubtsDevice === true && !isDeviceOnly) await saveRemains(order.devicePlace ?? "", cluster, world);
     if (isDone(image, broker)) return { movedCount: 0, tookMs: 0, steps: steps.fields };
-    // The proof that the broker is dead holds only for its current broker epoch. After a restart it may be running with another WAL.
+    // A broker was found dead in one broker epoch, and may be failed over only in that epoch. If it has restarted since, it has a new epoch
+    // and may be running with another WAL.
     const expectedEpoch = broker.brokerEpoch;
     if (verdict !== undefined && expectedEpoch !== verdict.brokerEpoch && expectedEpoch !== attempts.ownEpoch) throw overtaken(nodeId);
     steps.done("readLogMs");
@@ -173,8 +175,9 @@ async function takeOver(step: TakeOverStep): Promise<number> {
   let isKnown = false;
   const wal = {
     header: sources[0]!.header,
-    // The recovery process registers under the failed broker's node id, and keeps the WAL device location that this broker had registered.
-    // If the process was given a device on its own machine (`order.devicePlace`), it registers that location instead.
+    // To recover a failed broker's WAL, this process registers with the controller under that broker's node id. The registration says where
+    // the WAL device is. It names the local device `order.devicePlace` if one was given, and otherwise the location that the failed broker
+    // had registered.
     place: order.devicePlace ?? member?.walPlace ?? "",
     machineId: order.devicePlace === undefined ? member?.machineId : undefined,
     async seal(from: WalPosition): Promise<WalDevice> {

@@ -27,9 +27,12 @@ const LOG_EVERY_MS = 300_000;
 
 export class OfflinePartitions {
   readonly #options: OfflinePartitionsOptions;
-  /** Maps the node id of each broker that is down to the number of the metadata log entry that asked it in vain for a sign of life. */
+  /**
+   * The brokers that are considered down, by node id. Each of them was asked through the metadata log to prove that it is alive, and has
+   * not responded. The value is the number of the log entry with that request.
+   */
   #downSlots = new Map<number, number>();
-  /** Maps the id of each WAL with offline partitions to the time at which they are next logged. */
+  /** Maps a WAL id to the time of the next log message which reports that the WAL's partitions are offline. */
   #nextLogMs = new Map<string, number>();
 
   constructor(options: OfflinePartitionsOptions) {
@@ -40,7 +43,9 @@ export class OfflinePartitions {
     );
   }
 
-  /** Whether the broker is down although the metadata log lists it as running. */
+  /**
+   * Returns whether the broker `nodeId` has failed to prove in time that it is alive, although the metadata log still lists it as running.
+   */
   isDown(nodeId: number): boolean {
     const slot = this.#downSlots.get(nodeId);
     return slot !== undefined && slot === this.#options.metadata.image.getSuspicion(nodeId)?.slot;

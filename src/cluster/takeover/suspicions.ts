@@ -43,15 +43,15 @@ export interface OpenSuspicion {
   /** The time left for a broker that is suspected of having failed to show that it is alive. It is 0 or less after the deadline. */
   readonly leftMs: number;
   /**
-   * True if another broker was reported as unresponsive before this broker registered, and has still not responded after this broker has
-   * itself waited `takeover.wait.ms`.
+   * True if the suspected broker was already reported as unresponsive before the local broker registered. The local broker must also have
+   * waited `takeover.wait.ms` for a response itself.
    */
   readonly isInherited: boolean;
 }
 
 /**
- * An unanswered request in the metadata log that a broker show a sign of life (a suspicion), as this broker tracks it. Its times are by a
- * clock that stops while this broker is paused or cannot read the log.
+ * Tracks a broker that was asked through the metadata log to prove that it is alive, and has not responded yet. The times come from a clock
+ * that stops while the local broker is paused or cannot read the metadata log.
  */
 interface Watched {
   readonly suspicion: Suspicion;
@@ -65,9 +65,9 @@ interface Watched {
   heardMs: number;
   wellMs: number;
   /**
-   * True if the suspected broker gets more time to show that it is alive, because a third of the brokers have just failed and overload may
-   * be the cause. This is decided once, when the suspicion is first seen, so that brokers that fail together do not delay each other's
-   * failover.
+   * True if a broker that is suspected of having failed gets extra time to prove that it is alive. It gets that time if a third of the
+   * brokers have just failed, because overload may be the cause. The value is fixed when the suspicion is first seen. Otherwise brokers
+   * that fail together would delay each other's failover.
    */
   readonly isProtected: boolean;
 }
@@ -81,7 +81,7 @@ interface Doubt {
    */
   readonly sinceMs: number;
   sentCount: number;
-  /** The earliest time at which the silent broker may be asked for a sign of life again, by the monotonic clock. */
+  /** The earliest monotonic time at which a broker that seems to have failed may again be asked to prove that it is alive. */
   nextMs: number;
   /**
    * True if a broker that does not respond to pings has nevertheless written to the metadata log. It has either reported another broker as
@@ -100,21 +100,24 @@ export const LONG_WAIT_MS = 10_000;
  * may lose several packets in a row.
  */
 const BUSY_WAIT_MS = 5_000;
-/** A broker that was never reached is suspected only after this time, because either broker may still be starting. */
+/**
+ * If this broker has never reached another broker, it waits this long before it suspects that the other has failed. One of the two may
+ * still be starting.
+ */
 const FIRST_CONTACT_MS = 1_000;
 /**
- * After its own outage of the bucket, this broker waits this long before it suspects one that is still cut off. The outage may have hit all
- * brokers, and the others need a moment to recover.
+ * After this broker regains access to the bucket, it waits this long before it suspects other brokers that still report having no access.
+ * The outage may have hit all brokers, and the others need a moment to recover.
  */
 const AFTER_OUTAGE_MS = 2_000;
 /**
- * When a broker on the same machine fails, its missing process or its free WAL lock often proves that at once. This is how long to wait for
- * a failover on such proof. After that, the broker is asked through the metadata log to show that it is alive.
+ * How long a broker waits before it asks an unreachable broker on the same machine, through the metadata log, to prove that it is alive.
+ * The request is often unnecessary, because a missing process or a free WAL lock proves the failure and starts a failover sooner.
  */
 const NEIGHBOUR_MS = 5_000;
 /**
- * A broker that cannot reach most brokers lets itself be failed over, by not responding when asked for a sign of life. If no failover has
- * come this long after `takeover.wait.ms`, the others are evidently unable to run one, so it responds after all.
+ * A broker that cannot reach most brokers wants to be failed over, so it ignores requests to prove that it is alive. It does so for at most
+ * `takeover.wait.ms` plus this time. After that it responds, because the other brokers are evidently unable to fail it over.
  */
 const WITHHOLD_MS = 15_000;
 const PAUSE = { firstPauseMs: 1_000, maxPauseMs: 60_000 };
@@ -131,8 +134,8 @@ export class Suspicions {
   readonly #watched = new Map<number, Watched>();
   #doubts = new Map<number, Doubt>();
   /**
-   * The node ids of the brokers for which a request for a sign of life is being written to the metadata log. This broker's own id is in the
-   * set while its response to such a request is being written.
+   * The node ids of the brokers that this broker is just asking to prove that they are alive. An id stays in the set while the request is
+   * being written to the metadata log. This broker's own id is in the set while it writes its response to such a request.
    */
   readonly #sending = new Set<number>();
   /** The state of the connection to each other broker, as of the last check. */
@@ -184,8 +187,9 @@ export class Suspicions {
     const { metadata, observer, waitMs } = this.#options;
     const watched = this.#watched.get(report.broker.nodeId);
     if (watched === undefined) return undefined;
-    // A broker that is suspected of having failed but responds to pings is alive, and a slow bucket may be delaying its response in the
-    // metadata log. So its deadline approaches only while its pings say that it is cut off from the bucket or from most brokers.
+    // A broker that is suspected of having failed must prove in the metadata log, before a deadline, that it is alive. If it responds to
+    // pings, a slow bucket may just be delaying that proof. So each ping response restarts the countdown, unless it reports that the broker
+    // cannot reach the bucket or most other brokers.
     const isLong = report.heardSlot === undefined || isHeard(report) || watched.isProtected || this.#isSplit(watched.suspicion);
     const { slot } = watched.suspicion;
     const openMs = observer.nowMs - watched.seenAtMs;
@@ -198,8 +202,9 @@ export class Suspicions {
   }
 
   /**
-   * Whether the network seems to be partitioned. Brokers that cannot reach each other race to write each entry of the metadata log. A
-   * broker that is suspected of having failed may then need several attempts to write its sign of life.
+   * Returns whether the network between the brokers seems to be partitioned. A broker that is suspected of having failed then gets more
+   * time to prove in the metadata log that it is alive. It may need several attempts, because brokers that cannot reach each other compete
+   * to write each log entry.
    */
   #isSplit({ reachedCount }: Suspicion): boolean {
     return !isMajority(reachedCount, this.#reports) && [...this.#doubts.values()].some(({ hasSpoken }) => hasSpoken);
@@ -259,8 +264,8 @@ export class Suspicions {
     // A broker whose WAL has no remote replica never lets itself be failed over, because no other machine could recover its WAL. So it
     // always responds when it is asked to show that it is alive.
     const hasRemoteSide = metadata.image.getRemoteWal(own.walId) !== undefined;
-    // A broker that cannot reach the bucket should be failed over, so it does not refute the suspicion that it has failed. It otherwise
-    // could, because the controller would write the response to the metadata log on its behalf.
+    // A broker that cannot reach the bucket should be failed over. So it stays silent when it is asked to prove that it is alive. A
+    // response would prevent the failover, because the controller would write it to the metadata log on the broker's behalf.
     if (hasRemoteSide && observer.isCutOff) return;
     if (this.#options.isYielding()) return;
     const { senderNodeId: peer, slot } = watched.suspicion;
@@ -286,8 +291,8 @@ export class Suspicions {
   }
 
   /**
-   * Returns how long a broker must stay unreachable or cut off before it is asked for a sign of life through the metadata log. Returns
-   * undefined if there is no reason to ask.
+   * Returns how long to wait before a broker that seems to have failed is asked, through the metadata log, to prove that it is alive.
+   * Returns undefined if there is no reason to ask it.
    */
   #findGraceMs({ broker, contact }: PeerReport): number | undefined {
     const { metadata, fencer, observer } = this.#options;
@@ -313,8 +318,8 @@ export class Suspicions {
     const { nodeId, brokerEpoch } = report.broker;
     const doubt = this.#getDoubt(report.broker);
     if (this.#watched.has(nodeId) || this.#sending.has(nodeId)) {
-      // A broker that seems to have failed is asked to show that it is alive, with a pause between two such requests. While a request is
-      // unanswered, the end of the pause is pushed back here. So the pause counts from the broker's response.
+      // After a broker has proved that it is alive, a pause must pass before it is asked for such proof again. The pause should begin with
+      // its response, so the pause is restarted here for as long as the request is unanswered.
       if (doubt.sentCount > 0) doubt.nextMs = clock.monotonicMs() + longestPauseMs(PAUSE, doubt.sentCount);
       return;
     }

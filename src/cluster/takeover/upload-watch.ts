@@ -28,8 +28,8 @@ const PAUSE = { firstPauseMs: 2_000, maxPauseMs: 10_000 };
 export class UploadWatch {
   readonly #options: UploadWatchOptions;
   /**
-   * For each replica of a failed broker's WAL: whether an uploaded copy was found in the bucket, and when to look again. The key is the
-   * JavaScript object that describes the replica in the cluster metadata. Its identity does not change while the replica is in use.
+   * Maps each replica of a failed broker's WAL to whether an uploaded copy of it was found in the bucket, and when to look again. The key
+   * is the replica's description in the cluster metadata, which stays the same JavaScript object while the replica is in use.
    */
   readonly #searches = new WeakMap<RemoteWal["side"], Search>();
 

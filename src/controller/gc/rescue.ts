@@ -125,7 +125,8 @@ export class Rescue {
     for await (const group of groups) {
       for (const batches of Map.groupBy(group, ({ stream }) => streamKey(stream)).values()) {
         const { stream, baseOffset } = batches[0]!;
-        // The records that a failover has missed are saved for a deleted topic too, as long as that topic can be undeleted.
+        // Records that a failover did not recover from the WAL are saved for the operator. That includes the records of a deleted topic, as
+        // long as the topic can still be restored.
         const topic = image.getTopicOrHidden(stream.topicId)?.name;
         if (topic === undefined) continue;
         const [key, file] = [rescuedKey(walId, topic, stream.partition, baseOffset), Buffer.concat(batches.map(({ bytes }) => bytes))];

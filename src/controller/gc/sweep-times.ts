@@ -15,7 +15,10 @@ export interface SweepDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly isInCharge: () => boolean;
-  /** Leftover objects are deleted in two rounds, to catch late PUTs. This is the time between the rounds, from `sweep.interval.ms`. */
+  /**
+   * Obsolete objects are deleted from the bucket in two rounds, because a delayed PUT may create one after the first round. This is the
+   * time between the rounds, from `sweep.interval.ms`.
+   */
   readonly sweepIntervalMs: number;
   /** The longest pause before a failed deletion of leftover objects is retried. */
   readonly graceMs: number;
@@ -24,12 +27,12 @@ export interface SweepDependencies {
 
 export const DEFAULT_SWEEP_INTERVAL_MS = 3_600_000;
 /**
- * How long the cleanup waits before it first deletes a stopped broker's leftover objects from the bucket. The wait is long enough for a
- * failover to finish. It is no longer, because the broker that does the cleanup may itself run for only a minute.
+ * The time from a broker's stop to the first deletion of the objects that it has left behind in the bucket. It is long enough for a
+ * failover to finish. It is kept short because the broker that deletes the objects may itself run for only a minute.
  */
 const FIRST_SWEEP_AFTER_MS = 5_000;
 
-/** Returns the time from the metadata change that makes objects obsolete to the first round of deleting them. */
+/** Returns how long to wait before the first attempt to delete objects from the bucket, after they have become obsolete. */
 export function getFirstSweepPauseMs(intervalMs: number): number {
   return Math.min(FIRST_SWEEP_AFTER_MS, intervalMs);
 }
@@ -42,15 +45,15 @@ export function getSecondSweepPauseMs(firstAtMs: number, intervalMs: number, clo
   return Math.min(intervalMs, Math.max(0, firstAtMs + intervalMs - clock.earliestWallMs()));
 }
 
-/** Returns the time until the earliest of these cleanup tasks is due. The list must not be empty. */
+/** Returns the milliseconds until the first of the given scheduled deletions of obsolete objects is due. `sweeps` must not be empty. */
 export function getPauseUntilFirst(sweeps: Iterable<{ readonly dueMs: number }>, clock: Clock): number {
   const dueMs = Iterator.from(sweeps).reduce((first, sweep) => Math.min(first, sweep.dueMs), Number.POSITIVE_INFINITY);
   return Math.max(0, dueMs - clock.monotonicMs());
 }
 
 /**
- * Whether this broker does the controller's cleanup. After the controller stops or fails, an idle cluster elects no new one. The serving
- * broker with the lowest node id then does the cleanup.
+ * Returns whether the broker `nodeId` is responsible for deleting obsolete objects from the bucket. Normally the controller is. But an idle
+ * cluster elects no new controller after the old one stops or fails. The serving broker with the lowest node id is then responsible.
  */
 export function standsInForController(image: ClusterImage, nodeId: number): boolean {
   const controller = image.getBroker(image.controllerNodeId);

@@ -55,8 +55,8 @@ export function editLinks(editor: DraftEditor, edit: LinkEdit, maker: TopicMaker
 }
 
 /**
- * Sets the first leader epoch of new partitions of a topic that a cluster link replicates from another cluster. The link chose that epoch
- * for the whole topic (`firstTerm`). The new partitions are those from index `first` on.
+ * Sets the leader epoch of a topic's new partitions, from index `first` on, if a cluster link replicates the topic from another cluster.
+ * They get the initial leader epoch that the link chose for the whole topic (`firstTerm`).
  */
 export function raiseFirstLeaderEpochs(editor: DraftEditor, topicId: string, first: number): void {
   const leaderEpoch = findCopy(editor.draft, topicId)?.firstTerm;
@@ -100,8 +100,8 @@ export function failOverAndDeleteLinks(editor: RecordEditor, nowMs: number): voi
 }
 
 /**
- * Removes the record that a cluster link replicates, or has replicated, a topic that is being deleted. If the topic was already promoted or
- * failed over, the record is kept with the link instead, so that `weir topic undelete` can restore it.
+ * Removes the cluster link's replication state of a topic that is being deleted. If the topic was already promoted or failed over, a copy
+ * of the state is saved, so that `weir topic undelete` can restore it.
  */
 export function forgetLinkedTopic(editor: DraftEditor, topicId: string, topic: string): void {
   const entry = LINKED_TOPICS.get(editor.draft, topicId);
@@ -126,8 +126,8 @@ export function restoreLinkedTopic(editor: DraftEditor, topicId: string, topic: 
     // replicated by a cluster link, new records will reuse their offsets. The topic then no longer matches the link's source topic, so its
     // connection to the link is not restored.
     if (deleted.entry.endOffsets?.some((offset, partition) => offset > (fork.endOffsets[partition] ?? 0))) return;
-    // `weir topic undelete` brings a deleted topic back as a clone. The first leader epoch that a cluster link chose for the deleted topic
-    // (`firstTerm`) is reset to 0 for the clone, so that its partitions are opened like those of any other clone.
+    // A cluster link chooses the first leader epoch (`firstTerm`) of each topic that it replicates. A topic that is restored after its
+    // deletion is a clone of the deleted topic, and must open its partitions like any other clone. So its `firstTerm` is reset to 0.
     editor.add(LINKED_TOPICS.record(topicId, { ...deleted.entry, firstTerm: 0 }));
     for (const table of [DELETED_AFTER_SWITCH, DELETED_ENTRIES]) table.remove(editor, { link, topic });
   }

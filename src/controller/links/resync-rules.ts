@@ -17,7 +17,7 @@ import { findForkError } from "../fork-check.ts";
 import type { DraftEditor } from "../registration.ts";
 import type { RecordEditor } from "../removal-rules.ts";
 
-/** Creates and deletes topics by the controller's usual rules, on behalf of the broker that has sent the request. */
+/** Lets the controller create and delete topics by its usual rules while it handles a request from the broker `nodeId`. */
 export interface TopicMaker {
   readonly nodeId: number;
   create(topicId: string, topic: NewTopic): ChangeOutcome;
@@ -92,8 +92,8 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const configs = new Map([...topic.configs].filter(([key]) => key !== REGISTRY_SETTING));
   const alike = { name, partitionCount, replicationFactor, configs };
   const keptName = findKeptName(name, (each) => draft.getTopicByName(each) !== undefined);
-  // A resync clones the topic and deletes the original. Neither is allowed for the topic in which the schema registry stores its schemas,
-  // so that topic is first made an ordinary one.
+  // To replace a topic by a new copy of its source in another cluster, the controller clones the topic and deletes the original. The schema
+  // registry's topic may be neither cloned nor deleted, so the setting that marks it as that topic is turned off first.
   if (isRegistryTopic(topic)) editor.add({ type: "topic-config", topicId, name: REGISTRY_SETTING, value: "false" });
   const keptConfigs = new Map([...configs].filter(([key]) => !isTableSetting(key)));
   expectDone(topics.create(keptId, { ...alike, name: keptName, configs: keptConfigs, fork: whole }));
@@ -101,8 +101,9 @@ export function finishResync(editor: DraftEditor, edit: ResyncFinish, topics: To
   const start = canFork ? { fork: { sourceTopicId: keptId, endOffsets: commonEnds } } : { partitionCount: edit.sourcePartitionCount };
   expectDone(topics.create(copyId, { ...alike, ...start }));
   if (edit.tableEnds !== undefined) giveTableToCopy(editor, topicId, copyId, edit.tableEnds);
-  // The metadata notes at which offsets a topic last gained partitions. The topic's Iceberg table still has rows from before that increase.
-  // So the note is passed to the new topic that takes over the table, which would lack it if it begins empty.
+  // A resync replaces a topic by a new copy, which takes over the topic's Iceberg table. That table still has rows from before the topic's
+  // partition count was last increased. So the copy needs to know the offsets at which the increase happened. They are stored for it here,
+  // because a copy that begins empty does not inherit them.
   if (edit.tableEnds !== undefined && growth !== undefined && growth.partitionCount <= edit.sourcePartitionCount)
     editor.add(GROWTHS.record(copyId, growth));
   const { link } = entry;

@@ -61,7 +61,7 @@ export class ObjectMapEdit {
   }
 
   /**
-   * Returns a new map of the bucket's objects that includes the `set` and `delete` calls made on this editor. The editor must not be used
+   * Finishes an edit of the copy-on-write map that describes the bucket's objects, and returns the changed map. No method may be called
    * afterwards.
    */
   done(): ObjectMap {

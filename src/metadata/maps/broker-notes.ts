@@ -10,9 +10,9 @@ function declareNote<Value>(name: string, codec: Codec<Value>): MetadataMap<numb
 }
 
 /**
- * In the oldest metadata format (1), a broker stores the details of its process, such as its address, in this map. An entry with the
- * broker's current epoch also proves that the process can read format 2. When the cluster moves to format 2, the entries become
- * `broker-member` records.
+ * Maps each broker to the details of its process, such as its address, while the cluster uses the oldest metadata format (1). A broker that
+ * has stored its details here under its current epoch thereby shows that it can read format 2. When the cluster moves to format 2, the
+ * details are stored as `broker-member` records in the metadata log instead.
  */
 export const MEMBER_NOTES = declareNote<MemberState>("member", {
   format(state) {

@@ -28,8 +28,8 @@ const SWEPT_AT = "swept:";
 export type EndedEpoch = number | undefined;
 
 /**
- * The ended broker epochs whose uncommitted objects must still be deleted. The controller searches the bucket twice for them, and
- * `firstAtMs` is the wall time of the first search, if it was stored.
+ * The epochs of stopped broker processes that may have left objects in the bucket which they uploaded but never committed. The controller
+ * searches the bucket twice for such objects and deletes them. `firstAtMs` is the wall time of the first search, if it was stored.
  */
 export const ENDED_EPOCHS = new MetadataMap<EndedEpoch, { readonly firstAtMs?: number }>({
   ...PLACE,

@@ -20,8 +20,8 @@ export interface PageSource extends ConfigSource {
 }
 
 /**
- * Says whether offset ranges may move from memory to a list in the bucket (a metadata page). If they may, `users` lists all topics that
- * share them, including the topic that was asked about. Otherwise `refusal` gives the reason.
+ * Says whether the metadata of a partition's offset ranges may move from memory to an index object in the bucket (a page). If it may,
+ * `users` lists the partition's topic and all clones that share the ranges. Otherwise `refusal` gives the reason.
  */
 export type RunVerdict = { readonly users: readonly TopicState[] } | { readonly refusal: string };
 
@@ -64,7 +64,8 @@ export function findPageUsers(source: PageSource, stream: StreamId, page: Object
 }
 
 /**
- * Lists the topics that may refer to an object. With a reference count of 1, that is only the given topic. With more, it is every topic.
+ * Lists the topics that may refer to an object in the bucket. If the object's reference count is 1, the list has only the topic `topicId`.
+ * If the count is higher, the list has all topics of the cluster.
  */
 function listCandidates(source: PageSource, { topicId }: StreamId, { references }: ObjectState): readonly TopicState[] {
   if (references > 1) return [...source.topicsAndHidden()];

@@ -20,7 +20,10 @@ export interface SweepNote {
   readonly firstAtMs: number | undefined;
 }
 
-/** A number above that of every WAL replica. It is used to delete all replicas of a WAL that nobody reads or writes any more. */
+/**
+ * A WAL's replicas are numbered 1, 2, 3 and so on, and cleanup deletes those below a given number. With this number it deletes all
+ * replicas, which is for a WAL that is no longer used.
+ */
 export const ALL_SIDES = Number.MAX_SAFE_INTEGER;
 
 const NOTHING_TO_SWEEP: SweepNote = { belowSide: 1, firstAtMs: undefined };

@@ -197,7 +197,7 @@ const verdicts: Readonly<Record<string, Verdict>> = {
   ENXIO: missing,
   ENODEV: missing,
   NOT_A_DEVICE: unsuitable,
-  // A loop device or a network block device has size 0 until it is attached, so this error may go away by itself.
+  // A device that is too small may become usable later: a loop device or a network block device has size 0 until it is attached.
   TOO_SMALL: { ...unsuitable, mayBeLate: true },
   EISDIR: unsuitable,
   AIO_REFUSED: noAio,

@@ -134,22 +134,23 @@ export class WalScanner {
   }
 
   /**
-   * Returns whether the disk really holds this WAL up to `committed`. The metadata log says that the WAL was uploaded up to that position.
-   * The result is false for a disk that was restored from an old snapshot, and so ends earlier.
+   * Returns whether the data on the disk reaches `committed`, the position up to which the metadata log says that this WAL was uploaded.
+   * The result is false for a disk that was restored from an old snapshot, because its data ends earlier.
    */
   async continues(committed: WalPosition, { commitCount }: ScanResult): Promise<boolean> {
     const { side, claimedBy, walEpoch } = this.#options.header;
     if (committed.lsn === 0 || commitCount > 0) return true;
-    // A remote WAL replica may begin exactly where the uploaded part of the WAL ends. It then lacks the last uploaded commit, but its
-    // header has that commit's checksum. The replica belongs to this WAL if the metadata log has the same checksum.
+    // To check that a WAL is the one that the metadata log describes, the last uploaded write (commit) is normally looked up in it. A
+    // remote replica that begins directly after that write lacks it, but has its checksum in the header. So that checksum is compared with
+    // the one in the metadata log instead.
     if (side?.first.lsn === committed.lsn && side.first.predecessorChecksum === committed.predecessorChecksum) return true;
     return claimedBy !== undefined && committed.walEpoch <= walEpoch && this.holdsCommitBefore(committed);
   }
 
   /**
-   * Whether the device holds the commit that ends at `position`, with the expected checksum and epoch. It is looked for up to one longest
-   * commit before that position. The WAL never overwrites its last uploaded commit. So if that one is missing, the device does not hold the
-   * WAL that the metadata log describes.
+   * Returns whether the device holds the WAL write (commit) that ends at `position`, with the expected checksum and epoch. The search goes
+   * backwards from `position`, by at most the maximum size of a commit. The WAL never overwrites its last uploaded commit. So a device that
+   * lacks that commit does not hold the WAL that the metadata log describes.
    */
   async holdsCommitBefore(position: WalPosition): Promise<boolean> {
     const { header } = this.#options;

@@ -176,9 +176,9 @@ export interface Wal {
   onCommitTime(listener: (tookMs: number) => void): void;
 
   /**
-   * Sets the one listener that measures the WAL's throughput. It is called whenever commits become ready to be acknowledged. `tookMs` is
-   * the age of the oldest of those commits, and `bytes` is all that became ready in that time. `isSideLast` is true if the remote replica
-   * finished later than the local device.
+   * Sets the only listener for measuring the WAL's throughput. It is called whenever WAL writes become ready to be acknowledged. `tookMs`
+   * is the age of the oldest of those writes. `bytes` is the size of all writes that became ready in the last `tookMs`. `isSideLast` is
+   * true if the WAL's remote replica finished later than the local device.
    */
   onDelivered(listener: (bytes: number, tookMs: number, isSideLast: boolean) => void): void;
 

@@ -73,7 +73,8 @@ export async function uploadReplica(
     const bytes = await region.read(deviceOffsetOf(fromLsn, header), (toLsn - fromLsn) * WAL_BLOCK_BYTES);
     await store.put(partKey(copy, fromLsn), bytes);
   });
-  // The upload is read back and compared before its header is written, because the volume with the original may be discarded next.
+  // The uploaded WAL replica is read back and compared with the original, because the volume with the original may be discarded next. The
+  // replica's header object is written only if the two match.
   const uploaded = await surveySide({ device: showReplica(copy, shown, tools), header: shown }, committed, tools);
   if (JSON.stringify(uploaded.whole) !== JSON.stringify(survey.whole))
     throw new Trouble({ code: "wal-damaged", message: `${copy.name} differs from ${region.description}`, retryable: true });

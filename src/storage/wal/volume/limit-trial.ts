@@ -12,15 +12,15 @@ export const TRIAL_MS = 4_000;
 /** Two measured rates count as the same volume limit if they differ by at most this share. */
 const SAME_LIMIT_SHARE = 0.1;
 /**
- * To test a suspected volume limit, the broker slows down. That counts as having helped if the time in write stalls falls below this share
- * of what it was before.
+ * The broker tests whether its disk volume has a rate limit by slowing down its own I/O. The limit is confirmed only if the time in which
+ * writes stall then falls below this fraction of its earlier value.
  */
 const HELPED_SHARE = 0.5;
 /**
- * The broker tests whether its disk volume has a rate limit by slowing down, which should halve the time that writes stall. A volume that
- * throttles by queueing requests improves less, because writes still wait behind reads. For such a volume it is enough that the stall time
- * falls below 75% (`helpedShare`) of what it was. This applies only if the stalls were observed within 1 s (`mostSpanMs`), as is typical
- * for a queue's short stalls.
+ * Relaxes the test of whether the disk volume has a rate limit, for volumes that throttle by queueing requests. In that test the broker
+ * slows down, and the time in which writes stall must normally fall by half. A queueing volume improves less, because writes still wait
+ * behind reads, so a fall to below 75% (`helpedShare`) is enough. A volume counts as queueing if its stalls were observed within 1 s
+ * (`mostSpanMs`), because a queue causes short stalls.
  */
 const QUEUE = { helpedShare: 0.75, mostSpanMs: 1_000 };
 /**
@@ -74,9 +74,9 @@ export class LimitTrial {
   }
 
   /**
-   * The broker tests whether its disk volume has a rate limit by slowing down and then resuming its full load. This judges write stalls
-   * that occur during the test, while the volume reached the rate `delivered`. Returns whether they confirm the limit, or "paced" if they
-   * overlap the slowdown and so prove nothing.
+   * Decides whether stalled writes confirm that the disk volume has a rate limit. The broker tests for such a limit by slowing down and
+   * then resuming its full load. `delivered` is the I/O rate that the volume reached during the stalls. The result is "paced" if the stalls
+   * overlap the slowdown, because they then prove nothing.
    */
   judge(nowMs: number, delivered: number, { spanMs, stalledShare }: Throttling): "paced" | "confirmed" | "unconfirmed" {
     const isSame = isSameLimit(delivered, this.rate);

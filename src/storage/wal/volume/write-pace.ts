@@ -66,9 +66,9 @@ export class WritePace {
    */
   #isFastVolume = false;
   /**
-   * WAL writes are held back so that more records can join them. Time after a write's last record has arrived is wasted. This sums the
-   * wasted share of consecutive 40 ms windows: windows with 30 % and 40 % give 0.7. A window with a share below IDLE_SHARE resets the sum
-   * to 0.
+   * Measures how much time the WAL has recently wasted by delaying writes. A write is delayed so that more records can join it, so the
+   * delay after its last record is wasted. The value adds up the wasted fractions of consecutive 40 ms windows: 30 % and then 40 % give
+   * 0.7. A window that wastes less than IDLE_SHARE resets the value to 0.
    */
   #idleShares = 0;
 
@@ -113,14 +113,14 @@ export class WritePace {
   }
 
   #review(nowMs: number, elapsedMs: number): void {
-    // The throughput of this measuring window is compared with the best of the last few. Clients catch up after a slow window, so a
-    // comparison with that window alone would show a false gain.
+    // `gain` is the WAL's throughput in the latest measuring window, divided by the best throughput of the few windows before. Dividing by
+    // the previous window alone could show a false gain, because clients catch up after a slow window.
     const gain = this.#bytes / elapsedMs / Math.max(...this.#bytesPerMs);
     const idleShare = this.#idleMs / elapsedMs;
     this.#idleShares = idleShare >= IDLE_SHARE ? this.#idleShares + idleShare : 0;
     const waitsInVain = this.#idleShares >= COMPARED_WINDOWS * IDLE_SHARE;
-    // Allowing more writes a second cannot raise the throughput if no commit is being delayed any more, or if the volume's IOPS limit
-    // already caps the write rate.
+    // The WAL limits its writes a second by delaying them. Raising that limit cannot improve throughput if no write is being delayed, or if
+    // the volume's IOPS limit allows no more writes.
     const cannotGain = this.#idleMs === 0 || this.#perSecond >= this.ceiling;
     switch (this.#phase) {
       case "usual":
