@@ -32,10 +32,10 @@ interface QueuedChange {
   readonly reject: (reason: unknown) => void;
 }
 
-/** A request to the controller takes no more changes once it has reached this size or this number of changes. */
+/** A broker batches metadata changes into requests to the controller. A request is full at this many bytes, or at the count below. */
 const TARGET_REQUEST_BYTES = 524_288;
 const MAX_CHANGES_PER_REQUEST = 2_000;
-/** The most changes that may be queued. Beyond that, `submit` rejects with a retryable error. */
+/** The most metadata changes that a broker queues for the controller. Further changes are rejected with a retryable error. */
 const MAX_QUEUED_CHANGES = 100_000;
 /**
  * A metadata change that does nothing. If a caller cancels a change that was already sent to the controller, this one takes its place in
@@ -101,8 +101,8 @@ export class BrokerChannel {
   }
 
   /**
-   * Queues a change and resolves with its result. Rejects with Trouble "broker-fenced" (fatal), "metadata-busy" (retryable), or the
-   * controller's failure.
+   * Queues a metadata change for the controller, and resolves with its result. Rejects with the error code "broker-fenced" (fatal) if this
+   * broker is fenced, or "metadata-busy" (retryable) if the queue is full. An error of the controller is passed on.
    */
   submit(change: Change, ticket?: Ticket): Promise<ChangeOutcome> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
@@ -116,7 +116,7 @@ export class BrokerChannel {
     });
   }
 
-  /** Withdraws the metadata changes that were submitted with this ticket. Their promises reject, and they are not sent again. */
+  /** Cancels the pending metadata changes that were submitted with the tag `ticket`. Their promises reject, and they are not resent. */
   withdraw(ticket: Ticket, reason: Trouble): void {
     for (const queued of this.#queue) if (queued.ticket === ticket) queued.reject(reason);
     this.#queue = this.#queue.filter((queued) => queued.ticket !== ticket);
@@ -129,7 +129,7 @@ export class BrokerChannel {
     }
   }
 
-  /** Rejects all queued and future changes with `reason`. */
+  /** Rejects all metadata changes that are queued for the controller, and all later ones, with the error `reason`. */
   fail(reason: unknown): void {
     this.#failure ??= reason;
     this.#abort.abort(this.#failure);
@@ -138,7 +138,7 @@ export class BrokerChannel {
 
   async #send(): Promise<void> {
     this.#isSending = true;
-    // This short wait lets the changes that are submitted in the same turn of the event loop share one request.
+    // Yielding here lets metadata changes that are submitted in the same turn of the event loop share one request to the controller.
     await Promise.resolve();
     while (this.#queue.length > 0) {
       const sent = this.#takeRequest();

@@ -33,15 +33,21 @@ export type CopiedAnswer = Answer & { readonly copy?: SlotCopy | undefined };
 /** The call that sends a broker's metadata changes to the controller. The handler rejects every other kind of request. */
 export const CONTROLLER = peerCall<Request, CopiedAnswer>("controller");
 
-/** The call that forwards a request to the controller for the sender's child process, which recovers a failed broker's WAL. */
+/**
+ * The broker-to-broker call that sends the controller a request on behalf of a child process of the calling broker. Such a child process
+ * recovers a failed broker's WAL.
+ */
 export const RELAY = peerCall<Request, CopiedAnswer>("relay");
 
-/** Sends a recovery process's request to the controller through its parent broker. Resolves with undefined if that broker fails. */
+/**
+ * A broker recovers a failed broker's WAL in a child process. The child calls this function to have its parent forward a request to the
+ * controller. Resolves with the controller's response, or with undefined if the parent fails.
+ */
 export type Relay = (request: Request) => Promise<CopiedAnswer | undefined>;
 
 export interface ControllerClients {
   readonly own: ControllerClient;
-  /** Forwards the requests of this broker's child processes that recover the WALs of failed brokers. */
+  /** Forwards requests to the controller on behalf of this broker's child processes, which recover the WALs of failed brokers. */
   readonly relay: Relay;
 }
 
@@ -91,8 +97,8 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
       try {
         await log.reach(slot + 1);
       } catch (error) {
-        // A temporary error of the object store is not thrown, because that would fail all later metadata changes of this broker. Instead
-        // this broker tries to write the request to the log itself, and retries until the outage ends.
+        // A temporary error while reading the metadata log is not thrown, because that would fail all later metadata changes of this
+        // broker. Instead the broker bypasses the controller, and tries to write its request to the log until the object store works again.
         if (!(error instanceof Trouble) || !mayPass(error)) throw error;
         return undefined;
       }
@@ -120,7 +126,11 @@ export function connectToController({ log, controller, peers, nodeId, clock }: C
   return { own, relay };
 }
 
-/** Sends a recovery process's requests through its parent broker. If that fails, the process writes the metadata log entry itself. */
+/**
+ * Returns the controller client for a child process that a broker has started to recover a failed broker's WAL. The client sends each
+ * request to the parent broker, which forwards it to the controller. If that fails, the child process writes the request to the metadata
+ * log itself.
+ */
 export function connectThroughRecoveringBroker(relay: Relay, log: MetadataLog, own: ControllerClient): ControllerClient {
   return async (request) => {
     const relayed = await relay(request);
@@ -135,7 +145,7 @@ function acceptCopy(log: MetadataLog, { copy, ...answer }: CopiedAnswer): Answer
   return answer;
 }
 
-/** Whether the request begins or continues a failover that the broker `from` runs. */
+/** Returns whether a request to the controller belongs to a failover that is run by the broker with the node id `from`. */
 function isOfRecoveringBroker(request: Request, from: number, image: ClusterImage): boolean {
   if (request.kind === "suspect" || request.kind === "repair-pages") return false;
   if (request.kind === "register") return request.registration.takeover?.recoveringBroker?.nodeId === from;

@@ -46,7 +46,7 @@ import { DEFAULT_SNAPSHOT_EVERY_SLOTS } from "./snapshot-times.ts";
 import { occupiedTrouble } from "./sole-broker.ts";
 
 export interface OpenClusterOptions {
-  /** The object store. It must already retry and meter its requests. */
+  /** The object store client. The caller must pass one that retries failed requests and records metrics about its requests. */
   readonly store: ObjectStore;
   readonly clock: Clock;
   readonly random: Random;
@@ -54,7 +54,10 @@ export interface OpenClusterOptions {
   readonly metrics: Metrics;
   readonly onBug: (error: unknown) => void;
   readonly crc32c: Crc32c;
-  /** The broker's node id. With `ofWal`, the id that this WAL already has is used, or a new one is chosen (`node-id.ts`). */
+  /**
+   * The broker's node id, or `{ ofWal: walId }` to have it determined automatically. In that case the broker gets the node id that its WAL
+   * was registered with, or a new one if there is none (`node-id.ts`).
+   */
   readonly nodeId: number | { readonly ofWal: string };
   /** The result of an earlier `findClusterId`, which saves reading the cluster's id from the bucket again. */
   readonly found?: FoundClusterId;
@@ -67,8 +70,8 @@ export interface OpenClusterOptions {
   /** How long an object stays after its data was rewritten into other objects. The default is 24 hours. */
   readonly replacedRetentionMs?: number;
   /**
-   * The settings for `weir topic undelete`. Without them, topics that this process deletes cannot be undeleted, and it never removes the
-   * deleted topics that are already kept.
+   * The settings for keeping deleted topics, so that `weir topic undelete` can restore them. If they are absent, this process deletes
+   * topics permanently at once. It also never removes the deleted topics that are already being kept.
    */
   readonly undelete?: UndeleteOptions;
   /**
@@ -85,11 +88,14 @@ export interface OpenClusterOptions {
   readonly snapshotEverySlots?: number;
   /** Whether more than one node id may use the cluster. The default is false (`sole-broker.ts`). */
   readonly allowSeveralBrokers?: boolean;
-  /** The cluster format if a new cluster is created. The default is the newest. Tests begin with the formats of earlier releases. */
+  /**
+   * The version of the stored data format with which a new cluster is created. The default is the newest version. Tests set an older one to
+   * start with a cluster of an earlier release.
+   */
   readonly firstFormat?: number;
   /**
-   * Checks that a broker is alive before it gets partitions, in a process without connections to the brokers. By default the broker is
-   * pinged over `RegisterOptions.peers`.
+   * Overrides the check that a broker is alive, which runs before partitions are assigned to that broker. It is meant for a process that
+   * has no connections to the brokers. The default check pings the broker over such a connection.
    */
   readonly checkPresence?: CheckPresence;
 }
@@ -99,11 +105,14 @@ export interface RegisterOptions {
   readonly rack: string | undefined;
   /** The advertised listeners, at which clients reach this broker. */
   readonly listeners: readonly Listener[];
-  /** How other brokers reach this process and its WAL. If it is absent, they cannot. */
+  /** The information that other brokers need to reach this broker and its WAL. Without it, they can reach neither. */
   readonly member?: Omit<MemberInfo, "formatLevel">;
   /** The connections to the other brokers. By default there are none. */
   readonly peers?: PeerNetwork;
-  /** Set by a recovery process to the epoch that the broker had when it was found dead. The registration fails if the epoch has changed. */
+  /**
+   * A process that recovers a failed broker's WAL registers under that broker's node id. This is the broker epoch that the broker had when
+   * it was found dead. The registration fails if the epoch has changed since, for example because the broker has restarted.
+   */
   readonly expectedEpoch?: number | undefined;
   readonly side?: BrokerRegistration["side"];
   readonly takeover?: BrokerRegistration["takeover"];
@@ -176,15 +185,15 @@ export class OpenedCluster {
   }
 
   /**
-   * Catches up with the metadata log, and returns a new handle on the cluster's metadata for acting as the broker `nodeId`. This handle
-   * must not be used afterwards.
+   * Reads the metadata log to its end. Returns a new handle on the cluster's metadata, with which this process can register as the broker
+   * `nodeId`. The old handle must not be used afterwards.
    */
   async reopenAs(nodeId: number): Promise<OpenedCluster> {
     await this.#log.readToEnd();
     return new OpenedCluster(this.#log, this.clusterStore, nodeId, { ...this.#options, nodeId });
   }
 
-  /** The last registration under this node id. Its listeners show where a former process may still be running. */
+  /** The latest broker registration with this process's node id. Its listeners show where an earlier process may still be running. */
   get previous(): BrokerState | undefined {
     return this.#log.image.getBroker(this.nodeId);
   }
@@ -197,22 +206,26 @@ export class OpenedCluster {
   }
 
   /**
-   * Asks a broker for a sign of life through the metadata log (a suspicion), without registering this process.
-   * Returns the number of the log entry with the open suspicion, or undefined if the broker has restarted or stopped.
+   * Writes to the metadata log that a broker is suspected to be dead, which asks that broker to prove that it is alive. The calling process
+   * need not be registered as a broker. Returns the number of the log entry that holds the suspicion, or undefined if the suspected broker
+   * has restarted or stopped.
    */
   async suspect(accusation: Accusation): Promise<number | undefined> {
     await this.submit({ kind: "suspect", accusation });
     return this.image.getSuspicion(accusation.nodeId)?.slot;
   }
 
-  /** Replaces lost metadata pages, without registering this process. Returns the reason for each repair that was rejected. */
+  /**
+   * Asks for lost metadata pages (S3 objects that list other objects) to be replaced. The process need not be registered as a broker.
+   * Returns an error message for each replacement that was rejected.
+   */
   async repairPages(repairs: readonly PageRepair[]): Promise<readonly string[]> {
     const answer = await this.submit({ kind: "repair-pages", repairs });
     assert(answer.kind === "outcomes", `a repair was answered with ${answer.kind}`);
     return answer.outcomes.flatMap((outcome) => (outcome.kind === "refused" ? outcome.message : []));
   }
 
-  /** Writes a request to the metadata log directly, without registering this process. */
+  /** Handles a controller request in this process and writes the result to the metadata log. No broker registration is needed. */
   async submit(request: Request): Promise<Answer> {
     const controller = new Controller({ ...this.#options, log: this.#log, nodeId: this.nodeId, firstFormat: NEWEST_FORMAT });
     try {
@@ -257,7 +270,8 @@ export class OpenedCluster {
       const occupation = await channel.register();
       if (occupation !== undefined) throw await occupiedTrouble(occupation, nodeId, store);
     } catch (error) {
-      // If the registration was aborted, the controller is left open. Its `close` could block on a read of the object store that hangs.
+      // After an aborted broker registration, this process's controller is not closed. Closing it could wait for an object store read that
+      // hangs.
       if (signal?.aborted !== true) await controller.close();
       throw error;
     }

@@ -56,8 +56,8 @@ export class PageWriter {
   }
 
   /**
-   * Creates the object. An existing object with the same bytes counts as success, because the response to an earlier PUT may have been
-   * lost.
+   * Uploads an object unless its key already exists, and returns whether the key now holds `bytes`. An existing object with the same bytes
+   * counts as success, because the response to an earlier PUT may have been lost.
    */
   async #create(key: string, bytes: Uint8Array, signal: AbortSignal): Promise<boolean> {
     const options = { signal, deadlineMs: PUT_DEADLINE_MS };

@@ -18,8 +18,8 @@ import type { DraftEditor } from "./registration.ts";
 export const MAX_FORKS_PER_TOPIC = 4;
 
 /**
- * Returns the record that deletes a topic. With `hiddenAtMs`, the topic is only hidden, so that it can be undeleted. Internal topics, and
- * topics in an old cluster format, are always deleted for good.
+ * Returns the metadata record that deletes a topic. If `hiddenAtMs` is given, the topic is only hidden, so that it can be undeleted. The
+ * deletion is always permanent for an internal topic, and in a cluster whose data format is too old for undeletion.
  */
 export function toDeletionRecord({ draft }: DraftEditor, topic: TopicState, hiddenAtMs: number | undefined): MetadataRecord {
   const { topicId } = topic;
@@ -27,7 +27,7 @@ export function toDeletionRecord({ draft }: DraftEditor, topic: TopicState, hidd
   return { type: "topic-hidden", topicId, hidden: describeHidden(topic, HiddenCause.DELETION, hiddenAtMs, draft.slot) };
 }
 
-/** Finally deletes topics that were kept for `weir topic undelete`. Ids that are unknown, or that belong to live topics, are skipped. */
+/** Permanently removes deleted topics that were kept for `weir topic undelete`. Skips unknown topic ids and those of live topics. */
 export function removeHidden(editor: DraftEditor, topicIds: readonly string[]): ChangeOutcome {
   for (const topicId of topicIds) {
     if (editor.draft.getTopicOrHidden(topicId)?.hidden === undefined) continue;

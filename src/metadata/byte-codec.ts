@@ -268,7 +268,10 @@ export class ByteReader {
     }
   }
 
-  /** Reads a string that millions of entries have in common, such as a WAL id. Equal strings then share one copy in memory. */
+  /**
+   * Reads a string and interns it, so that equal strings share one copy in memory. It is meant for values such as a WAL id, which can occur
+   * millions of times in the metadata.
+   */
   sharedString(): string {
     const text = this.string();
     if (sharedStrings.size >= MAX_SHARED_STRINGS) sharedStrings.clear();

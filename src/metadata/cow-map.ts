@@ -10,10 +10,13 @@ const BUCKETS = 1 << ROOT_BITS;
 const BRANCH_BITS = 3;
 const HASH_BITS = 32;
 const MAX_LEAF_ENTRIES = 32;
-/** Each entry takes three elements of a leaf's array, which are its hash, its key and its value. */
+/** A leaf of the hash trie stores its map entries in one flat array. Each entry takes three elements: hash, key and value. */
 const ENTRY_LENGTH = 3;
 
-/** A leaf of the trie. `owner` is the number of the edit that created the leaf. Only that edit may change it in place. */
+/**
+ * A leaf of the copy-on-write map's hash trie. The map is changed in numbered batches of changes, called edits. `owner` is the number of
+ * the edit that created the leaf. Only that edit may change the leaf in place.
+ */
 class Leaf {
   readonly owner: number;
   /** The leaf's hashes, keys and values share one flat array, in insertion order. An object for each entry would double the memory use. */
@@ -24,7 +27,7 @@ class Leaf {
     this.entries = entries;
   }
 
-  /** Returns the array index at which the key's entry begins, or -1 if the leaf does not have the key. */
+  /** Returns the index at which the map entry for `key` begins in this trie leaf's array, or -1 if the leaf does not have the key. */
   find(hash: number, key: string): number {
     const { entries } = this;
     for (let at = 0; at < entries.length; at += ENTRY_LENGTH) if (entries[at] === hash && entries[at + 1] === key) return at;
@@ -34,7 +37,7 @@ class Leaf {
 
 class Branch {
   readonly owner: number;
-  /** The subtrees of this node of the hash trie. Their number is a power of two. */
+  /** The subtrees of this node of the hash trie. The array's length is a power of two. */
   readonly children: (Node | undefined)[];
 
   constructor(owner: number, children: (Node | undefined)[]) {
@@ -61,7 +64,7 @@ export class CowMap<V> {
   readonly #root: Branch;
   /** Caches the non-empty children of the hash trie's root, to speed up iteration. A map of topics often fills only a few of the 256. */
   #filled: readonly Node[] | undefined;
-  /** The last lookup is cached, because callers look up the same topic once for each of its partitions. */
+  /** The map caches the key and value of its last lookup, because callers often look up one topic once for each of its partitions. */
   #lastKey: string | undefined;
   #lastValue: V | undefined;
 
@@ -107,7 +110,10 @@ export class CowMap<V> {
 
 export class CowMapEdit<V> {
   readonly #number = ++editCount;
-  /** The trie leaves whose arrays this edit has appended to. Those arrays are copied when the edit ends, to free their unused capacity. */
+  /**
+   * The hash trie's leaves that have grown during this batch of changes to the map. When the batch ends, their arrays are copied to free
+   * the unused capacity.
+   */
   readonly #grown = new Set<Leaf>();
   #root: Branch;
   #size: number;
@@ -125,7 +131,7 @@ export class CowMapEdit<V> {
     return lookUp(this.#root, key) as V | undefined;
   }
 
-  /** Iterates over the current values. The caller must not set or delete entries during the iteration. */
+  /** Iterates over the map's values, including the changes made so far. The map must not be changed during the iteration. */
   values(): Generator<V> {
     return walk(this.#root.children, 2);
   }
@@ -147,7 +153,10 @@ export class CowMapEdit<V> {
     return new CowMap(this.#root, this.#size);
   }
 
-  /** Sets a key below `node`, and returns the node that replaces `node`. The levels above have used `shift` bits of the hash. */
+  /**
+   * Sets a key's value in the subtree `node` of the hash trie, and returns the updated subtree. `shift` is how many bits of the key's hash
+   * the higher levels of the trie have used.
+   */
   #put(node: Node | undefined, shift: number, hash: number, key: string, value: V): Node {
     if (node instanceof Branch) {
       const branch = this.#own(node);
@@ -183,7 +192,7 @@ export class CowMapEdit<V> {
     return branch;
   }
 
-  /** Removes an existing key below `node`. Returns the node that replaces `node`, or undefined if it has become empty. */
+  /** Removes an existing key from the subtree `node` of the hash trie. Returns the updated subtree, or undefined if it is now empty. */
   #remove(node: Node, shift: number, hash: number, key: string): Node | undefined {
     if (node instanceof Leaf) {
       const entries = node.entries.toSpliced(node.find(hash, key), ENTRY_LENGTH);

@@ -69,7 +69,7 @@ export interface AbandonRequest {
   readonly walId: string;
   /** `weir wal abandon` passes this callback a description of what would be lost with the WAL. If it returns false, nothing is changed. */
   readonly accept: (loss: Loss) => boolean;
-  /** True if `--force` was given, which skips the checks that cannot tell whether the broker or its WAL still exists. */
+  /** True if the operator gave `--force`. The WAL is then given up even if a safety check cannot tell whether it or its broker exists. */
   readonly isForced?: boolean;
 }
 
@@ -92,8 +92,8 @@ export async function abandonWal(config: Config, world: World, { walId, accept, 
     const walIds = [...new Set([walId, ...listUnfinished(image, nodeId)])];
     const partitions = walIds.flatMap((id) => listPartitions(image, id));
     const transactions = await listOpenTransactions({ config, world, cluster, walIds });
-    // A lost WAL that has a remote replica on record must be declared lost in the metadata even if no partition depends on it. Otherwise no
-    // broker could start with the node id of the WAL's owner.
+    // If the metadata lists a remote replica for the lost WAL, the loss must be recorded even if no partition depends on that WAL.
+    // Otherwise no broker could start again with the node id of the WAL's owner.
     const isNeeded = partitions.length > 0 || awaitsHandOver(image, nodeId) || isInUse(image.getRemoteWal(walId));
     if (!accept({ nodeId, partitions, transactions }) || !isNeeded) return;
     await liveness.refuseWriting();
@@ -134,7 +134,7 @@ function awaitsHandOver(image: ClusterImage, nodeId: number): boolean {
 export interface ContinueStep {
   readonly config: Config;
   readonly world: World;
-  /** The cluster's metadata, opened under the node id of the broker whose WALs are lost. */
+  /** Access to the cluster's metadata. This process uses it to register with the node id of the dead broker whose WALs are lost. */
   readonly cluster: OpenedCluster;
   readonly walIds: readonly string[];
   readonly transactions: readonly TransactionAtGap[];
@@ -143,11 +143,14 @@ export interface ContinueStep {
    * operation then fails instead of fencing a live broker.
    */
   readonly expectedEpoch: number | undefined;
-  /** True if no broker is left to take over the lost WAL's partitions. The next broker that starts then gets them all. */
+  /** True if the cluster has no running broker that could take over the lost WAL's partitions. The next broker to start gets them all. */
   readonly isClusterLost: boolean;
 }
 
-/** Abandons the WALs and reopens their partitions. The caller must have checked that the broker is dead. Rejects with a Trouble. */
+/**
+ * Gives up a dead broker's lost WALs, and brings their partitions back online without the records that were not uploaded. The caller must
+ * have checked that the broker is dead. Rejects with a Trouble, Weir's type for expected errors.
+ */
 export async function continueWithout(step: ContinueStep): Promise<void> {
   const { config, world, cluster, walIds, expectedEpoch, isClusterLost } = step;
   const { nodeId } = cluster;
@@ -185,8 +188,8 @@ export async function continueWithout(step: ContinueStep): Promise<void> {
 }
 
 /**
- * Makes each partition skip the offsets that the lost WAL may have used, and reassigns the partitions. Returns whether all batches that
- * were appended for this are in the object store.
+ * Brings the partitions of a lost WAL back online. Appends empty batches that skip the offsets which the lost records may have had, and
+ * then reassigns the partitions. Returns whether all the appended batches were uploaded to the object store.
  */
 async function reopenPartitions(acting: ActingBroker, lost: ReadonlyMap<StreamKey, StreamId>, step: ContinueStep): Promise<boolean> {
   const { metadata, storage, ownership, handOver } = acting;
@@ -247,13 +250,13 @@ interface SkipStep {
 }
 
 /**
- * Appends empty batches that skip the partition's lost offsets, and then a commit marker for each transaction in `commits`. No other broker
- * can have appended in between, because giving up the lost WAL raised the partition's leader epoch.
+ * Appends empty batches to a partition to fill the offsets of the records that were lost with a WAL. Then appends a commit marker for each
+ * transaction in `commits`. No other broker can append meanwhile, because giving up the WAL raised the partition's leader epoch.
  */
 async function skipOffsets({ topicId, partition }: StreamId, commits: readonly TransactionAtGap[], step: SkipStep): Promise<void> {
   const { metadata, storage, world } = step;
   const view = metadata.image.getPartition(topicId, partition);
-  // The topic has been deleted since its partitions were listed.
+  // The partition is missing from the metadata if its topic was deleted after the lost WAL's partitions were listed.
   if (view === undefined) return;
   const skippedOffsets = countSkippedOffsets(metadata.image, topicId, partition);
   if (skippedOffsets === 0) return;
@@ -262,7 +265,8 @@ async function skipOffsets({ topicId, partition }: StreamId, commits: readonly T
   // offsets are filled with empty batches, which must begin where the uploaded records end. So the log start offset that is used here is
   // capped at that point.
   const logStartOffset = Math.min(view.logStartOffset, committedEndOffset);
-  // This process saves no snapshot of the partition's state. The next leader rebuilds that state by replaying the batches appended here.
+  // The process that gives up a lost WAL saves no snapshot of the partition's state. The partition's next leader rebuilds the state by
+  // replaying the batches that this process appends.
   const checkpointSource = { takeCheckpoint: () => undefined };
   const stream = storage.openStream({ topicId, partition }, { leaderEpoch, committedEndOffset, logStartOffset, checkpointSource });
   assert(stream.nextOffset === committedEndOffset, `the gap begins at ${stream.nextOffset}, not at ${committedEndOffset}`);

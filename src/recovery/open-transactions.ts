@@ -37,11 +37,14 @@ export interface TransactionAtGap extends StreamId {
   readonly producerEpoch: number;
   /** The coordinator epoch of the producer's last transaction marker in the partition, or -1 if there is no marker yet. */
   readonly coordinatorEpoch: number;
-  /** The offset at which the partition's records in the bucket end. The uploaded records have no end marker for this transaction. */
+  /** The offset at which the partition's uploaded records end. The open transaction has no commit or abort marker below this offset. */
   readonly committedEndOffset: number;
   /** The producer's transactional id, or null if no coordinator's log in the bucket mentions the producer. */
   readonly transactionalId: string | null;
-  /** How the transaction ends. It is "undecided" if the coordinator's decision may be in a WAL that still exists, or cannot be read now. */
+  /**
+   * Whether the open transaction is to be committed or aborted. The value is "undecided" if the transaction coordinator's decision cannot
+   * be read now, or may be in a WAL that still exists.
+   */
   readonly outcome: "commit" | "abort" | "undecided";
 }
 

@@ -30,8 +30,8 @@ export class RemoteSources {
   }
 
   /**
-   * Tries to open the remote replica of a failed broker's WAL. There may be several copies of that replica. Each call returns only those
-   * that no earlier call has returned.
+   * Tries to open the copies of a failed broker's WAL that are stored on another broker or in a bucket. Returns only the copies that no
+   * earlier call has returned.
    */
   async reachMore(): Promise<readonly WalSource[]> {
     const step = this.#step;

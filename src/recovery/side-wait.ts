@@ -20,9 +20,12 @@ import type { WalSource } from "./wal-sources.ts";
 
 export interface SideWaitStep extends RemoteStep {
   readonly remoteWal: RemoteWal;
-  /** The longest wait for the WAL's other replica, from `takeover.side.wait.ms`. */
+  /**
+   * A failover may at first reach only one of the two replicas of a failed broker's WAL. This is the longest time that it waits for the
+   * second replica (the setting `takeover.side.wait.ms`).
+   */
   readonly mostMs: number;
-  /** Tries again to reach the replicas of the failed broker's WAL. Returns only those that no earlier call has returned. */
+  /** Tries again to open the replicas of the failed broker's WAL. Returns only the replicas that no earlier call has returned. */
   readonly reachMore: () => Promise<readonly WalSource[]>;
   /** Sleeps for `forMs` while following the metadata log. Rejects if another process has meanwhile begun to fail over the same broker. */
   readonly pause: (forMs: number) => Promise<void>;

@@ -22,7 +22,7 @@ export class Standby {
     this.#world = world;
   }
 
-  /** Whether this process was started ahead of the failover, and has followed the metadata log while it waited. */
+  /** True if this WAL recovery process was started before the failover began, and has been reading the metadata log while it waited. */
   get hasFollowed(): boolean {
     return this.#hasFollowed;
   }

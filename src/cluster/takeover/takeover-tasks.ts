@@ -37,8 +37,8 @@ export interface TakeoverTasksOptions {
 }
 
 /**
- * The evidence on which a broker whose WAL has a remote replica is treated as failed. "lock" means that it runs on this machine and is
- * unreachable. In that case the failover goes ahead only if no process holds the lock on its WAL device.
+ * The reason why a broker is failed over from its WAL's remote replica. "lock" means that the broker runs on this machine and is
+ * unreachable. In that case the failover goes ahead only if no process holds the file lock on the broker's WAL device.
  */
 export type SideReason = "suspicion" | "signed-off" | "process-gone" | "lock" | "stalled-attempt";
 
@@ -195,8 +195,9 @@ export class TakeoverTasks {
   #hasStalled(broker: BrokerState, attempt: TakeoverAttempt): boolean {
     const { metadata, observer } = this.#options;
     const timeoutMs = getAttemptTimeoutMs(attempt, (id) => metadata.image.getBroker(id));
-    // A failed broker that restarts tries to recover its own WAL, and such an attempt has no `recoveringBroker`. If that attempt fails, the
-    // other brokers try without a backoff. Otherwise the restarting broker's next attempt would always come before theirs.
+    // Normally a failed attempt at recovering a broker's WAL is retried after a backoff. There is no backoff if the WAL's own broker made
+    // the attempt while restarting, in which case `recoveringBroker` is undefined. With a backoff, that broker would always retry first,
+    // and the other brokers would never get a turn.
     const pauseMs = attempt.recoveringBroker === undefined ? 0 : Math.min(timeoutMs, longestPauseMs(FAILURE_PAUSE, attempt.count));
     const hasFailed = this.#isOwn(attempt) || isGivenUp(attempt, broker);
     return observer.nowMs - (this.#progress.get(broker.nodeId)?.atMs ?? observer.nowMs) >= (hasFailed ? pauseMs : timeoutMs);

@@ -17,11 +17,11 @@ import type { DraftEditor } from "../registration.ts";
 
 export const SHELF_EVENTS_MAX = 500;
 /**
- * The most events that are kept for one broker, counted separately for incidents and routine events. So a broker that crashes again and
- * again pushes out only its own events.
+ * The cluster's event history keeps at most this many incidents (such as failures) for one broker, and as many routine events. So a broker
+ * that crashes again and again displaces only its own older events.
  */
 export const BROKER_EVENTS_MAX = 30;
-/** The most failure records that are kept for brokers that are no longer registered. A registered broker has at most one. */
+/** The metadata keeps a record of each broker's last failure. At most this many are kept for brokers that are no longer registered. */
 export const ORPHANED_FAILURES_MAX = 500;
 
 const INCIDENTS: ReadonlySet<EventFacts["kind"]> = new Set([
@@ -53,7 +53,10 @@ export class EventWriter {
     return this.clock.earliestWallMs() - atMs < RECENT_MS;
   }
 
-  /** Removes the events and failure records that are too old or too many. Call it once, after the last event of a log entry. */
+  /**
+   * Limits the cluster's event history in the metadata. Removes the oldest events and broker failure records if they are too old or too
+   * many. Call it once for each metadata log entry, after all of that entry's events were added.
+   */
   trim(): void {
     if (this.#count === 0) return;
     const { editor } = this;

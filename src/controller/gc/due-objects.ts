@@ -21,7 +21,10 @@ const PAGES_AT_ONCE = 64;
 
 export interface DueObjectsOptions {
   readonly pages: Pick<DeadPages, "pageIn" | "isPassedOver">;
-  /** Looks up an object in the newest metadata. Returns undefined if it is unknown, still referenced, or not yet due for deletion. */
+  /**
+   * Returns the current metadata of the S3 object `key` if garbage collection may delete it now. Returns undefined if the object is
+   * unknown, still referenced, or not yet due for deletion.
+   */
   readonly findDue: (key: string) => ObjectState | undefined;
   readonly mayPageIn: () => boolean;
 }

@@ -77,8 +77,9 @@ export class OrphanSweep {
       const planned = this.#planned.get(epoch);
       if (planned !== undefined && (planned.isLast || firstAtMs === undefined)) continue;
       const pauseMs = firstAtMs === undefined ? this.#getFirstPauseMs() : getSecondSweepPauseMs(firstAtMs, sweepIntervalMs, clock);
-      // The bucket is normally searched twice for the uncommitted objects of each broker epoch that has ended. The epoch `undefined` stands
-      // for a search across all broker epochs. That one runs only once, because every epoch that ends later gets its own searches.
+      // For each broker epoch that has ended, the bucket is normally searched twice for objects that were uploaded but never committed. If
+      // `epoch` is undefined, the search covers all epochs. Such a search runs only once, because every epoch that ends later gets its own
+      // two searches.
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + pauseMs, isLast: epoch === undefined || firstAtMs !== undefined });
     }
     this.#sweeps.reschedule();
@@ -102,20 +103,20 @@ export class OrphanSweep {
     const swept = last.map((epoch) => ({ epoch, walParts: epoch === undefined ? [] : listUnsweptWriters(log.image, epoch) }));
     const isDone = (await this.#deleteOrphans(epochs)) && (await this.#note(swept, first));
     for (const [epoch, { isLast }] of due) {
-      // Skips a broker epoch whose cleanup of uncommitted objects is no longer due. A metadata change has then cancelled or rescheduled the
-      // cleanup during the deletions above, and that newer schedule must not be overwritten.
+      // While the uncommitted objects of a broker epoch were being deleted, a metadata change may have cancelled or rescheduled that
+      // epoch's cleanup. Such an epoch is skipped here, so that its newer schedule is not overwritten.
       if ((this.#planned.get(epoch)?.dueMs ?? Number.POSITIVE_INFINITY) > clock.monotonicMs()) continue;
       const afterMs = isDone ? sweepIntervalMs : Math.min(graceMs, sweepIntervalMs);
       this.#planned.set(epoch, { dueMs: clock.monotonicMs() + afterMs, isLast: isLast || isDone });
     }
-    // Clearing the token makes `#plan` rebuild the schedule for deleting uncommitted objects. Otherwise it does so only when the list of
-    // ended broker epochs changes. That would miss an epoch that is not on the list, and was scheduled only because the metadata had upload
-    // counters for it. The deletion that has just finished may have removed those counters.
+    // Forces `#plan` to rebuild the schedule for deleting uncommitted objects. Normally `#plan` does so only when the list of ended broker
+    // epochs changes. But an epoch outside that list is also scheduled while the metadata has upload counters for it, and the cleanup that
+    // has just finished may have removed those counters.
     this.#token = undefined;
     this.#plan();
   }
 
-  /** Deletes the uncommitted objects of these broker epochs. Returns false if some may be left. */
+  /** Deletes the objects that brokers of the given epochs uploaded but never committed. Returns false if some objects may be left. */
   async #deleteOrphans(epochs: readonly EndedEpoch[]): Promise<boolean> {
     const { log, store, clock, logger, isInCharge } = this.#deps;
     const { signal } = this.#tasks;

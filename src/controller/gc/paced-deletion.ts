@@ -10,9 +10,9 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 export interface PacedDeletion {
   readonly store: Pick<ObjectStore, "delete">;
   readonly clock: Clock;
-  /** Is called before each delete request. The deletion stops when it returns false. */
+  /** Is called before each bulk delete request to the bucket. If it returns false, no more requests are sent. */
   readonly mayGoOn: () => boolean;
-  /** Aborting this signal stops the deletion, even during the pause between two requests. */
+  /** Aborting this signal stops the deletion of objects from the bucket, even during the pause between two delete requests. */
   readonly signal: AbortSignal;
   /** How many delete requests are sent in a second. The default is 1. At higher rates, several requests are in flight at once. */
   readonly requestsPerSecond?: number;
@@ -24,7 +24,7 @@ export interface DeletionResult {
   readonly deletedCount: number;
   /** How many objects were in a delete request and are not confirmed as deleted. */
   readonly keptCount: number;
-  /** The first error, which says why an object was not deleted or why the deletion stopped early. */
+  /** The first error while deleting objects from the bucket. It says why an object was not deleted, or why the deletion stopped early. */
   readonly trouble: Trouble | undefined;
 }
 
@@ -34,8 +34,8 @@ const MAX_REQUESTS_AT_ONCE = 8;
 export const MAX_KEYS_PER_REQUEST = 1_000;
 
 /**
- * Sends one delete request for each list of keys. If the store rejects single objects, the deletion continues. If a whole request fails,
- * the deletion stops.
+ * Deletes objects from the bucket at a limited rate, with one bulk delete request for each list of keys. It continues if the store refuses
+ * to delete individual objects, and stops if a whole request fails.
  */
 export async function deletePaced(
   pages: Iterable<readonly string[]> | AsyncIterable<readonly string[]>,

@@ -35,9 +35,10 @@ export interface BucketChore {
 const WAITED_INTERVALS = 24;
 
 /**
- * Decides whether garbage collection skips a bucket. It skips one that was removed from this broker's settings and cannot be listed.
- * Returns undefined if the bucket is not skipped. Otherwise it returns those of the cleanup tasks `chores` that need not try the bucket
- * again. The other tasks must retry it later.
+ * Handles garbage collection for a bucket that was removed from this broker's settings and can no longer be listed. Each of `chores` is a
+ * pending search of one key prefix for objects to delete. Returns the searches that are given up. The others must be retried later.
+ *
+ * Returns undefined if the bucket is still in the settings or can be listed. The caller then searches it as usual.
  */
 export async function tryPassOver<Chore extends BucketChore>(
   place: string,

@@ -14,8 +14,8 @@ import { getFirstSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 export function sweepRescued(dependencies: SweepDependencies): { close(): void } {
   const { log, store, clock, logger, isInCharge, sweepIntervalMs } = dependencies;
   const tasks = new PeriodicTasks(dependencies);
-  // This periodic cleanup first runs within seconds of the start, because a short-lived broker would otherwise never run it. Later runs are
-  // skipped while the metadata is unchanged, because no topic can have been deleted then.
+  // The cleanup of deleted topics' objects first runs within seconds of the broker's start, so that even a short-lived broker runs it. A
+  // later run is skipped if the metadata has not changed since the last successful one, because no topic can have been deleted.
   let pauseMs = getFirstSweepPauseMs(sweepIntervalMs);
   let sweptSlot: number | undefined;
   tasks.every(

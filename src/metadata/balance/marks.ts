@@ -45,7 +45,10 @@ export const BROKER_MARKS = new MetadataMap<readonly [nodeId: number, mark: Mark
   },
 });
 
-/** Returns the wall time at which a broker's cordon (mark) expires, which may be infinite. Returns undefined if it has no such mark. */
+/**
+ * A mark is a flag such as "slow" that cordons a broker. Returns the wall-clock time at which the broker's mark `mark` expires, or Infinity
+ * if it never does. Returns undefined if the broker does not have that mark in the given broker epoch.
+ */
 export function readMarkEnd(source: ConfigSource, { nodeId, brokerEpoch }: Registration, mark: Mark): number | undefined {
   const stored = BROKER_MARKS.get(source, [nodeId, mark]);
   return stored?.brokerEpoch === brokerEpoch ? (stored.untilMs ?? Number.POSITIVE_INFINITY) : undefined;

@@ -14,7 +14,7 @@ import { type ConfigSource, MetadataMap } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
 
 export interface Quarantine {
-  /** The broker epoch of the process that could not write to the object store. */
+  /** The broker epoch that the cordoned broker had when its writes to the object store failed. */
   readonly brokerEpoch: number;
   /** How many times in a row a broker at this host and port was found unable to write to the object store. */
   readonly count: number;

@@ -35,7 +35,10 @@ export interface FindClusterIdOptions {
 export interface ClusterIdOptions extends FindClusterIdOptions {
   /** The cluster id, if the caller has already looked it up in the bucket. Passing it saves one request. */
   readonly found?: FoundClusterId | undefined;
-  /** The configured `cluster.id`. If it is the real id of a cluster whose `weir.cluster` object is lost, that object is created again. */
+  /**
+   * The setting `cluster.id`. The bucket normally stores the cluster's id in the object `weir.cluster`. If that object is lost and the
+   * setting matches the id of the cluster whose data is in the bucket, the object is created again.
+   */
   readonly askedId?: string | undefined;
   readonly onRestored?: (clusterId: string) => void;
   /** The id of the cluster that this broker's WAL belongs to, or undefined if the WAL is blank. */
@@ -68,8 +71,8 @@ export async function readOrCreateClusterId(options: ClusterIdOptions): Promise<
   for (let attempt = 1; ; attempt++) {
     found ??= await findClusterId(options);
     const remains = found.exists ? [] : await listClusterRemains(store);
-    // The objects found under the prefix may belong to a cluster that another broker has created just now. So `weir.cluster`, which names
-    // the cluster, is read again.
+    // The bucket has a cluster's objects, but the object `weir.cluster`, which stores the cluster id, was not found. Another broker may
+    // have created the cluster just now, so `weir.cluster` is read again.
     if (remains.length > 0) found = await findClusterId(options);
     if (found.exists) {
       refuseForeign(found.clusterId, options);

@@ -18,8 +18,8 @@ export async function refuseGap(store: ObjectStore, log: MetadataLog): Promise<v
   const last = slots.findLast(({ key }) => /^\d{16}$/.test(key.slice(LOG_PREFIX.length)));
   const objects = last === undefined && log.image.slot === 0 ? (await store.list(DATA_PREFIX)).objects : [];
   if (last === undefined && objects.every(({ key }) => writerEpochOf(key) === undefined)) return;
-  // The log entries that the LIST has found may have been written just now. So the metadata log is read again before an earlier entry
-  // counts as missing.
+  // The bucket seems to have objects that are newer than the last metadata log entry read so far. They may have been written just now, so
+  // the log is read again before its next entry is reported as lost.
   await log.readToEnd();
   const missing = slotKey(log.image.slot + 1);
   if (last === undefined ? log.image.slot > 0 : last.key < missing) return;

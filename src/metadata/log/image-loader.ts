@@ -42,7 +42,7 @@ interface LoadedTopic {
 
 interface LoadedObject {
   state: ObjectState;
-  /** The number of references to the object that have been found so far while the snapshot is loaded. */
+  /** How many references to this S3 object have been found so far in the metadata snapshot that is being loaded. */
   counted: number;
 }
 
@@ -85,8 +85,8 @@ export class ImageLoader {
   }
 
   /**
-   * Adds one entity of a snapshot. An object must come before anything that refers to it, a topic before its partitions, and a partition
-   * before its ranges.
+   * Loads the next item of a metadata snapshot, such as a topic or the description of an S3 object. An S3 object must be loaded before any
+   * item that refers to it, a topic before its partitions, and a partition before its offset ranges.
    */
   add(kind: number, reader: ByteReader): void {
     const start = reader.position;
@@ -158,7 +158,7 @@ export class ImageLoader {
         const { objectNumber, note } = ENTITY.page.read(reader);
         const loaded = this.#object(objectNumber);
         const { number, key, sizeBytes, nodeId, walId } = loaded.state.object;
-        // The properties are listed one by one to save memory. With `{ ...object, page }`, the JavaScript engine would allocate more.
+        // This copy names each property, because the JavaScript engine would allocate more memory for a copy made with spread syntax.
         loaded.state = { ...loaded.state, object: { number, key, sizeBytes, nodeId, walId, page: note } };
         return;
       }
@@ -196,7 +196,10 @@ export class ImageLoader {
     }
   }
 
-  /** Returns the loaded image. Throws DamagedBytes if its hash, a reference count or a partition count is not what the snapshot states. */
+  /**
+   * Returns the cluster metadata that was loaded from a snapshot. Throws DamagedBytes if the loaded data does not match the checksum, the
+   * objects' reference counts or the topics' partition counts that the snapshot states.
+   */
   finish(slot: number, expectedHash: bigint): ClusterImage {
     this.#endRanges();
     const hash = BigInt.asUintN(64, this.#hash);

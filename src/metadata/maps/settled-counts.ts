@@ -18,15 +18,15 @@ import type { MetadataRecord } from "../records.ts";
 import { type ConfigSource, MetadataMap } from "./metadata-map.ts";
 
 /**
- * For each broker of one broker epoch, the sequence number below which all its uploads were committed or recorded for deletion. A key is
- * the part of the broker's WAL id that appears in its object keys. A broker that is not listed ended before the cluster stored such
- * numbers, and its number is 0.
+ * The upload counters of the brokers that share one broker epoch. All uploads of a broker with a sequence number below its counter were
+ * committed or recorded for deletion. The map's key identifies the broker, by the part of its WAL id that appears in its object keys. A
+ * broker that is not in the map stopped before the cluster began to store counters, so its counter is 0.
  */
 export type WriterCounts = ReadonlyMap<string, number>;
 
 export type Writer = Pick<BrokerState, "brokerEpoch" | "walId">;
 
-/** A source of stored settings and broker registrations. Both a metadata image and the draft of the next image qualify. */
+/** Read access to the settings and broker registrations in the cluster's metadata, either as committed or with pending changes. */
 export interface WriterSource extends ConfigSource {
   brokers(): Iterable<BrokerState>;
 }
@@ -40,8 +40,8 @@ export const ALL_SETTLED = Number.MAX_SAFE_INTEGER;
 const RESOURCE = "";
 
 /**
- * Maps a broker epoch to one number for each broker of that epoch. Brokers number their uploads, and every upload below that number was
- * either committed or recorded for deletion.
+ * Stores the brokers' upload counters, grouped by broker epoch. Each broker gives its uploaded objects rising sequence numbers. A counter
+ * of 100 means that each of the broker's objects numbered below 100 was either committed or recorded for deletion.
  */
 export const SETTLED_COUNTS = new MetadataMap<number, WriterCounts>({
   type: OwnResourceType.SETTLED_COUNT,
@@ -78,13 +78,17 @@ export function isBelowSettled(source: ConfigSource, key: string): boolean {
 }
 
 /**
- * Returns whether the cleanup of uncommitted uploads will never delete this key. The result is meaningful only from cluster format 11 on.
+ * Returns true if the object `key` is safe from the cleanup that deletes objects which were uploaded but never committed. The result is
+ * meaningful only if the cluster's data format has version 11 or later.
  */
 export function isSettled(source: ConfigSource, key: string): boolean {
   return findSettledCount(source, key) === undefined || isBelowSettled(source, key);
 }
 
-/** Lists the brokers of an epoch that can no longer commit objects, and whose orphans the controller has not finished deleting. */
+/**
+ * Lists the stopped or fenced brokers of one broker epoch that may still have uncommitted objects in the bucket. The controller has not
+ * finished deleting those objects.
+ */
 export function listUnsweptWriters(source: WriterSource, epoch: number): readonly string[] {
   const running = [...source.brokers()].filter(({ brokerEpoch, isFenced }) => brokerEpoch === epoch && !isFenced);
   const isRunning = (walPart: string): boolean => running.some(({ walId }) => toWalPart(walId) === walPart);
@@ -93,9 +97,9 @@ export function listUnsweptWriters(source: WriterSource, epoch: number): readonl
 }
 
 /**
- * Lists the broker epochs for which the bucket must still be searched for objects that were uploaded but never committed. The metadata
- * keeps an upload counter for each broker of an epoch until that search is done. An epoch is listed if a broker that has ended still awaits
- * the search, or if the epoch's set of counters is empty.
+ * Lists the broker epochs for which the bucket must still be searched for objects that were uploaded but never committed. An epoch is
+ * listed if one of its brokers has stopped and that broker's objects have not been cleaned up yet. It is also listed if the metadata has a
+ * set of per-broker upload counters for the epoch, but the set is empty.
  */
 export function listUnsweptEpochs(source: WriterSource): readonly number[] {
   const epochs = Array.from(SETTLED_COUNTS.getTexts(source, RESOURCE).keys(), Number);

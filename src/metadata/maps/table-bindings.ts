@@ -15,13 +15,13 @@ export interface TableBinding {
   readonly catalog: string;
   readonly boundAtMs: number;
   /**
-   * A partition index. When the topic's Iceberg table was set up, this partition and all with a higher index still began at offset 0. So
-   * the table must have their records from offset 0.
+   * All partitions from this index on still had a log start offset of 0 when the topic's Iceberg table was set up. So the table must have
+   * their records from offset 0. For example, 2 means that this holds for partitions 2, 3, 4 and so on.
    */
   readonly wholeFrom: number;
   /**
-   * A partition index. When the topic's Iceberg table was set up, log compaction had never run on this partition or on any with a higher
-   * index.
+   * All partitions from this index on had never been compacted when the topic's Iceberg table was set up. For example, 2 means that this
+   * holds for partitions 2, 3, 4 and so on.
    */
   readonly uncompactedFrom: number;
   /**
@@ -40,8 +40,9 @@ export interface TableBinding {
    */
   readonly isInherited?: boolean;
   /**
-   * Is set if a cluster link has replaced a mirror topic, which had diverged from its source, by a fresh copy. `topicId` is the replaced
-   * topic. The Iceberg table continues with the fresh copy, from `endOffsets` at the latest. It waits until the copy has reached them.
+   * A mirror topic that has diverged from its source cluster can be replaced by a fresh copy. This field is set after such a replacement,
+   * and `topicId` is the id of the old topic. The Iceberg table then gets its records from the fresh copy. The table may already have
+   * records up to `endOffsets`, one offset for each partition, and waits for the copy to catch up.
    */
   readonly resynced?: { readonly topicId: string; readonly endOffsets: readonly number[] };
 }

@@ -37,8 +37,8 @@ export function keepTable(source: ResourceSource, topicId: string): MetadataReco
 }
 
 /**
- * Returns the reason if the tables of these topics might not survive the topics' deletion. A broker of a release before 0.2.0 drops such
- * tables as soon as it becomes the controller.
+ * Returns an error message if deleting the given topics might also drop their Iceberg tables, and otherwise undefined. That can happen
+ * while a broker runs a release before 0.2.0, which drops the tables of deleted topics as soon as it becomes the controller.
  */
 export function findKeepingObstacle(
   image: ResourceSource & Pick<ClusterImage, "brokers" | "getMember" | "isGone">,
@@ -78,8 +78,8 @@ export function listOrphanedTables(image: ResourceSource & Pick<ImageView, "getT
 }
 
 /**
- * Returns the records that pass a deleted topic's Iceberg table to the undeleted topic. Returns "name-taken" if an existing topic already
- * has a table with the name that the new topic's settings ask for.
+ * Returns the metadata records that give a deleted topic's Iceberg table to the new topic that `weir topic undelete` creates from it.
+ * Returns "name-taken" if another live topic's table already has the name that the new topic's settings ask for.
  */
 export function passTableOn(
   source: ResourceSource,

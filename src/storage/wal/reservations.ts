@@ -29,7 +29,7 @@ export interface RoomLimits {
   readonly maxPayloadBytes: number;
   /** A payload above this size counts as a large batch, which gets a commit of its own. */
   readonly smallPayloadBytes: number;
-  /** The blocks of the memory ring that appended data occupies now. Reservations are not counted. */
+  /** How many blocks of the WAL's in-memory ring buffer hold appended data now. Space reserved for future appends is not counted. */
   heldRingBlocks(): number;
   heldDeviceBlocks(): number;
   /** How many large batches are appended and not yet durable. */
@@ -46,8 +46,8 @@ interface Waiter {
 }
 
 /**
- * Returns the most blocks that `entries` entries can take if their payloads total `bytes`. At worst, each entry is alone in a padded
- * commit.
+ * Returns the most WAL blocks needed to append `entries` payloads that total `bytes` bytes. In the worst case each payload is written
+ * separately, with its own headers and with padding up to the next block boundary.
  */
 export function worstCaseBlocks(bytes: number, entries: number): number {
   return entries === 0 ? 0 : entries + Math.ceil((bytes + entries * (COMMIT_HEADER_BYTES + ENTRY_HEADER_BYTES)) / WAL_BLOCK_BYTES);
@@ -115,7 +115,8 @@ export class Reservations {
   }
 
   /**
-   * True if the next waiting reservation lacks space on the device, which only an upload can free. A lack of ring memory does not count.
+   * True if the next waiting request to reserve WAL space lacks room on the WAL's device. Only an upload to the bucket can free that room.
+   * A lack of room in the WAL's memory buffer does not make it true.
    */
   get isWaitingForDevice(): boolean {
     const next = this.#line.next(this.#mayGo);
@@ -161,7 +162,7 @@ export class Reservations {
     this.#reservedLarge -= 1;
   }
 
-  /** Grants the waiting reservations that fit now, in order. Call it whenever space was freed. */
+  /** Grants waiting requests to reserve WAL space, in order, until one does not fit. Call it whenever WAL space was freed. */
   admitWaiting(): void {
     for (let next = this.#line.next(this.#mayGo); next !== undefined && this.#fits(next.blocks); next = this.#line.next(this.#mayGo)) {
       this.#line.remove(next);
@@ -169,7 +170,7 @@ export class Reservations {
     }
   }
 
-  /** Rejects all waiting and all future reservations with `trouble`. */
+  /** Rejects all waiting and all future requests to reserve WAL space, with the error `trouble`. */
   close(trouble: Trouble): void {
     this.#closed ??= trouble;
     for (const waiter of this.#line.clear()) waiter.reject(this.#closed);
@@ -191,7 +192,7 @@ export class Reservations {
 
   readonly #mayGo = ({ isLarge }: Waiter): boolean => this.#fitsShare(isLarge);
 
-  /** Whether a new reservation can be granted at once: it fits, and no waiting reservation has to go first. */
+  /** Whether a new request to reserve WAL space can be granted at once: there is room for it, and no waiting request has to go first. */
   #mayHave(blocks: number, isLarge: boolean): boolean {
     return this.#line.letsPass(isLarge, this.#mayGo) && this.#fitsShare(isLarge) && this.#fits(blocks);
   }

@@ -313,7 +313,10 @@ export function sealCommit(
   return checksum;
 }
 
-/** Tests by a single byte whether a commit could begin at `at`. A scan uses this to skip most other blocks cheaply. */
+/**
+ * Returns whether the byte at offset `at` is the first magic byte of a WAL commit. A scan of the WAL uses this cheap test to skip most
+ * blocks that do not begin a commit.
+ */
 export function mayBeginCommit(bytes: Uint8Array, at: number): boolean {
   return bytes[at] === COMMIT_MAGIC.charCodeAt(0);
 }
@@ -402,7 +405,8 @@ export function fitsAt(commit: CommitHeader, place: number, wal: WalHeader): boo
 }
 
 /**
- * Begins the checksum of a commit that arrives in parts, by covering its header. The caller continues it over the entries and the padding.
+ * Returns the checksum of only the header of a WAL commit (one write to the WAL). It is meant for a commit that arrives in several parts.
+ * The caller extends the checksum over the rest of the commit, including its padding.
  */
 export function checksumOfCommitHeader(bytes: Uint8Array, crc32c: Crc32c): number {
   return checksumOf(asBuffer(bytes), COMMIT_HEADER_BYTES, crc32c);

@@ -57,9 +57,9 @@ export interface CreatedObject {
 interface Creation extends NewObject, PromiseWithResolvers<CreatedObject> {
   readonly beganMs: number;
   readonly progress: Progress;
-  /** The requests for this key that have no response yet and were not cancelled, oldest first. */
+  /** The PUT requests for this object that have no response yet and were not cancelled, oldest first. */
   readonly open: Map<AbortController, Progress>;
-  /** How many requests for this key are still running, including cancelled ones that have not returned yet. */
+  /** How many PUT requests for this object are still running, including cancelled ones that have not returned yet. */
   runningCount: number;
   sentCount: number;
   failureCount: number;

@@ -27,8 +27,8 @@ export interface HeaderWatchOptions extends PeriodicOptions {
    */
   readonly checksWhenIdle: boolean;
   /**
-   * Reads the metadata log, and rejects if a failover has fenced this broker. It is called when the header object of the WAL's replica is
-   * missing from the bucket. After a failover that is expected, because the controller deletes the header of a recovered WAL.
+   * Reads the metadata log, and rejects if a failover has fenced this broker. It is called when the header object of this broker's WAL
+   * replica is missing from the bucket. A failover is one possible cause, because the controller deletes the header of a recovered WAL.
    */
   readonly confirmByLog: () => Promise<void>;
   /**

@@ -35,7 +35,7 @@ export interface RemoteSidesOptions extends CommitSource {
   readonly head: WalPosition;
   /** True if a remote replica that fails is replaced by another one. Otherwise its failure fails the whole WAL. */
   readonly changesSides: boolean;
-  /** True if the WAL has no local disk that keeps commits. The memory ring then keeps them until `onTrimmed` is called. */
+  /** True if the WAL has no local disk. Its writes then stay in its in-memory ring buffer until the callback `onTrimmed` frees them. */
   readonly isRingOnly?: boolean | undefined;
   readonly clock: Clock;
   readonly metrics: Metrics;
@@ -67,7 +67,10 @@ interface Change extends ChangeStatus {
   isLive: boolean;
 }
 
-/** During a switch of replicas, acknowledgements begin to wait for the new replica once it is at most this many blocks behind. */
+/**
+ * While a WAL switches to a new remote replica, its existing data is copied there. Once the copy is at most this many blocks behind, new
+ * writes are acknowledged only after the new replica has them too.
+ */
 const JOIN_WITHIN_BLOCKS = (1024 * 1024) / WAL_BLOCK_BYTES;
 /** The copy to a new replica pauses while this many blocks are sent and not yet durable there. That bounds the copy's memory. */
 const COPY_WINDOW_BLOCKS = (16 * 1024 * 1024) / WAL_BLOCK_BYTES;
@@ -84,13 +87,13 @@ export class RemoteSides {
    */
   readonly #inRing: RingCommits | undefined;
   /**
-   * WAL data is uploaded to the bucket in batches. These are the WAL positions at which the batches end that are not committed to the
-   * metadata log yet, in rising order. A new WAL replica is told them, because a recovery may start at any of them.
+   * The end positions in the WAL of the uploads to the bucket that are not yet committed to the metadata log, in rising order. These
+   * positions are passed to each new WAL replica, because a recovery from that replica may start at any of them.
    */
   readonly #cuts = new Set<Lsn>();
   /**
-   * One callback for each caller that waits for proof that this broker is not fenced. The callbacks repeat the check when a switch to
-   * another replica ends.
+   * The callbacks of the pending checks that no failover has fenced this broker. When a switch to another WAL replica ends, each callback
+   * is called to repeat its check.
    */
   readonly #confirmations = new Set<() => void>();
   #listed: SideFeed;
@@ -114,7 +117,10 @@ export class RemoteSides {
     this.#listed = this.#makeFeed(options.first);
   }
 
-  /** The replica that the metadata log was last known to list. During a switch, the log may already list the new replica. */
+  /**
+   * The WAL's remote replica according to the metadata log, as far as this broker knows. During a switch to a new replica, the log may
+   * already name the new one.
+   */
   get listed(): SideStatus {
     return this.#listed;
   }
@@ -152,7 +158,7 @@ export class RemoteSides {
     return Math.max(this.#listed.side.getWaitMs(usedBytes), this.#joined?.side.getWaitMs(usedBytes) ?? 0);
   }
 
-  /** Sets a listener that sees each new commit once, even while two replicas receive it. */
+  /** Sets a listener that is called once for each new write to the WAL, even if the write is sent to two remote replicas. */
   onWrite(listener: (commit: SideCommit) => void): void {
     this.#onWrite = listener;
   }
@@ -193,11 +199,11 @@ export class RemoteSides {
   }
 
   /**
-   * Switches the WAL to the new remote replica `side`. Resolves with undefined on success. Otherwise it resolves with the reason, the new
-   * replica is closed, and the metadata log will never list it.
+   * Switches the WAL to a new remote replica, `side`. Resolves with undefined on success. If the switch fails, resolves with the reason.
+   * The new replica is then closed, and the metadata log will never list it.
    *
-   * `propose` asks the metadata log to list the new replica. If it rejects, this call rejects too. The log may then list either replica, so
-   * acknowledgements wait for both from then on.
+   * The callback `propose` asks the metadata log to list the new replica. If `propose` throws, this method throws too. The log may then
+   * list either replica, so from then on a write is acknowledged only when both replicas have it.
    *
    * The switch is given up if acknowledgements would pause for more than about `longestPauseMs` while the new replica catches up.
    */
@@ -294,8 +300,8 @@ export class RemoteSides {
     // upload ended, so it may start at any of them. A replica in a bucket must therefore begin a new object at each of these positions.
     for (const cut of this.#cuts) to.side.noteCut(cut);
     await begun;
-    // The WAL is copied to the new replica in rounds. Each round copies what was acknowledged during the previous one. That ends when the
-    // backlog is small enough for acknowledgements to wait for it, or stops shrinking.
+    // The WAL is copied to its new remote replica in rounds. Each round copies the writes that were acknowledged during the previous round.
+    // The rounds end when the remaining data stops shrinking, or is so small that acknowledgements can pause while it is copied.
     let [leftBlocks, leftBeforeBlocks] = [this.#releasedLsn - to.sentLsn, Infinity];
     // The duration of the last round of copying to the new replica. It estimates how long acknowledgements will pause while the rest is
     // copied.
@@ -322,8 +328,8 @@ export class RemoteSides {
   async #copy(to: SideFeed, untilLsn: Lsn): Promise<void> {
     while (to.sentLsn < untilLsn) {
       await to.until(() => to.sentLsn - to.durableLsn < COPY_WINDOW_BLOCKS);
-      // Copying stops if the new replica has failed. The WAL then no longer keeps old commits for that replica, so they may be overwritten
-      // already.
+      // Stops copying the WAL if the new remote replica has failed. The WAL no longer keeps its old data for a failed replica, so the data
+      // that remains to be copied may be overwritten already.
       if (to.failure !== undefined) return;
       const commits = this.#inRing?.read(to.sentLsn, untilLsn) ?? (await readCommits(this.#options, to.sentLsn, untilLsn));
       for (const commit of commits) to.write(commit);

@@ -11,8 +11,8 @@ import type { VolumeLimit } from "./volume-limit.ts";
  */
 const LIMITED_MS = 30_000;
 /**
- * The warning that the volume's IOPS or throughput limits the broker stays active for this long after the limit was last hit. It ends soon,
- * but outlasts the 4 s for which the broker slows down to test a limit.
+ * The broker warns when its WAL's volume hits an IOPS or throughput limit. The warning ends this long after the limit was last hit. That is
+ * longer than the 4 s for which the broker slows down on purpose to test a limit.
  */
 const WARNED_MS = 5_000;
 
@@ -101,7 +101,7 @@ export class VolumeReport {
     );
   }
 
-  /** Reports that the load has used up a known limit of the volume, so that the broker delays its own reads and writes. */
+  /** Reports that the broker's reads and writes have reached the known IOPS or throughput limit of the WAL's volume. */
   noteExhausted(used: Rates): void {
     this.#noteLimited("limit", used, "the WAL's volume is used up to its limit", VOLUME_REMEDY);
   }
