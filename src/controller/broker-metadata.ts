@@ -88,7 +88,7 @@ const SIGN_OFF_WITHIN_MS = 2_000;
 export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommitPort, ObjectReplacementPort {
   readonly committedRanges: CommittedRangesPort;
   readonly pages: PageReader;
-  /** Forwards a request to the controller for the child process that recovers a failed broker's WAL. */
+  /** A child process of this broker may be recovering a failed broker's WAL. This forwards that process's requests to the controller. */
   readonly relay: Relay;
   /** True once `close` has recorded this broker's stop in the metadata log. */
   hasSignedOff = false;
@@ -127,7 +127,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return this.#deps.channel.brokerEpoch;
   }
 
-  /** This broker's WAL as the metadata log describes it. After the registration, its committed position is where recovery begins. */
+  /**
+   * The state of this broker's WAL according to the cluster's metadata. It includes the position up to which the WAL's records are uploaded
+   * to the bucket. At start-up, WAL recovery begins at that position.
+   */
   get wal(): WalState {
     const wal = this.image.getWal(this.#deps.walId);
     assert(wal !== undefined, `WAL ${this.#deps.walId} is not in the image`);
@@ -336,12 +339,15 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return this.#ask({ kind: "set-side", side });
   }
 
-  /** Writes a metadata log entry that asks that broker for a sign of life. Returns the reason if the controller rejects it. */
+  /**
+   * Reports in the metadata log that the broker `nodeId` seems to have failed. If that broker is alive, it responds in the same log.
+   * Returns the reason if the controller rejects the report.
+   */
   suspect({ nodeId, brokerEpoch, reachedCount }: Omit<Accusation, "senderNodeId">): Promise<string | undefined> {
     return this.#ask({ kind: "suspect", nodeId, brokerEpoch, reachedCount });
   }
 
-  /** Shows through the metadata log that this broker is alive, which ends the suspicion that it has failed. */
+  /** Responds to a report that this broker seems to have failed. It writes "alive" to the metadata log, which clears the report. */
   async answerSuspicion(): Promise<void> {
     await this.#change({ kind: "alive" });
   }
@@ -453,9 +459,10 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Stops polling, and rejects the pending changes. If the log has grown enough, a last snapshot is taken to speed up the next start.
-   * - `signOff` records the stop in the metadata log, so that another node id may use the cluster (`sole-broker.ts`).
-   * - `isWalEmpty` says that all records are uploaded, so that the partitions may continue with another WAL.
+   * Ends this broker's use of the metadata log: stops polling it, and rejects the pending metadata changes. If the log has grown enough, a
+   * last snapshot is taken to speed up the next start.
+   * - `signOff` records the broker's stop in the log, so that a broker with another node id may use the cluster (`sole-broker.ts`).
+   * - `isWalEmpty` says that all records of the broker's WAL are uploaded, so that its partitions may continue with another WAL.
    * - `waitsForStore` waits out an outage of the object store. It is for processes whose whole purpose is to record the stop.
    */
   async close({ signOff = false, isWalEmpty = false, waitsForStore = false } = {}): Promise<void> {
@@ -484,7 +491,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     }
   }
 
-  /** Submits a change. Returns the controller's reason if it rejects the change, and undefined if the change was made. */
+  /** Sends a metadata change to the controller. Returns undefined if the change was made, or the reason if the controller rejects it. */
   async #ask(change: Change, deadlineMs?: number): Promise<string | undefined> {
     const outcome = await (deadlineMs === undefined ? this.#deps.channel.submit(change) : this.#submit(change, deadlineMs));
     return outcome.kind === "refused" ? outcome.message : undefined;
@@ -528,9 +535,9 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   /**
-   * Waits for `work`, a metadata change, and fails with a timeout error after `deadlineMs`. On a timeout, the queued changes that `ticket`
-   * identifies are withdrawn. Otherwise one could be written late, and undo what the caller has since done through another broker. Nothing
-   * is withdrawn if there is no ticket, or if the deadline is 1 s or less.
+   * Waits for the metadata change `work`, and fails with a timeout error after `deadlineMs`. On a timeout, the changes submitted with
+   * `ticket` are removed from the queue to the controller. If they stayed, one could be applied late and undo what the caller has since
+   * done through another broker. Nothing is removed if there is no ticket, or if the deadline is 1 s or less.
    */
   #withDeadline<T>(work: Promise<T>, deadlineMs: number, ticket?: Ticket): Promise<T> {
     return withDeadline(this.#deps.clock, deadlineMs, work, () => {
@@ -573,7 +580,10 @@ function toTopicOutcome(outcome: ChangeOutcome, getTopic: () => TopicView): Topi
   }
 }
 
-/** Describes a topic as it was created. This is needed if the topic was deleted again before the response to its creation was read. */
+/**
+ * Builds a topic's description from the request that created the topic. It is needed if the new topic is already deleted, and so missing
+ * from the metadata, when the controller's response arrives.
+ */
 function viewOf(topicId: string, topic: NewTopic): TopicView {
   return { ...topic, topicId, isInternal: false };
 }

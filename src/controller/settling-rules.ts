@@ -18,9 +18,9 @@ import type { ChangeOutcome, SweptEpoch } from "./changes.ts";
 import type { RecordEditor } from "./removal-rules.ts";
 
 /**
- * Creates a counter for each process that uploads objects, once, when the cluster's format is raised to one that has such counters. All of
- * the process's keys numbered below its counter (the settled count) are committed or marked for deletion. A process that only recovers a
- * WAL gets a counter too, because it uploads objects.
+ * Each process numbers the objects that it uploads. Its settled count is a number below which all its objects are either recorded in the
+ * metadata or marked for deletion. This function gives every broker a settled count of 0. It runs once, when the cluster is upgraded to a
+ * storage format that has these counts. A process that only recovers a failed broker's WAL gets one too, because it also uploads objects.
  */
 export function beginCounts(editor: RecordEditor): void {
   const { draft } = editor;
@@ -37,8 +37,9 @@ export function raiseCount(editor: RecordEditor, writer: Writer, count: number):
 }
 
 /**
- * Removes past broker epochs from the metadata, after the last deletion of their uncommitted objects. If a process of such an epoch stopped
- * only after that deletion began, the process stays in the metadata, so that its uncommitted objects are deleted later.
+ * When a broker's run (epoch) has ended, the objects that it uploaded but never recorded in the metadata are deleted. This removes the
+ * epochs in `swept` from the metadata after that cleanup. Several processes can share an epoch. If one was still running when the cleanup
+ * began, the metadata keeps track of that process, so that a later cleanup covers its objects.
  */
 export function forgetEpochs(editor: RecordEditor, swept: readonly SweptEpoch[]): ChangeOutcome {
   for (const { epoch, walParts } of swept) {

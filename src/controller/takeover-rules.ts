@@ -63,8 +63,8 @@ export function isClaimCurrent(draft: ImageDraft, { nodeId, walId }: BrokerState
 }
 
 /**
- * Builds the request that records a failover attempt as failed, after its recovery process has exited. Returns undefined if that attempt is
- * no longer the current one.
+ * In a failover, a helper process recovers the failed broker's WAL. If that process exits without finishing, this builds the request that
+ * tells the controller so. Returns undefined if the process's failover attempt is no longer the current one.
  */
 export function findSignOff(image: ClusterImage, nodeId: number, attemptEpoch: number | undefined): Request | undefined {
   const broker = image.getBroker(nodeId);

@@ -53,8 +53,9 @@ export interface PartitionState {
   /** The offset up to which log compaction has run. Snapshots store the field separately from its partition. */
   readonly compactedEndOffset?: number;
   /**
-   * A clone (fork) of the partition must not end below this offset, because it would lack records that log compaction has removed. The
-   * field matters only if it is above `compactedEndOffset`. Snapshots store it as a separate entity.
+   * Log compaction removes a record if a later one has the same key. A clone of the partition that ended between the two would have
+   * neither, so no clone may end below this offset. If `compactedEndOffset` is higher, that is the limit instead. Metadata snapshots store
+   * this field separately from the partition.
    */
   readonly forkLimitOffset?: number;
   /**
@@ -70,8 +71,8 @@ export interface UncleanedStep {
   readonly slot: number;
   readonly replacedAtMs: number;
   /**
-   * The offset up to which the partition was compacted before this step of log compaction. Undoing the step needs this earlier value. The
-   * next field likewise has the earlier value of `PartitionState.forkLimitOffset`.
+   * The partition's `compactedEndOffset` and `forkLimitOffset` as they were before log compaction replaced these records. Both values are
+   * kept so that the compaction can be undone.
    */
   readonly compactedEndOffset: number;
   readonly forkLimitOffset: number;
@@ -167,7 +168,10 @@ const BROKER = struct({
   rack: optional(STRING),
   listeners: list(LISTENER),
   isFenced: FLAG,
-  /** The sequence number of the broker's last request that the controller has written to the log. `lastOutcomes` is the response to it. */
+  /**
+   * A broker numbers its requests to the controller. `lastSequence` is the number of the last one that the controller has written to the
+   * metadata log. `lastOutcomes` is the controller's response to that request.
+   */
   lastSequence: VARINT,
   lastOutcomes: BYTES,
 });
@@ -182,8 +186,8 @@ const TOPIC = struct({
 });
 
 /**
- * The codecs of objects, partitions and offset ranges are written by hand for speed. Committing an upload encodes and hashes all three for
- * each of its partitions.
+ * The binary encoding of a data object's metadata. Like the encodings of partitions and offset ranges, it is written by hand for speed. All
+ * three run for every partition of every upload that is recorded in the metadata log.
  */
 const OBJECT: Layout<ObjectState> = {
   minBytes: 6,
@@ -207,8 +211,8 @@ export const ENTITY = {
   feature: entity(3, struct({ name: STRING, level: VARINT })),
   broker: entity(4, BROKER),
   /**
-   * The state of a WAL. `sealedLsn` is the log sequence number at which the WAL ended when it was last recovered, which began its current
-   * epoch.
+   * The state of a broker's WAL in the cluster's metadata. Each recovery of the WAL begins a new WAL epoch. `sealedLsn` is the log sequence
+   * number at which the latest recovery found the WAL's end.
    */
   wal: entity(5, struct({ walId: STRING, nodeId: VARINT, walEpoch: VARINT, sealedLsn: VARINT, committed: WAL_POSITION })),
   object: entity(6, OBJECT),
@@ -218,7 +222,10 @@ export const ENTITY = {
   /** The settings of one resource other than a topic, such as a broker or a group. Nothing is stored for a resource without settings. */
   config: entity(10, struct({ resourceType: VARINT, resourceName: STRING, configs: CONFIGS })),
   member: entity(11, MEMBER),
-  /** Stores the time at which merging or log compaction replaced the last used part of an object. */
+  /**
+   * Merging and log compaction copy records from old objects in the bucket to new ones. This stores the time at which such a rewrite left
+   * an old object unused.
+   */
   replaced: entity(12, struct({ objectNumber: VARINT, replacedAtMs: I64 })),
   /** Stores the offset up to which a partition is compacted (`PartitionState.compactedEndOffset`). */
   compacted: ofPartition(13, VARINT.write),
@@ -272,7 +279,7 @@ function writePartition(w: ByteWriter, partition: PartitionState): void {
   w.varint(partition.checkpoint.endOffset);
 }
 
-/** Reads a partition without its offset ranges, which follow in the snapshot as separate entities. */
+/** Decodes a partition's state from a metadata snapshot. The list of where its records are stored comes later in the snapshot. */
 export function readPartition(r: ByteReader, findObject: FindObject): PartitionState {
   return {
     ownerNodeId: r.varint(),

@@ -220,8 +220,8 @@ export class ClusterImage implements ImageView {
   }
 
   /**
-   * Yields all topics, including the hidden copies that are kept so that a deletion can be undone. Nothing else refers to the objects that
-   * store records.
+   * Yields all topics, including the hidden copies that are kept so that a deletion can be undone. Together, these topics hold all
+   * references to the data objects in the bucket.
    */
   *topicsAndHidden(): Generator<TopicState> {
     yield* this.parts.topicsById.values();
@@ -263,7 +263,10 @@ export class ClusterImage implements ImageView {
     return this.parts.partitionCounts.get(walId) ?? 0;
   }
 
-  /** Returns the process details of the broker's current registration. Returns undefined if it has none, as before cluster format 2. */
+  /**
+   * Returns what a broker reported about its process when it last registered, such as the id of its machine. Returns undefined if that
+   * registration has no such details, as in clusters whose storage format is older than version 2.
+   */
   getMember(nodeId: number): MemberInfo | undefined {
     const state = this.parts.members.get(nodeId);
     return state !== undefined && state.brokerEpoch === this.getBroker(nodeId)?.brokerEpoch ? state.member : undefined;
@@ -288,8 +291,8 @@ export class ClusterImage implements ImageView {
   }
 
   /**
-   * Returns the unresolved report that this broker seems to have failed. Returns undefined if there is none since the broker last
-   * registered.
+   * Returns the open report that the broker `nodeId` is unresponsive and may have failed. Returns undefined if there is no such report. A
+   * report from before the broker's latest registration does not count.
    */
   getSuspicion(nodeId: number): Suspicion | undefined {
     return this.parts.takeovers.suspicions.get(nodeId);

@@ -29,7 +29,7 @@ export const SHARED_STRING: Layout<string> = { ...STRING, read: (r) => r.sharedS
 export const BYTES: Layout<Uint8Array> = { minBytes: 1, write: (w, value) => w.bytes(value), read: (r) => r.bytes() };
 export const UUID: Layout<string> = { minBytes: 16, write: (w, value) => w.uuid(value), read: (r) => r.uuid() };
 
-/** Returns the layout of an optional value. It is a flag byte, followed by the value if the flag is set. */
+/** Returns the binary encoding for an optional value: one byte that says whether the value is present, followed by the value if it is. */
 export function optional<Value>(layout: Layout<Value>): Layout<Value | undefined> {
   return {
     minBytes: 1,
@@ -41,7 +41,7 @@ export function optional<Value>(layout: Layout<Value>): Layout<Value | undefined
   };
 }
 
-/** Returns the layout of a list. It is the number of items as a varint, followed by the items. */
+/** Returns the binary encoding for a list: the number of items as a varint, followed by the items. */
 export function list<Item>(item: Layout<Item>): Layout<readonly Item[]> {
   return {
     minBytes: 1,

@@ -14,7 +14,10 @@ export const OwnResourceType = {
   CLIENT_QUOTA: 203,
   /** Stores delegation tokens by token id (`security/token-store.ts`). */
   DELEGATION_TOKEN: 204,
-  /** Stores the ended broker epochs whose uncommitted objects must still be deleted (`maps/ended-epochs.ts`). */
+  /**
+   * Stores the epochs of past broker runs that may have left orphans in the bucket. An orphan is an object that was uploaded but never
+   * recorded in the metadata, and must be deleted (`maps/ended-epochs.ts`).
+   */
   ENDED_EPOCHS: 205,
   /** Stores the replica lists that clients have assigned to partitions (`replica-assignments.ts`). */
   REPLICA_ASSIGNMENT: 206,
@@ -36,8 +39,8 @@ export const OwnResourceType = {
    */
   QUARANTINE: 215,
   /**
-   * Stores for each broker epoch a number N. Every object that the broker numbered below N is committed or marked for deletion
-   * (`maps/settled-counts.ts`).
+   * Each broker numbers the objects that it uploads. This stores, for each broker run, a number below which all its objects are either
+   * recorded in the metadata or marked for deletion (`maps/settled-counts.ts`).
    */
   SETTLED_COUNT: 216,
   /**
@@ -63,7 +66,10 @@ export const OwnResourceType = {
   DROPPED_TABLE: 233,
   /** Stores for each topic which topics it was cloned from, and when it last gained partitions (`maps/topic-history.ts`). */
   TOPIC_HISTORY: 237,
-  /** Stores for each partition since when expired records are kept because its Iceberg table lacks them (`maps/table-holds.ts`). */
+  /**
+   * Records past their retention are kept until they are copied to the topic's Iceberg table. This stores, for each partition, when the
+   * waiting records expired (`maps/table-holds.ts`).
+   */
   TABLE_HOLD: 239,
   /** Stores the tenants, by name (`maps/tenants.ts`). */
   TENANT: 240,

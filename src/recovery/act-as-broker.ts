@@ -39,7 +39,7 @@ export interface ActingWal {
 export interface ActAsBrokerOptions {
   readonly config: Config;
   readonly world: World;
-  /** The cluster's metadata, opened under the failed broker's node id. */
+  /** Access to the cluster's metadata for the process that recovers a failed broker's WAL. The process uses the failed broker's node id. */
   readonly cluster: OpenedCluster;
   readonly wal: ActingWal;
   /**
@@ -55,15 +55,15 @@ export interface ActAsBrokerOptions {
   readonly witness?: BrokerRegistration["witness"];
   readonly relay?: Relay | undefined;
   readonly onRegistered?: (brokerEpoch: number) => void;
-  /** Aborting this signal cancels the registration under the failed broker's node id, and this process's later metadata changes. */
+  /** Cancels the recovery of a failed broker's WAL. It aborts the recovering process's registration and its later metadata changes. */
   readonly signal?: AbortSignal;
-  /** Records how long the registration (`registerMs`) and the scan of the WAL (`recoverMs`) take. */
+  /** Records the durations of two steps in recovering a failed broker: registering with its node id, and scanning its WAL. */
   readonly steps?: StepTimes;
-  /** Called with each metadata log entry that follows this process's registration under the failed broker's node id. */
+  /** Tells the caller about each new metadata log entry while this process is registered in place of a failed broker to recover its WAL. */
   readonly onSlot?: (news: EvacuationNews) => void;
   /**
-   * Is called at shutdown. Its result says whether the recovery process writes to the metadata log that it has stopped. By default it
-   * writes nothing.
+   * The process that recovers a failed broker's WAL calls this when it shuts down. The returned options say whether the process records its
+   * stop in the metadata log. Without this callback, the stop is not recorded.
    */
   readonly getSignOff?: () => Parameters<BrokerMetadata["close"]>[0];
 }
@@ -73,8 +73,8 @@ export interface ActingBroker extends OwnedPartitions {
   /** The position after the last valid commit that the scan of the WAL has found. */
   readonly end: WalPosition;
   /**
-   * Rejects when this recovery process is fenced, because the failed broker or another recovery process has registered with the same node
-   * id.
+   * The process that recovers a failed broker's WAL registers with that broker's node id. This promise rejects when the process is fenced,
+   * which happens if the broker itself or a second such process registers with the same id.
    */
   readonly fenced: Promise<never>;
   /** Unregisters the failed broker. If a partition is still assigned to it, the broker stays registered and the reason is returned. */
@@ -117,8 +117,9 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
 
   const leave = async (): Promise<string | undefined> => {
     const refusal = await metadata.leave("evacuated");
-    // Once the failed broker is unregistered, no partition may use its WAL. None can have been assigned to it during the recovery, because
-    // no broker can register with that WAL: this process holds its lock, or has marked it as permanently out of use.
+    // This process has recovered a failed broker's WAL and unregistered that broker, so no partition may still use the WAL. No partition
+    // can have been added to the WAL meanwhile, because no broker could register with it. This process either holds the WAL's lock or has
+    // marked the WAL as permanently out of use.
     if (refusal === undefined) assert(!metadata.image.hasPartitionsOf(walId), `broker ${nodeId} has left, but WAL ${walId} has partitions`);
     return refusal;
   };

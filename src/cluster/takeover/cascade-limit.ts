@@ -29,7 +29,10 @@ export function getZone(image: ClusterImage, { nodeId, rack }: BrokerState): str
 
 export class CascadeLimit {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  /** The brokers that were failed over in the last minute and are not replaced yet, oldest first. */
+  /**
+   * The brokers that failed and had their partitions taken over in the last minute, oldest first. A broker leaves this list when a newly
+   * registered broker replaces it.
+   */
   #losses: Loss[] = [];
   /**
    * The broker epoch of the newest broker that was counted as the replacement of a failed one. Only brokers with a higher epoch can count

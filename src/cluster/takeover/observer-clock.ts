@@ -8,7 +8,10 @@
 import type { Clock } from "../../base/clock.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 
-/** If two updates of the failure detection clock are further apart than this, the event loop was late, and the gap is not counted. */
+/**
+ * A broker times the silence of other brokers with a clock that it advances in steps. A step longer than this means that the broker's own
+ * event loop was stalled, so the step is not counted.
+ */
 const MAX_STEP_MS = 500;
 /** The clock for failure detection stops when the metadata log was last polled longer ago than this. Normally it is polled every 250 ms. */
 const MAX_POLL_AGE_MS = 1_000;
@@ -37,7 +40,7 @@ export class ObserverClock {
     return this.#nowMs;
   }
 
-  /** Whether this broker's event loop and its polling of the metadata log were both on time at the last call of `tick`. */
+  /** True if this broker ran normally at the last `tick`: its event loop was not stalled, and it had recently polled the metadata log. */
   get isOnTime(): boolean {
     return this.#isOnTime;
   }
@@ -47,8 +50,8 @@ export class ObserverClock {
   }
 
   /**
-   * The time since this broker could reach the bucket again after its last outage. Periods in which its event loop or its polling of the
-   * metadata log was late are not counted.
+   * The time since this broker regained access to the bucket after the last outage. The time counts only while the broker runs normally:
+   * its event loop is not stalled, and its polls of the metadata log are on time.
    */
   get sinceOutageMs(): number {
     return this.#nowMs - this.#outageEndMs;
@@ -63,8 +66,8 @@ export class ObserverClock {
     this.#tickedAtMs += stepMs;
     this.#isOnTime = stepMs <= MAX_STEP_MS && this.#pollAgeMs <= MAX_POLL_AGE_MS;
     if (this.#isOnTime) this.#nowMs += stepMs;
-    // A bucket outage is recorded only if this method has been called on time. After a long gap between calls, the metadata log may have
-    // gone unread for another reason. This broker may have been paused, or may have been the only broker, which reads the log rarely.
+    // If the metadata log has long gone unread, that counts as an outage of the bucket, but only if this periodic method ran on time. If it
+    // ran late, the bucket may be fine: this broker may have been paused, or may have been the only broker and so polled the log rarely.
     if (this.isCutOff && stepMs <= MAX_STEP_MS) this.#outageEndMs = this.#nowMs;
   }
 

@@ -19,10 +19,16 @@ import { type Before, noteStart, noteTakeoverBegun, noteTakeoverEnd } from "./fa
  */
 type Check = () => void;
 
-/** No cluster event is recorded when a broker gets one of these status flags, because they are set at every shutdown and at many starts. */
+/**
+ * Broker status flags that are too common to appear in the cluster's event history. "leaving" is set at every shutdown. "unproven" (the
+ * broker's advertised address does not work yet) is set at many starts.
+ */
 const EVERYDAY_MARKS: readonly string[] = ["leaving", "unproven"];
 
-/** Calls `decide`, which applies the request to the draft of the metadata, and then adds the events that the request has caused. */
+/**
+ * Applies a request to the controller by calling `decide`, and records the resulting events, such as a broker's start, in the cluster's
+ * event history. Returns the result of `decide`.
+ */
 export function watchRequest<Verdict>(writer: EventWriter, request: Request, decide: () => Verdict): Verdict {
   const { draft } = writer.editor;
   const { formatLevel } = draft;
@@ -56,8 +62,8 @@ function listChecks(writer: EventWriter, request: Request): readonly Check[] {
     case "changes": {
       const asker = draft.getBroker(request.nodeId);
       if (asker === undefined) return [];
-      // One request to the controller may have two changes of the same kind for the same broker or WAL. The map keeps only one function
-      // that records cluster events for them, so that no event is recorded twice.
+      // A request to the controller may contain two metadata changes of the same kind for the same broker or WAL. Both would record the
+      // same event in the cluster's event history, so only one of them is watched.
       const checks = new Map<string, Check>();
       for (const change of request.changes) {
         const check = watchChange(writer, change, asker);
@@ -93,9 +99,8 @@ function watchChange(writer: EventWriter, change: Change, asker: BrokerState): C
       );
     }
     case "hand-over":
-      // The event "drained" is recorded only when an operator has moved a broker's last partition away. Moves without a target broker do
-      // not count, because they come from a broker that shuts down. The balancer's own moves do not count, because it may empty any broker
-      // for a moment.
+      // Records the event "drained" when an operator has moved a broker's last partition away. Two kinds of moves cause no event. A move
+      // without a target broker is part of a shutdown. A move that the load balancer decided on may empty any broker for a moment.
       if (change.toNodeId === undefined || (change.cause !== undefined && !hasMark(draft, asker, "operator"))) return undefined;
       return whenChanged(
         () => draft.hasPartitionsOf(asker.walId),
@@ -133,8 +138,8 @@ function readBefore(draft: ImageDraft, nodeId: number): Before {
 }
 
 /**
- * Returns a function to call after the controller has applied a request. That function calls `note` if the request has changed the broker
- * epoch of `nodeId`, as a registration or a clean stop does.
+ * Detects whether a request to the controller changes the epoch of the broker `nodeId`, as a registration or a clean stop does. Call this
+ * before the request is applied, and call the returned function afterwards. The returned function calls `note` if the epoch has changed.
  */
 function whenRegistered(draft: ImageDraft, nodeId: number, note: (before: Before) => void): Check {
   const before = readBefore(draft, nodeId);
@@ -159,9 +164,9 @@ function watchSuspicion(writer: EventWriter, nodeId: number): Check {
 }
 
 /**
- * A WAL's remote replica falls back to the cluster's main bucket when its usual location fails. This records a cluster event for the
- * fallback, and another when the replica leaves the main bucket. A new WAL may also begin in the main bucket, and leaving it is then not
- * reported.
+ * A broker replicates its WAL to the cluster's main bucket when the replica's usual location fails. This records the event "wal-degraded"
+ * for that switch, and "wal-restored" when the replica leaves the main bucket. "wal-restored" is left out if the broker's current run has
+ * no "wal-degraded" event, as when a new WAL's replica began in the main bucket.
  */
 function watchSide(writer: EventWriter, { nodeId, walId }: BrokerState): Check {
   const { draft } = writer.editor;

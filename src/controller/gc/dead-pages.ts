@@ -91,8 +91,8 @@ export class DeadPages {
     } catch (error) {
       const { code, message } = keepTrouble(error);
       if (code !== PAGE_MISSING && code !== PAGE_DAMAGED) throw error;
-      // The object is missing or damaged. It may be missing only because another controller has just deleted it on purpose. So the metadata
-      // log is read to its end, and the object is reported as lost only if the metadata still lists it.
+      // A metadata page (an object that lists data objects) is missing or damaged. Another controller may have just deleted the page on
+      // purpose. So this broker first catches up with the metadata log, and reports an error only if the metadata still refers to the page.
       await log.readToEnd();
       if (!this.#isPage(key)) return undefined;
       const fields = { objectKey: key, code, count: page!.objectCount };

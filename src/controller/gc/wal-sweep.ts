@@ -27,8 +27,9 @@ import { Rescue, type RescueOptions } from "./rescue.ts";
 import { getFirstSweepPauseMs, getSecondSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
 /**
- * The next step in deleting a WAL's obsolete objects from the bucket. They are listed and deleted twice, because a late PUT can create one
- * again. If the whole WAL is out of use, a third step removes it from the metadata.
+ * One pending step in the cleanup of a WAL's obsolete objects in the bucket. The steps "first" and "second" each list and delete the
+ * objects. Two passes are needed because a delayed PUT can create an object after the first. If the whole WAL is out of use, the step
+ * "remove" then removes the WAL from the cluster's metadata.
  */
 interface Chore extends TimedChore {
   readonly remoteWal: RemoteWal;
@@ -58,8 +59,8 @@ export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBucket
   }
 
   /**
-   * Deletes the obsolete WAL objects that are due, and records that in the metadata log. It continues even if another broker becomes the
-   * controller meanwhile, because the controller may change every second.
+   * Deletes obsolete WAL objects from the bucket, and records the deletion in the metadata log. The controller starts this work, but
+   * finishes it even if it loses the controller role, because that role may move to another broker every second.
    */
   protected async pass(due: readonly Chore[]): Promise<void> {
     const { log, channel, sideStores = [] } = this.deps;
@@ -72,7 +73,7 @@ export class WalSweep extends BucketSweep<Chore, SweepDependencies & OtherBucket
       for (const chore of chores) if (!done.includes(chore)) failed.add(chore);
     }
     const changes = due.filter((chore) => !failed.has(chore)).flatMap((chore) => this.#report(chore));
-    // Errors are ignored. If a finished deletion is not recorded in the metadata log, it stays due and is repeated.
+    // Records in the metadata log that the obsolete WAL objects are deleted. If that fails, the deletion is simply repeated later.
     if (!this.tasks.isClosed) await Promise.all(changes.map((change) => channel.submit(change))).catch(ignoreTrouble);
     this.postpone(due);
     const removed = due.filter(({ remoteWal }) => log.image.getWal(remoteWal.walId) === undefined);

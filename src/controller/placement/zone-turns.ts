@@ -2,9 +2,9 @@
 import type { BrokerState } from "../../metadata/entities.ts";
 
 interface Zone {
-  /** The brokers of this zone, as indexes into `brokers`. */
+  /** The brokers in this availability zone. Each is given as its index in the list of brokers that may lead the topic's partitions. */
   readonly members: readonly number[];
-  /** True if this zone must get one of the topic's partitions before any other zone gets a second one. */
+  /** True if this availability zone is guaranteed to lead one of the topic's partitions before any zone leads two. */
   readonly isOwedOne: boolean;
   partitionCount: number;
   turns: number;

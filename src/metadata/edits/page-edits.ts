@@ -22,8 +22,9 @@ export class PageEdits {
   }
 
   /**
-   * Replaces consecutive offset ranges by one range that points to the metadata page `page`, and removes their objects from the image. The
-   * caller has already added `page` to the image, without references.
+   * Frees memory by replacing the metadata of consecutive offset ranges of a partition with one pointer to `page`. `page` is an object in
+   * the bucket that lists those ranges. The data objects of the ranges are also removed from the in-memory metadata. The caller must
+   * already have added `page` to the metadata, with a reference count of 0.
    */
   takeRanges(page: SegmentObject, { topicIds, partition: index, baseOffset, endOffset }: RecordBodies["ranges-paged"]): void {
     let members: readonly RangeEntry[] = [];
@@ -37,9 +38,9 @@ export class PageEdits {
   }
 
   /**
-   * Data objects that merging or log compaction has rewritten are kept for a while before they are deleted. To save memory, this replaces
-   * the in-memory entries of many such objects by one entry for a list of them in the bucket (`page`). The list counts as rewritten at the
-   * earliest time at which any of its objects was.
+   * After merging or log compaction has rewritten a data object, the old object is kept for a while before it is deleted. To save memory,
+   * this replaces the metadata of many such old objects with one pointer to `page`, an object in the bucket that lists them. The earliest
+   * of their rewrite times is stored as the rewrite time of `page`.
    */
   takeReplaced(page: SegmentObject, { memberKeys }: RecordBodies["replaced-paged"]): void {
     const members = memberKeys.map((key) => toReplacedMember(this.#objects.require(key)));
@@ -64,9 +65,9 @@ export class PageEdits {
       const { ranges, logStartOffset } = this.#topics.requirePartition(topicId, index);
       const range = ranges.find(baseOffset);
       assert(range?.object.key === objectKey, `${topicId}-${index} has no range in ${objectKey}`);
-      // Offset ranges that are loaded back into memory from an index object (a page) may lie below the partition's log start offset. They
-      // are dropped only if the page is the partition's first range. A restored topic may keep earlier ranges below its log start offset,
-      // and dropping the ones after them would leave a hole in the offsets.
+      // A metadata page is an object that lists some of a partition's offset ranges. When the list is loaded back into memory, ranges below
+      // the log start offset are dropped, but only if no range comes before the page. An undeleted topic may still have such earlier
+      // ranges, and dropping later ones would leave a hole in its offsets.
       const isFirst = ranges.find(0)?.baseOffset === range.baseOffset;
       const keepFrom = isFirst ? Math.min(logStartOffset, findCheckpointEnd(this.#topics.require(topicId), index)) : 0;
       const kept = cutMembers(members, range.endOffset).filter(({ endOffset }) => endOffset > keepFrom);

@@ -8,13 +8,13 @@ export interface ReplacedPartition {
   readonly partition: PartitionState;
   readonly removed: readonly RangeEntry[];
   /**
-   * The partition's offset range in the object that merging or log compaction has written. It is undefined if that object has none of the
-   * partition's records, but only its checkpoint of producer state.
+   * Merging or log compaction rewrites a partition's records into a new object. This is the partition's offset range in the new object. It
+   * is undefined if the new object holds only the partition's saved producer state, and none of its records.
    */
   readonly added: RangeEntry | undefined;
   /**
-   * The object that had the partition's checkpoint of producer state until merging or log compaction copied it to a new object. It is
-   * undefined if the checkpoint was not copied.
+   * A partition's producer state is saved as a checkpoint inside a data object. If merging or log compaction has copied the checkpoint to a
+   * new object, this is the old object. Otherwise it is undefined.
    */
   readonly movedFrom: SegmentObject | undefined;
 }

@@ -18,7 +18,7 @@ export interface Link {
    * `NAME.properties` in each broker's `link.dir`.
    */
   readonly from: string | null;
-  /** The source's cluster id. Every connection to the source must report this id. */
+  /** The id of the Kafka cluster that the cluster link copies from. Every connection to that cluster must report this id. */
   readonly sourceClusterId: string;
   /** The name patterns of the topics to copy. An empty list selects all topics that are not internal. */
   readonly topics: readonly string[];
@@ -34,7 +34,7 @@ export interface Link {
    */
   readonly tenants?: readonly string[];
   readonly createdAtMs: number;
-  /** This becomes true once the source's ACLs and quotas have been copied. The link copies no topic before that. */
+  /** True once the cluster link has copied the ACLs and quotas of the source cluster. The link copies no topic before that. */
   readonly hasCopiedRights: boolean;
   /**
    * This becomes true once any topic of the cluster link was promoted or failed over. From then on, the link no longer copies changes of
@@ -46,10 +46,10 @@ export interface Link {
 /**
  * The state of a topic that a cluster link copies or has copied. A "promoted" or "failed-over" topic is an ordinary, writable topic.
  *
- * A promoted topic's entry normally stays until the link is deleted. Two kinds of entries outlive their link, and then have "" as its name
+ * The metadata normally keeps this state until the link is deleted. In two cases the state is kept longer, with "" as the link's name
  * (`partition/copies/copy-upkeep.ts`):
- * - The entry of a failed-over topic stays, so that the link can be deleted right after a failover.
- * - The entry of a promoted topic stays if its log start offsets have not reached `startOffsets` yet.
+ * - The topic is failed over. This allows deleting the link right after a failover.
+ * - The topic is promoted, but its log start offsets are still below those that the source topic had at the promotion (`startOffsets`).
  */
 export type LinkedState = "copying" | "promoting" | "stopped" | "promoted" | "failed-over";
 
@@ -74,46 +74,49 @@ export interface LinkedTopic {
   /** The topic's id in the source cluster, or null if that cluster has no topic ids. */
   readonly sourceTopicId: string | null;
   /**
-   * The leader epoch with which each partition of the copied topic began. It is far (`LEADER_EPOCH_DISTANCE`) above the source topic's
-   * highest leader epoch at that time. The field cannot be renamed, because its name is stored in JSON.
+   * The first leader epoch of each partition of a topic that a cluster link copies. It is far (`LEADER_EPOCH_DISTANCE`) above the highest
+   * leader epoch that the source topic had when copying began. The field cannot be renamed, because its name is stored in JSON.
    */
   readonly firstTerm: number; // The first leader epoch. The name is stored.
   /**
-   * A wall time at which the cluster link was known to be copying all partitions of the topic. The field is updated only now and then, so
-   * copying may have continued after this time. It is removed when a WAL is declared lost.
+   * A wall-clock time at which the cluster link was known to be copying all partitions of the topic. The field is updated only now and
+   * then, so copying may have continued after this time. The field is removed when a broker's WAL is declared lost.
    */
   readonly followingAtMs?: number;
   /**
-   * The source's end offset of each partition, rounded down to a multiple of `SOURCE_END_STEP`. The field is absent while all are 0. After
-   * a failover, new records get offsets above these, even if the link had copied far less.
+   * The end offset of each partition of the topic that a cluster link copies from, rounded down to a multiple of `SOURCE_END_STEP`. The
+   * field is absent while all are 0. After a failover to this cluster, new records get higher offsets than these, even if the link had
+   * copied far fewer records.
    */
   readonly sourceEnds?: readonly number[];
   /**
-   * This flag is set on a topic that a cluster link has copied, if clients have also produced to it here and a WAL was then declared lost.
-   * A gap in the topic's offsets may then mean lost records. Without the flag, every gap was copied from the source cluster or made by the
-   * link's failover.
+   * Says that a gap in the offsets of a topic copied by a cluster link may mean lost records. The flag is set when a broker's WAL is
+   * declared lost after clients have produced to the topic in this cluster. Without the flag, every gap is harmless: it was copied from the
+   * source cluster, or the link's failover skipped those offsets.
    */
   readonly hasLostWal?: true;
-  /** In the state "stopped", this field says why the link has stopped copying the topic. */
+  /** Says why the cluster link has stopped copying the topic. It applies only while the topic's link state is "stopped". */
   readonly stop?: LinkStop;
-  /** In the state "promoted", this field has the source's end offset of each partition at the time of the promotion. */
+  /** The end offset of each source partition when this topic was promoted from a cluster link's copy to a writable topic. */
   readonly endOffsets?: readonly number[];
   /**
-   * The source's log start offset of each partition at the time of the promotion or failover. The field is absent if the topic's own log
-   * start offsets had already reached them.
+   * The log start offset of each source partition when this topic stopped being a cluster link's copy, by promotion or failover. The field
+   * is absent if this topic's own log start offsets were already at least as high.
    */
   readonly startOffsets?: readonly number[];
   /**
-   * This field is set, in the state "stopped", while producers are blocked because the topic is being made a copy of its source again (a
-   * resync). `before` is the topic's earlier link state, which is restored if the resync is cancelled.
+   * This field is set during a resync, which turns a writable topic back into a copy of a topic in another cluster. Meanwhile the topic's
+   * link state is "stopped" and producers are blocked. `before` is the earlier link state, which is restored if the resync is cancelled.
    */
   readonly resync?: { readonly attemptId: string; readonly before: LinkedTopic | null };
 }
 
 /**
- * Says whether a cluster link copies a group's offsets for one topic ("copying"), or the group has moved to this cluster ("moved").
- * "resynced" is like "copying", for a diverged topic that was replaced by a new copy of its source. Consumers that joined the group before
- * that may still commit offsets of the former topic.
+ * Says where a consumer group's committed offsets for one topic come from.
+ * - "copying": a cluster link copies them from the source cluster.
+ * - "moved": the group now consumes in this cluster, and commits them here.
+ * - "resynced": like "copying", but the local topic had diverged and was replaced by a new copy of the source topic. Consumers that joined
+ *   before the replacement may still commit offsets that refer to the old topic.
  */
 export type GroupTopicState = "copying" | "resynced" | "moved";
 
@@ -121,8 +124,9 @@ export type GroupTopicState = "copying" | "resynced" | "moved";
 export interface LinkedGroup {
   readonly link: string;
   /**
-   * The state of the consumer group as a whole. It is "moved" if the group has moved to this cluster in at least one topic. A group without
-   * topics, such as that of Kafka Connect's workers, has only this state.
+   * Says whether a cluster link still copies the consumer group's offsets ("copying"), or the group consumes at least one topic in this
+   * cluster now ("moved"). Each topic of the group also has its own state. A group without topics, such as that of Kafka Connect's workers,
+   * has only this field.
    */
   readonly state: "copying" | "moved";
   /**
@@ -140,13 +144,13 @@ export interface LinkedGroup {
    * may then move backwards.
    */
   readonly mayRewind?: true;
-  /** The wall time since which the source cluster no longer lists the group. */
+  /** The wall-clock time at which the cluster link found that this consumer group no longer exists in the source cluster. */
   readonly goneAtMs?: number;
 }
 
 /**
- * A linked topic's leader epochs begin this far above the source's highest one. Copied batches keep the source's leader epochs, which must
- * stay below those of this cluster.
+ * When a cluster link copies a topic, the copy's first leader epoch is the source topic's highest leader epoch plus this distance. Copied
+ * batches keep their original leader epochs, which must stay below the epochs that this cluster assigns.
  */
 export const LEADER_EPOCH_DISTANCE = 2 ** 20;
 
@@ -188,8 +192,9 @@ export function toDeletedResource(link: string): string {
 }
 
 /**
- * The topics that a user has deleted after their promotion or failover, so that their cluster link does not copy them again. They are
- * stored under the resource name `LINK/deleted`. No link can have that name, because link names have no slash.
+ * A user may delete a topic after it has stopped being a cluster link's copy, by promotion or failover. This map lists those topics, so
+ * that the link does not copy them again. The list is stored under the link's name plus `/deleted`, which cannot clash with a link because
+ * link names have no slash.
  */
 export const DELETED_AFTER_SWITCH = new MetadataMap<{ readonly link: string; readonly topic: string }, true>({
   type: OwnResourceType.LINK,
@@ -212,7 +217,7 @@ export const DELETED_ENTRIES = new MetadataMap<
   codec: jsonCodec(),
 });
 
-/** The number of producer ids that the cluster had assigned before its first link was created (`early-producer-ids.ts`). */
+/** Stores how many producer ids this cluster had assigned before its first cluster link was created (`early-producer-ids.ts`). */
 export const EARLY_PRODUCER_IDS = new MetadataMap<null, number>({
   type: OwnResourceType.LINK,
   resource: () => "",

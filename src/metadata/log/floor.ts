@@ -58,9 +58,9 @@ export class Floor {
   }
 
   /**
-   * Sets, from a metadata snapshot, the number of the first log entry that is not obsolete (`value`). The bucket records each increase of
-   * that number in a new, numbered object in `meta/floor/`. `step` is the last such object that the snapshot knew, so only later ones need
-   * to be read. The call does nothing if this broker already knows that object.
+   * Remembers that the metadata log entries below number `value` are obsolete. The bucket records each increase of this limit in a new,
+   * numbered object in `meta/floor/`. `step` is the number of the object that states `value`, so only later objects remain to be read. The
+   * call does nothing if this broker already knows that object or a later one.
    */
   startFrom(step: number, value: number): void {
     if (step <= this.#step) return;
@@ -79,7 +79,8 @@ export class Floor {
       const key = floorKey(step);
       const bytes = await this.#store.get(key, undefined, options);
       if (bytes === undefined) return this.#value;
-      // While this GET was in flight, a concurrent call read and applied the same object. Continue with the next unread one.
+      // Each numbered object in `meta/floor/` says which metadata log entries are obsolete. If a concurrent call has applied this object
+      // during the GET, skip to the next unread one.
       if (step <= this.#step) continue;
       try {
         this.startFrom(step, this.#decode(bytes, key, step));
@@ -96,8 +97,8 @@ export class Floor {
       const writer = beginChecked(MAGIC, VERSION);
       writer.i64(step);
       writer.i64(value);
-      // The result of this conditional PUT is ignored, because another broker may create the same key first. The loop reads back whichever
-      // object won. If that declares too few log entries obsolete, the loop writes the next object.
+      // This conditional PUT declares the metadata log entries below `value` obsolete. Another broker may create the same key first, so the
+      // result is ignored and the loop reads the key back. If the stored number is below `value`, the loop tries again with the next key.
       await this.#store.createOnce(floorKey(step), sealChecked(writer, this.#crc32c), options);
     }
   }

@@ -18,7 +18,9 @@
 import { assertSafe } from "../../base/assert.ts";
 
 export const CLUSTER_KEY = "weir.cluster";
-/** This object exists in the same folder as `weir.cluster` while `weir restore --from` is copying a backup into the prefix. */
+/**
+ * The key of a marker object that says that `weir restore --from` has begun to copy a backup into this bucket prefix, and has not finished.
+ */
 export const RESTORE_KEY = "weir.restore";
 /**
  * The key of the object that marks a prefix in a bucket as a backup. A live cluster has the object `weir.cluster` instead

@@ -32,11 +32,11 @@ export interface SlotWriterDependencies {
 }
 
 /**
- * The outcome of writing a metadata log entry. "won" means that the entry is certainly in the log. "lost" means that another broker has
- * written that entry number, or that the number was already declared obsolete.
+ * The outcome of writing a numbered entry to the metadata log. "won" means that the entry is certainly in the log. "lost" means that
+ * another broker has taken the number, or that the log has advanced so far that entries with this number are obsolete.
  *
- * If the number is obsolete, an earlier PUT of the same entry, whose response was lost, may still have taken effect before that. The
- * broker's `lastSequence` in the newest metadata shows whether it has.
+ * In the obsolete case, the entry may have been applied anyway, through an earlier PUT whose response never arrived. To find out, check the
+ * broker's `lastSequence` (the number of its last applied request) in the newest metadata.
  */
 export type SlotOutcome = "won" | "lost";
 
@@ -91,8 +91,8 @@ export class SlotWriter {
   }
 
   /**
-   * Sends the conditional PUT. Returns true if it created the object. Returns false if the object exists, which an earlier attempt of this
-   * broker or another broker may have written.
+   * Writes a metadata log entry with a PUT that succeeds only if the key is free. Returns true if the PUT created the object. Returns false
+   * if the key was taken, either by another broker or by this broker's own earlier attempt.
    */
   async #create(key: string, bytes: Uint8Array, outer: AbortSignal): Promise<boolean> {
     const { store, clock } = this.#deps;

@@ -127,7 +127,7 @@ function encodeCluster({ parts }: ClusterImage): ByteWriter {
   for (const [, wal] of sortedEntries(parts.wals)) writeEntity(writer, ENTITY.wal, wal);
   const { remoteWals, suspicions, removedNodeId } = parts.takeovers;
   for (const [, remoteWal] of sortedEntries(remoteWals)) writeEntity(writer, ENTITY.remoteWal, remoteWal);
-  // The snapshot lists the brokers that are reported as unresponsive by node id. The ids are sorted as strings, so 10 comes before 9.
+  // Reports of unresponsive brokers are written to the snapshot in order of node id. The ids are sorted as strings, so 10 comes before 9.
   for (const nodeId of [...suspicions.keys()].sort()) writeEntity(writer, ENTITY.suspicion, suspicions.get(nodeId)!);
   if (removedNodeId > 0) writeEntity(writer, ENTITY.removedNodeId, removedNodeId);
   const configs = [...parts.configs.values()].flatMap((ofType) => [...ofType.values()]);

@@ -7,7 +7,10 @@ import { OwnResourceType } from "../own-resources.ts";
 import type { ResourceSource } from "./metadata-map.ts";
 import { findTenantOfName, listTenants, TENANTS, type Tenant, toTenantPrefix } from "./tenants.ts";
 
-/** The queries that the tenant rules need. Both a metadata image and the draft of the next image provide them. */
+/**
+ * The read access to the cluster's metadata that is needed to check tenants' names and limits. It works on both committed metadata and
+ * metadata with pending changes.
+ */
 type RuleSource = ResourceSource & Pick<ImageView, "topics" | "hiddenTopics" | "countTenantPartitions">;
 
 /** The value of Kafka's ConfigResource.Type for groups. */

@@ -18,7 +18,7 @@ export interface Commit {
   blockCount: number;
   usedBytes: number;
   entryCount: number;
-  /** Where this commit ends in the WAL's in-memory ring buffer, in blocks. */
+  /** The end position of this WAL commit (a group of appends that is written together) in the WAL's in-memory ring buffer, in blocks. */
   ringEnd: number;
   isOpen: boolean;
   isSubmitted: boolean;

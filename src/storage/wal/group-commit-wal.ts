@@ -108,7 +108,7 @@ export class GroupCommitWal implements Wal {
   #released: WalPosition;
   /** The checksum of the last commit whose write has begun. The next commit stores it, which chains the commits together. */
   #chainChecksum: number;
-  /** The end LSN of the last commit whose write has begun. */
+  /** The log sequence number up to which writes to the WAL's device have been started. They may not have finished yet. */
   #submittedLsn: Lsn;
   #isPumpDeferred = false;
   #isPumpQueued = false;
@@ -443,8 +443,8 @@ export class GroupCommitWal implements Wal {
 
   #pumpAfterAppend(commit: Commit): void {
     if (commit.usedBytes >= OPERATION_BYTES) this.#pumpAfterEvent();
-    // After an append, an attempt to write the commit is scheduled for the end of this event-loop turn. That is skipped if the commit is
-    // being delayed on purpose, and a timer is already set to write it.
+    // Schedules an attempt to write the appended records to the WAL's device at the end of this event-loop turn. No attempt is needed if
+    // the write is being delayed on purpose and a timer for it is already set.
     if (this.#paceTimer === undefined || this.#commits.at(-2)?.isSubmitted === false || !this.#isPaced(commit)) this.#deferPump();
   }
 
@@ -555,7 +555,10 @@ export class GroupCommitWal implements Wal {
     this.#pump();
   }
 
-  /** Lets commits be acknowledged in LSN order, up to the first one that is not yet durable on both the device and the remote replica. */
+  /**
+   * Releases finished WAL writes for acknowledgement to producers, in log order. It stops at the first write that is not yet durable on the
+   * local device, or on the WAL's remote replica if there is one.
+   */
   #releaseInOrder(isSideLast: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
     let oldest: Commit | undefined;

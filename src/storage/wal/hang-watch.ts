@@ -53,7 +53,7 @@ export class HangWatch {
     );
   }
 
-  /** Describes the hanging operation for the /readyz endpoint. It is undefined while no operation hangs. */
+  /** Describes, for the /readyz endpoint, the oldest I/O operation that hangs on the WAL's device. It is undefined while none hangs. */
   get problem(): string | undefined {
     const [oldest] = this.#unfinished;
     return oldest === undefined || this.#ageOf(oldest) < HANG_MS ? undefined : this.#describe(oldest);
@@ -92,7 +92,8 @@ export class HangWatch {
   }
 
   /**
-   * Logs an error if the oldest device operation hangs. All operations share one timer, so a busy device costs about one call in HANG_MS.
+   * Logs an error if the oldest unfinished I/O operation on the WAL's device has taken HANG_MS or longer. All operations share one timer,
+   * so this check runs only about once every HANG_MS, however busy the device is.
    */
   readonly #look = (): void => {
     this.#timer = undefined;
@@ -107,7 +108,7 @@ export class HangWatch {
     this.#logger.error("wal.device-hung", this.#describe(oldest), { operation: oldest.kind, unfinished: this.#unfinished.size });
   };
 
-  /** Logs that the device responds again, once no unfinished operation is older than HANG_MS. */
+  /** After a hang of the WAL's device, logs that the device responds again. It logs nothing while any I/O has been pending for HANG_MS. */
   #noteProgress(reported: Operation): void {
     const [oldest] = this.#unfinished;
     if (oldest !== undefined && this.#ageOf(oldest) >= HANG_MS) return;

@@ -24,7 +24,7 @@ export interface ReadWatchOptions {
   readonly crc32c: Crc32c;
   readonly clock: Clock;
   readonly failAfterMs: number;
-  /** Is called when even the WAL's header cannot be read. It is not called again until after `onReadable`. */
+  /** Is called when reads from the WAL's device keep failing and even the WAL's header cannot be read. It is called once per outage. */
   readonly onUnreadable: (reason: string) => void;
   /** Is called when any read succeeds again after the WAL's header was unreadable. */
   readonly onReadable: () => void;
@@ -36,7 +36,7 @@ export class ReadWatch {
   readonly #options: ReadWatchOptions;
   /** When reads began to fail. It is undefined if the last read succeeded. */
   #failingSinceMs: number | undefined;
-  /** True if a read has failed since the last check of the WAL's header began. */
+  /** True if a read from the WAL's device has failed since the broker last began to check whether the WAL's header is readable. */
   #hasFailedAgain = false;
   #isHeaderUnreadable = false;
   #timer: TimerHandle | undefined;
@@ -101,8 +101,8 @@ export class ReadWatch {
       this.#lose(`reads fail, and the device now holds ${found} instead of WAL ${header.walId} of epoch ${header.walEpoch}`);
       return;
     }
-    // Reads have failed but the WAL's header is intact, so the device is not lost and only some blocks are bad. The callers report their
-    // failed reads and retry them. The header is checked again for as long as those reads fail and no other read succeeds.
+    // Some reads from the WAL's device have failed, but the WAL's header is intact. So only some blocks are bad, and the device does not
+    // count as lost. The callers report and retry their failed reads. The header check repeats while reads keep failing and none succeeds.
     this.#noteReadable();
     this.#failingSinceMs = this.#hasFailedAgain ? clock.monotonicMs() : undefined;
     if (this.#hasFailedAgain) this.#lookLater();

@@ -30,7 +30,8 @@ export async function* readLeftBatches(
     return lsn === undefined || isFence(object) ? [] : [{ key: object.key, lsn }];
   });
   all.sort((left, right) => left.lsn - right.lsn);
-  // The last object that begins before `fromLsn` is read too, because `fromLsn` may lie inside it.
+  // Each object holds a stretch of the WAL. Reading starts with the last object that begins at or before the WAL position `fromLsn`,
+  // because that position may be in the middle of an object.
   const wanted = all.filter((_, at) => (all[at + 1]?.lsn ?? Number.POSITIVE_INFINITY) > fromLsn);
   const group: LeftBatch[] = [];
   let groupBytes = 0;

@@ -29,8 +29,8 @@ export class RingCommits {
   }
 
   /**
-   * Returns verified copies of the first commits of the range [fromLsn, toLsn). It returns up to 4 MiB, or a single commit if that is
-   * larger.
+   * Copies WAL commits (groups of appends) out of the in-memory ring buffer and verifies them. It reads from the log sequence number
+   * `fromLsn` up to `toLsn`, but returns at most 4 MiB. The first commit is returned even if it is larger.
    */
   read(fromLsn: Lsn, toLsn: Lsn): readonly SideCommit[] {
     const read: SideCommit[] = [];

@@ -64,8 +64,8 @@ function listWhole(from: WalPosition, { damage, end }: ScanResult): readonly Str
 }
 
 /**
- * Returns the LSN at which the replica should end. That is the end in its header if it was closed, and otherwise the end that the scan
- * found.
+ * Returns the log sequence number at which a WAL replica is expected to end. A closed replica states its end in its header. For any other
+ * replica, the result is the position at which a scan of its contents ended.
  */
 export function getToldEndLsn({ side, scan }: SideSurvey): number {
   return side.header.side?.endLsn ?? scan.end.lsn;

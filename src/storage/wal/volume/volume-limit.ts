@@ -23,8 +23,8 @@ const NEAR_SHARE = 0.3;
 const RISE = 1.05;
 const FORGOTTEN_ABOVE = 1.15;
 /**
- * After the volume's limit was measured, the broker waits this long before it tries a higher rate again. The time includes the 4 s for
- * which the broker slowed down to confirm that limit.
+ * After the broker has measured the disk's IOPS or throughput limit, it waits this long before it tries to exceed that limit. The wait
+ * includes the 4 s test in which the broker stays below the limit to confirm it.
  */
 const FIRST_PAUSE_MS = 8_000;
 const LAST_PAUSE_MS = 600_000;
@@ -45,7 +45,7 @@ export interface VolumeLimitOptions {
   readonly stated: number | undefined;
   /** The IOPS or throughput limit that the broker assumes for the disk as long as none is configured or measured. */
   readonly assumed: number;
-  /** A measured limit is never set below this rate. A volume that delivers less is failing, not throttling. */
+  /** The lowest IOPS or throughput that the broker accepts as a disk's measured limit. A slower disk is failing, not throttling. */
   readonly lowest: number;
 }
 
@@ -67,7 +67,10 @@ export class VolumeLimit {
     this.#allowed = stated === undefined ? assumed * MEASURED_SHARE : stated * STATED_SHARE;
   }
 
-  /** The configured or measured limit of the volume. It is undefined while the limit is only assumed. */
+  /**
+   * The disk's IOPS or throughput limit, as the operator has configured it or the broker has measured it. Undefined if neither has
+   * happened.
+   */
   get known(): number | undefined {
     return this.#trial?.isPacing ? this.#trial.rate : (this.stated ?? this.#measured);
   }
@@ -89,8 +92,9 @@ export class VolumeLimit {
   }
 
   /**
-   * Records that the volume throttled while it delivered the given rate. The first time, the broker tests whether this rate is the volume's
-   * limit, by staying below it for a few seconds. Throttling that returns at the same rate right after the test confirms the limit.
+   * Records that the disk throttled I/O at the IOPS or throughput `delivered`. The first time, the broker tests whether this rate is the
+   * disk's limit: it stays below the rate for a few seconds, and then speeds up. If the disk throttles at the same rate again, the limit is
+   * confirmed.
    */
   measure(nowMs: number, delivered: number, throttling: Throttling): void {
     const verdict = this.#trial?.judge(nowMs, delivered, throttling);
@@ -98,8 +102,8 @@ export class VolumeLimit {
     const before = this.#measured;
     const limit = Math.max(delivered, this.#findSustained(nowMs), this.#lowest);
     const isSame = before !== undefined && isSameLimit(limit, before);
-    // The broker was already using the disk at less than its measured IOPS or throughput limit. So throttling cannot be what delayed the
-    // writes, and the limit stays unchanged.
+    // Disk writes were slow, although the broker was keeping below the disk's measured IOPS or throughput limit. So throttling by the disk
+    // cannot be the cause, and the measured limit stays unchanged.
     if (isSame && this.#allowed < before) return;
     this.#trial = isSame || verdict === "confirmed" ? undefined : new LimitTrial(nowMs, limit, throttling);
     if (this.#trial !== undefined) return;
@@ -111,8 +115,8 @@ export class VolumeLimit {
   }
 
   /**
-   * Raises the allowed rate if the load needs more. It is called a few times a second, with the rate `used` during the last `elapsedMs`. A
-   * period without writes changes nothing, because only writes reveal throttling.
+   * Raises the broker's own cap on the disk's IOPS or throughput if the load needs more. It is called a few times a second. `used` is the
+   * rate during the last `elapsedMs`. A period without writes leaves the cap unchanged, because only writes reveal throttling by the disk.
    */
   review(nowMs: number, elapsedMs: number, used: number, hasWrites: boolean): void {
     const wasPacing = this.#trial?.isPacing === true;
