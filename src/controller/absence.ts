@@ -36,9 +36,9 @@ export const PRESENCE_WITHIN_MS = SILENCE_MS;
 const PING_AGAIN_MS = 25;
 
 /**
- * Checks which of the brokers that `requests` may give partitions to are alive. Resolves with a function that says whether a broker is
- * absent. Returns undefined if there is no broker to check. The controller itself (`nodeId`) is not checked. If the metadata log shows
- * another broker as ready while the checks run, that broker is checked too.
+ * Pings the other brokers to which `requests` might assign partitions. Brokers that finish starting during the pings are pinged too.
+ * Resolves with a function that returns true for every broker that has not responded. Returns undefined if there is no broker to ping.
+ * `nodeId` is the controller's own id.
  */
 export function findPresent(
   requests: readonly Request[],

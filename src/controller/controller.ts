@@ -112,8 +112,9 @@ export class Controller {
   }
 
   /**
-   * Queues a request, and resolves when its result is in the metadata log. Rejects if the log is unusable, or on close.
-   * With `mayReturn`, it may also reject with Trouble NOT_CONTROLLER, which tells the caller to send the request to the new controller.
+   * Queues a request for the controller, and resolves when its result is in the metadata log. Rejects if the log is unusable or the
+   * controller is closed. If `mayReturn` is true, it may also reject with NOT_CONTROLLER, which tells the caller to send the request to the
+   * new controller.
    */
   submit(request: Request, { isForwarded = false, mayReturn = false } = {}): Promise<Answer> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
@@ -121,7 +122,8 @@ export class Controller {
       this.#pending.push({ request, isForwarded, mayReturn, resolve, reject });
       if (this.#isRunning) return;
       this.#isRunning = true;
-      // The write begins one turn of the event loop later, so that requests that arrive together share one log entry.
+      // The controller begins to write the next metadata log entry one event-loop turn later, so that requests that arrive together share
+      // that entry.
       this.#deps.clock.defer(() => {
         noteWork("the controller");
         this.#idle = this.#run();
@@ -134,7 +136,10 @@ export class Controller {
     this.#onFailed = listener;
   }
 
-  /** Supplies the brokers' loads for the placement of partitions. Without loads, each broker's number of partitions decides. */
+  /**
+   * Sets the function from which the controller gets the brokers' loads when it assigns partitions. While no loads are known, it balances
+   * the brokers by their numbers of partitions.
+   */
   placeBy(getLoads: () => Loads | undefined): void {
     this.#getLoads = getLoads;
   }
@@ -148,7 +153,7 @@ export class Controller {
     this.#fail(reason);
   }
 
-  /** Rejects all requests, aborts the write in flight, and waits until that write has ended. */
+  /** Closes the controller. It rejects all requests, aborts any PUT of a metadata log entry, and waits until that PUT has ended. */
   async close(): Promise<void> {
     this.abort(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
     await this.#idle;
@@ -171,8 +176,9 @@ export class Controller {
     // A broker that sent a request may have seen newer metadata log entries than this controller, such as its own registration. The
     // controller then reads the log first. Otherwise it would wrongly reject the request as coming from a fenced broker.
     if (this.#pending.some(({ request }) => isAhead(request, log.image))) await catchUp(this.#deps, this.#abort.signal);
-    // The next metadata log entry takes only the requests that are queued now. For these, the controller first pings the brokers that might
-    // be assigned partitions. A request that arrives meanwhile may need other brokers pinged, so it waits for the entry after.
+    // Only the requests that are queued at this moment may go into the next metadata log entry. The controller is about to ping the brokers
+    // to which these requests might assign partitions. A request that arrives during the pings could involve other brokers, so it waits for
+    // a later log entry.
     const asked = new Set(this.#pending);
     const requests = this.#pending.map(({ request }) => request);
     const finding = allowSeveralBrokers ? findPresent(requests, log, { nodeId, checkPresence }) : undefined;
@@ -272,13 +278,14 @@ export class Controller {
     this.#slotsLost.add(1);
     this.#lossesInARow++;
     await catchUp(this.#deps, this.#abort.signal);
-    // If another process has written the next log entry first, this broker stops being the controller, even if the log still names its node
-    // id. That entry may come from an earlier process with the same node id.
+    // This broker has lost the race to write the next metadata log entry, so it stops being the controller. It does so even if the log
+    // still names its node id as the controller, because the winner may be an earlier process with the same node id.
     if (this.#controllerEpoch !== undefined) this.#stepDown();
     if (wasOverdue) this.#returnToAskers(({ mayReturn }) => mayReturn);
     await clock.sleep(drawPauseMs(BACKOFF, this.#lossesInARow, random), this.#abort.signal);
     // This broker has repeatedly lost the race to write the next metadata log entry, and has just backed off. It reads the log again,
-    // because other brokers may have added entries during the backoff. Its next conditional PUT would then be certain to fail too.
+    // because other brokers may have added entries during the backoff. Without that read, its next conditional PUT could be aimed at an
+    // entry that already exists.
     if (this.#lossesInARow >= READ_AGAIN_FROM_LOSSES) await catchUp(this.#deps, this.#abort.signal);
   }
 

@@ -52,7 +52,10 @@ import { noteFirstRetention, noteRetention, removeHidden, toDeletionRecord } fro
 
 /** The most partitions that one topic may have. A CreateTopics or CreatePartitions request that asks for more is rejected. */
 export const MAX_PARTITIONS_PER_TOPIC = 100_000;
-/** The commit of an object must be atomic, so it is one metadata record. This limit keeps that record below about 16 MB. */
+/**
+ * The most offset ranges that one uploaded object may hold. To be atomic, the commit of an object is a single metadata record. This limit
+ * keeps that record below about 16 MB.
+ */
 export const MAX_RANGES_PER_OBJECT = 200_000;
 
 const INTERNAL_TOPICS: ReadonlySet<string> = new Set(["__consumer_offsets", "__transaction_state", "__share_group_state"]);
@@ -87,7 +90,7 @@ export class Evaluation implements DraftEditor {
       case "create-topic":
         return this.#createTopic(change, asker);
       case "delete-topic":
-        // A topic whose restore is unfinished is deleted for good, so that nobody can undelete half a topic.
+        // A topic that is still being restored from a backup is deleted permanently, so that nobody can undelete an incomplete topic.
         return this.#deleteTopic(change.topicId, isRestoring(this.draft.getTopic(change.topicId)) ? undefined : change.hiddenAtMs);
       case "remove-hidden":
         return removeHidden(this, change.topicIds);
@@ -227,7 +230,8 @@ export class Evaluation implements DraftEditor {
     const deletion = toDeletionRecord(this, topic, hiddenAtMs);
     for (const record of [deletion, ...(deletion.type === "topic-hidden" ? keepTable(this.draft, topicId) : [])]) this.add(record);
     const pins = PINS.listRemovals(this.draft, (resource) => topicIdOf(resource) === topicId);
-    // The replica assignments of all deleted topics are removed, because an older release leaves them behind when it deletes a topic.
+    // This removes the stored replica assignments of every deleted topic, not only of the one being deleted now. An older release leaves
+    // them behind when it deletes a topic.
     const isOrphan = (resource: string): boolean => this.draft.getTopic(topicIdOf(resource)) === undefined;
     const lists = ASSIGNMENTS.listRemovals(this.draft, isOrphan);
     for (const record of [...pins, ...lists, ...TABLE_HOLDS.listRemovals(this.draft, isOrphan)]) this.add(record);
@@ -311,14 +315,17 @@ export class Evaluation implements DraftEditor {
     const used = refuseUsedKey(this, objectKey);
     if (used !== undefined) return used;
     const position = this.draft.getWal(walId)!.committed;
-    // During a failover, the metadata's note of how far the failed broker's WAL is uploaded stays unchanged. A retry of the failover may
-    // read a shorter replica of that WAL, and the noted position must not lie beyond that replica's end.
+    // The metadata stores the position up to which each WAL is uploaded. That position is not advanced while a failover recovers the WAL. A
+    // retry of the failover may read a shorter replica of the WAL, and the position must not lie beyond that replica's end.
     const walCommitted = this.draft.takeovers.remoteWals.get(walId)?.attempt === undefined ? change.walCommitted : position;
     if (walCommitted.lsn < position.lsn)
       return refused("commit-below-wal", `LSN ${walCommitted.lsn} of WAL ${walId} after ${position.lsn}`);
     const accepted: boolean[] = [];
     const records: CommittedRangeRecord[] = [];
-    /** Each partition's end offset after the batches accepted so far. One object may hold several offset ranges of a partition. */
+    /**
+     * Each partition's end offset, including the offset ranges accepted so far from the object that is being committed. One object may hold
+     * several ranges of the same partition.
+     */
     const ends = new Map<PartitionState, number>();
     for (const range of ranges) {
       const { topicId, partition: index } = range.stream;
@@ -439,8 +446,8 @@ export class Evaluation implements DraftEditor {
     if (topic?.name === SCHEMAS_TOPIC && topic.partitionCount > 1) {
       if (isRegistryTopic({ name: topic.name, configs: new Map(sets.map(({ name, value }) => [name, value ?? ""])) })) return "conflict";
     }
-    // A new tenant is rejected if an existing topic, group or principal already uses its name prefix in a forbidden way. The response says
-    // only "conflict". The requesting broker then retries, and finds the exact cause in its own copy of the metadata.
+    // A new tenant is rejected if its name prefix, such as `shop.`, conflicts with an existing topic, group or principal. The controller's
+    // response says only "conflict". The requesting broker then retries, and finds the exact cause in its own copy of the metadata.
     if (isTenantObstructed(this.draft, { resource, sets })) return "conflict";
     // The first ACL raises the cluster format, because an older release would ignore ACLs and serve every client.
     if (!isTopic && resource.type === OwnResourceType.ACL && !tryRaiseFormat(this, FORMAT_LEVELS.acls)) return "old-release";

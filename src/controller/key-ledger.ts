@@ -51,8 +51,8 @@ const REVIEW_EVERY_MS = 60_000;
 const WRITE_OFF_AFTER_MS = 300_000;
 const WARN_AFTER_MS = 900_000;
 /**
- * A broker reports up to which key its objects are all committed or marked for deletion. It adds that report to another request to the
- * controller at most this often.
+ * The shortest time between two reports in which a broker tells the controller which of its uploads are finished. An upload is finished
+ * when its object is committed or marked for deletion. These reports are attached to requests that the broker sends anyway.
  */
 const REPORT_EVERY_MS = 5_000;
 /** If a broker sends no other request to the controller for this long, it reports its finished uploads in a request of their own. */
@@ -157,7 +157,8 @@ export class KeyLedger {
    */
   #countUnreported(): number {
     const stored = getSettledCount(this.#deps.log.image, this.#deps.writer);
-    // The count in the metadata log begins at 0, but a broker numbers its objects from 1.
+    // `stored` is the sequence number below which this broker has reported all its uploads as finished. It begins at 0, but uploads are
+    // numbered from 1, so 0 is treated as 1.
     return stored === undefined ? 0 : this.#settledCount - Math.max(1, stored);
   }
 

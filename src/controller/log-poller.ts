@@ -43,18 +43,27 @@ const ACTIVE_POLL_MS = 60_000;
 const LEASED_POLL_MS = 4_000;
 const FOLLOWING_POLL_MS = 500;
 const SHARED_POLL_MS = 250;
-/** With several brokers, only one poll in this many also checks whether unread log entries were pruned, because that is rare there. */
+/**
+ * A poll of the metadata log can also check whether log entries were deleted before this broker read them. In a cluster with several
+ * brokers that is rare, so only one poll in this many makes the check.
+ */
 const SHARED_POLLS_PER_FLOOR = 16;
-/** A poll that has had no response for this long no longer holds up the next one, because its connection may be dead. */
+/**
+ * If a poll of the metadata log has had no response for this long, the next poll may begin anyway. The slow poll's connection may be dead.
+ */
 const SLOW_POLL_MS = 1_000;
 /**
- * The most polls in flight. If each request takes 3 s, a poll that finds a new entry takes 6 s. Later polls must begin meanwhile, or the
- * broker's lease of 10 s would expire.
+ * The most polls of the metadata log that may be in flight at once. Polls must overlap when the bucket is slow: at 3 s per request, a poll
+ * that finds a new log entry takes 6 s. A broker that has not read the log for 10 s may lose its lease, and then sends its clients to other
+ * brokers.
  */
 const MAX_OPEN_POLLS = 8;
 const CATCH_UP_LIMIT_MS = 2_000;
 const READ_ON_LIMIT_MS = 1_500;
-/** A stopping broker writes a snapshot only after this many new log entries. Fewer are cheaper to read at the next start. */
+/**
+ * A broker that shuts down writes a metadata snapshot only if the metadata log has at least this many entries since the last snapshot. With
+ * fewer, it is cheaper to replay them at the next start.
+ */
 const MIN_SLOTS_FOR_LAST_SNAPSHOT = 100;
 
 export class LogPoller {
@@ -65,13 +74,16 @@ export class LogPoller {
   #isShared = false;
   #hasPollFailed = false;
   #snapshot: Promise<void> | undefined;
-  /** After a snapshot has failed, the next one is not tried before the metadata log reaches this entry. */
+  /** After a metadata snapshot could not be written, the next attempt waits until the metadata log reaches this entry number. */
   #nextTrySlot = 0;
   #isOver = false;
   #isCatchingUp = false;
   /** The promise for callers that wait for fresh metadata. It resolves when the next poll of the metadata log has finished. */
   #nextPoll: PromiseWithResolvers<boolean> | undefined;
-  /** The polls in flight, oldest first, each with the promise that its callers wait for. A successful poll resolves the older ones too. */
+  /**
+   * The polls of the metadata log that are in flight, oldest first. Each has the promise that its callers wait for. When a poll succeeds,
+   * the promises of all older polls are resolved too.
+   */
   readonly #openPolls: { readonly waiting: PromiseWithResolvers<boolean> | undefined }[] = [];
 
   constructor(dependencies: LogPollerDependencies) {

@@ -14,7 +14,7 @@ import type { BrokerView } from "./cluster-metadata.ts";
 import type { MemberInfo } from "./record-parts.ts";
 
 export type BrokerStatus =
-  /** The broker is opening its WAL. Its first request to the controller shows that the WAL is open. */
+  /** The broker has registered and is still opening its WAL. This status ends when the broker next sends a request to the controller. */
   | "starting"
   | "serving"
   /**

@@ -66,7 +66,7 @@ export const FORMAT_LEVELS = {
   zoneParcels: 12,
   /**
    * Cluster format 13 allows cluster links, which mirror topics from another cluster. An older release would let producers write to
-   * mirrored topics. It would also not expect a stored batch to account for a gap in the offsets before it.
+   * mirrored topics. It would also not expect offsets to be skipped between two stored record batches, as they can be in a mirrored topic.
    */
   links: 13,
   /**

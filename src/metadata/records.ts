@@ -41,11 +41,14 @@ const FORKED_TOPIC = { topicId: UUID, sourceTopicId: UUID, endOffsets: list(VARI
 
 /** These metadata records track failovers, in which the WAL of a failed broker is recovered from its remote replica. */
 const TAKEOVER_RECORDS = {
-  /** Names the current remote replica (side) of a WAL. It replaces the replica that was named before. */
+  /** Records where the remote replica (called a side) of a WAL is stored from now on. This replica replaces the WAL's previous one. */
   "side-listed": record(29, { walId: STRING, side: SIDE }),
   "broker-suspected": record(30, ACCUSATION),
   "suspicion-closed": record(31, { nodeId: VARINT }),
-  /** Records that the recovery of a failed broker's WAL begins. The recovering process has just registered under that broker's node id. */
+  /**
+   * Records that the recovery of a failed broker's WAL begins. The process that recovers the WAL acts in the failed broker's name, and has
+   * just registered with its node id.
+   */
   "takeover-begun": record(32, { walId: STRING, recoveringBroker: optional(RECOVERING_BROKER) }),
   "wal-retired": record(33, { walId: STRING }),
   /** Removes a WAL from the cluster's metadata. This is allowed only if no partition and no broker registration refers to that WAL. */
@@ -133,7 +136,10 @@ const RECORDS = {
    * Raises the version of the format in which the cluster stores its data. Older releases may be unable to read later metadata log entries.
    */
   "cluster-format": record(18, { level: VARINT }),
-  /** Describes a broker's process. The record follows the broker's registration, and has the same broker epoch. */
+  /**
+   * Describes a broker's process, including its machine, WAL location and address for other brokers. In the metadata log, this record
+   * follows the broker's registration and has the same broker epoch.
+   */
   "broker-member": { number: 19, layout: MEMBER },
   /** Records that a broker has left. Its process has ended or is about to end, and no partition depends on its WAL. */
   "broker-ended": record(20, { nodeId: VARINT, brokerEpoch: VARINT, reason: STRING }),
@@ -155,8 +161,9 @@ const RECORDS = {
   /** Makes a topic that was just created a clone of the source topic. Each partition shares the source's objects up to its end offset. */
   "topic-forked": record(24, FORKED_TOPIC),
   /**
-   * Forbids clones of the partition that end below `offset`. Log compaction has removed records in favor of newer ones, which a shorter
-   * clone would not have, or would not see committed. Such a clone could lack a key entirely.
+   * Forbids clones of the partition that end below `offset`, because log compaction may have made them incomplete. For example, compaction
+   * removes a key's record at offset 10 because the key has a newer one at 50. A clone that ends at 30 would then lack the key. So would a
+   * clone that ends before the newer record's transaction commits.
    */
   "fork-limit": record(25, { ...PARTITION, offset: VARINT }),
   /**

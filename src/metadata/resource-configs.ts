@@ -3,8 +3,8 @@ import type { ResourceConfig } from "./entities.ts";
 import type { RecordBodies } from "./records.ts";
 
 /**
- * Maps a resource type and a resource name to the settings. A type without resources has no entry. The inner Map of a type stays the same
- * object until one of its resources changes.
+ * The stored settings of config resources, such as brokers and groups, by resource type and then by resource name. A type without resources
+ * is absent. The inner Map of a type stays the same object until a setting of that type changes.
  */
 export type ResourceConfigs = ReadonlyMap<number, ReadonlyMap<string, ResourceConfig>>;
 

@@ -37,8 +37,8 @@ export interface WalSource {
   readonly claim: TakeoverSource;
   readonly header: WalHeader;
   /**
-   * True if this WAL replica, once `seal` has blocked writes to it, shows for certain where the failed broker's WAL ends. If false, `seal`
-   * changes nothing in the replica, so the replica may be read before the failed broker is fenced.
+   * True if this replica can prove where the failed broker's WAL ends, after `seal` has blocked further writes to it. If false, `seal` does
+   * not modify the replica, so it is safe to read the replica even before the failed broker is fenced.
    */
   readonly notesEnd: boolean;
   /**
@@ -92,8 +92,9 @@ export async function reachDevice({ world, image, broker, undo }: SourceStep, pl
 }
 
 /**
- * Opens the WAL's replica in a bucket. The address in the metadata log is tried before a newer one from the settings, because a broker that
- * still runs writes to the logged address. Rejects with a Trouble.
+ * Opens the replica of a failed broker's WAL that is stored in a bucket. The bucket address in the metadata log is tried first, because the
+ * broker writes there if it is in fact still running. If that fails and the settings have a newer address, the newer one is tried. Rejects
+ * with a Trouble if the replica cannot be opened.
  */
 export async function reachBucket(step: SourceStep, sideNumber: number, storePlace: string): Promise<WalSource> {
   const source = await reachAddress(step, sideNumber, storePlace).catch(keepTrouble);

@@ -15,7 +15,10 @@ export interface FailureDetectorOptions {
 
 export type Contact =
   | "answering"
-  /** The broker responds, but says that it cannot reach the bucket or most brokers, or that it alone cannot write to the bucket. */
+  /**
+   * The other broker answers pings, but reports a connectivity problem of its own. It cannot reach the bucket, or cannot reach most
+   * brokers, or is the only broker that cannot write to the bucket.
+   */
   | "cut-off"
   /** The broker has not responded to a ping for 1 s, or its connection has closed and is not yet reestablished. */
   | "silent"
@@ -36,7 +39,7 @@ export interface PeerReport {
    * undefined if that has not happened since the other broker registered.
    */
   readonly heardSlot: number | undefined;
-  /** True if the broker's network was recently full, so that its responses may be late. */
+  /** True if the other broker reports that its network bandwidth is or recently was used up. Its responses to pings may then be late. */
   readonly isBusy?: boolean;
 }
 
@@ -50,8 +53,9 @@ interface History {
 /** A ping is overdue when it has had no response for this long. */
 export const LATE_MS = 250;
 /**
- * Another broker counts as reachable while its ping has been unanswered for less than this. A broker is suspected of having failed only
- * after 1 s. So if this broker loses contact with several brokers at once, all count as unreachable by the time it suspects the first.
+ * Another broker counts as unreachable once a ping to it has been unanswered for this long. This is shorter than the 1 s after which a
+ * broker is suspected of having failed. So if this broker loses contact with several brokers at once, it knows that all are unreachable
+ * before it suspects any of them.
  */
 const REACHED_MS = 500;
 
@@ -89,7 +93,7 @@ export class FailureDetector {
     });
   }
 
-  /** Calls `listener` when the connection to a broker is lost, so that the next check can run at once. */
+  /** Calls `listener` when the connection to another broker is lost, so that the caller can check for a broker failure at once. */
   onLoss(listener: () => void): void {
     this.#lossListeners.push(listener);
   }

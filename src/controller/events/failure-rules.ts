@@ -44,7 +44,10 @@ export function noteTakeoverBegun(writer: EventWriter, { nodeId, rack, witness, 
   }
 }
 
-/** Records the end of a failover attempt, when the recovery process unregisters or gives up. `actor` is that process's registration. */
+/**
+ * Records the end of an attempt to recover a failed broker's WAL and hand over its partitions. The process that makes the attempt acts in
+ * the failed broker's name, so `actor` is a registration with that broker's node id.
+ */
 export function noteTakeoverEnd(writer: EventWriter, actor: BrokerState, end: "handed-over" | "unassigned" | "failed"): void {
   const { nodeId } = actor;
   const failure = findOpenFailure(writer, nodeId, actor);

@@ -46,7 +46,10 @@ export interface GarbageCollectorDependencies extends Omit<SweepDependencies, "i
   readonly pageWidth: number | undefined;
   /** Only the controller collects garbage. A second collector would do no harm, but would repeat the work. */
   readonly isActiveController: () => boolean;
-  /** Whether this broker does the controller's cleanup. It does if it is the controller, or stands in for one that has stopped. */
+  /**
+   * Returns true if this broker should delete the objects that stopped brokers left behind. That is the controller's job. While the
+   * controller is not serving, the serving broker with the lowest node id does it.
+   */
   readonly isStandingIn: () => boolean;
   readonly openSideStore: OtherBuckets["openSideStore"] | undefined;
   /** How long an object is kept after its data was rewritten into other objects. */
@@ -76,8 +79,8 @@ export class GarbageCollector {
   readonly #pages: DeadPages;
   readonly #pace = new DeletionPace();
   /**
-   * The unreferenced objects that the next run of the garbage collector deletes. They must first wait out a grace period, for readers that
-   * still use them. The set is taken when the previous run begins, so the grace period passes while that run works.
+   * The unreferenced objects that the garbage collector will delete in its next run. They are noted one run ahead, because readers may
+   * still use them and get a grace period to finish. The grace period begins at the start of the run that notes them.
    */
   #seen: Seen | undefined;
   /** The keys of the unreferenced index objects (metadata pages) that the garbage collector's last run left for the next run. */
@@ -131,7 +134,10 @@ export class GarbageCollector {
     return this.#seen && Math.max(0, this.#seen.atMs + graceMs - clock.monotonicMs());
   }
 
-  /** Returns the cut-off time for rewritten objects. Those that were rewritten later are kept, to allow recovery from a faulty rewrite. */
+  /**
+   * Returns the current time minus the retention of objects that merging or log compaction has replaced. Objects that were replaced after
+   * that time must not be deleted yet, so that a faulty rewrite can be undone.
+   */
   #getKeptAfterMs(): number {
     return this.#deps.clock.earliestWallMs() - this.#deps.replacedRetentionMs;
   }

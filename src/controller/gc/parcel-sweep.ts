@@ -35,8 +35,8 @@ export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuc
     const { image } = log;
     const buckets = this.#readBuckets(image);
     if (buckets.size === 0) return [];
-    // This code runs for every metadata log entry. The set lets it test whether an epoch belongs to a running broker without scanning all
-    // brokers each time.
+    // The epochs of the running brokers are collected in a set, so that each lookup below need not scan all brokers. Speed matters because
+    // this code runs for every metadata log entry.
     const running = new Set(image.brokers().flatMap(({ brokerEpoch, isFenced }) => (isFenced ? [] : brokerEpoch)));
     return [...buckets].flatMap(([epoch, store]) => {
       if (running.has(epoch) || !hasEnded(epoch, image)) return [];
@@ -72,8 +72,8 @@ export class ParcelSweep extends BucketSweep<Chore, SweepDependencies & OtherBuc
   async #note({ epoch, isLast }: Chore): Promise<void> {
     const { log, clock, channel } = this.deps;
     const { image } = log;
-    // Another broker may have finished the same cleanup meanwhile, and removed its entry from the metadata. Then there is nothing to
-    // record.
+    // The metadata names the bucket that holds a stopped broker's temporary objects until they are all deleted. If the name is gone,
+    // another broker has already finished that cleanup and recorded it.
     if (PARCEL_BUCKETS.get(image, epoch) === undefined) return;
     const sweptAtMs = isLast ? undefined : Math.round(clock.latestWallMs());
     const bucket = PARCEL_BUCKETS.change(image, String(epoch), [[epoch, isLast ? undefined : PARCEL_BUCKETS.get(image, epoch)]]);

@@ -20,20 +20,20 @@ export interface UncleanedExpiryDependencies extends Pick<SweepDependencies, "lo
 }
 
 /**
- * To undo log compaction, a partition keeps the metadata of the replaced offset ranges. This limits how many of them may be under 1 MiB. A
- * partition that is compacted before its small objects are merged would otherwise keep one for each upload. For 1,000 partitions that is
- * 8.6 million a day, in every broker's memory.
- * Ranges whose records are older than `replaced.object.retention.ms` do not count. They were in memory before the compaction too, and the
- * first compaction of an old topic replaces all of them at once.
+ * The most small offset ranges (under 1 MiB) that a partition keeps from before log compaction, so that compaction can be undone. Each kept
+ * range takes memory in every broker. Without a limit, a partition that is compacted before its small objects are merged would keep one
+ * range per upload. For 1,000 partitions that is 8.6 million ranges a day.
+ * Ranges whose records are older than `replaced.object.retention.ms` do not count against the limit. They took memory before the compaction
+ * too, and the first compaction of an old topic replaces all of them at once.
  */
 const MAX_SMALL_RANGES = 1_000;
 const SMALL_RANGE_BYTES = 1024 * 1024;
 const RELEASES_PER_CHANGE = 100;
 
 /**
- * The records that log compaction replaces are kept for a while, so that the compaction can be undone. Of a partition's compactions
- * (`steps`), this returns the newest whose replaced records may now be deleted. That is allowed if it ran at or before `sinceMs`. To bound
- * memory, it is also allowed if the later compactions together keep 1,000 or more recent offset ranges of under 1 MiB.
+ * Records that log compaction replaces are kept for a while, so that the compaction can be undone. `steps` lists a partition's past
+ * compactions. Returns the newest one whose kept records may now be deleted, for either of two reasons. The first is that it ran at or
+ * before `sinceMs`. The second bounds memory use: the compactions after it already keep 1,000 or more recent offset ranges of under 1 MiB.
  */
 export function findLastExpired(steps: readonly UncleanedStep[], sinceMs: number): UncleanedStep | undefined {
   const countSmall = ({ ranges }: UncleanedStep): number =>
@@ -86,8 +86,8 @@ export class UncleanedExpiry {
         await channel.submit({ kind: "release-uncleaned", releases: releases.splice(0, RELEASES_PER_CHANGE) });
       }
     } catch (error) {
-      // An expected error here means that the queue of requests to the controller is full or closed. It can be ignored, because the next
-      // periodic check for expired data, on this broker or another, submits the same request again.
+      // A Trouble (an expected error) here means that the controller's request queue is full or closed. It can be ignored. The request only
+      // drops expired data that was kept to undo log compaction, and the next periodic check sends it again.
       if (!(error instanceof Trouble)) throw error;
     }
   }

@@ -41,12 +41,15 @@ type Room = ReadonlyMap<number, number> | undefined;
  */
 const RUNS_PER_BROKER = 64;
 /**
- * If the brokers' loads are unknown, a broker counts as full when it leads this multiple of the mean number of partitions. The value is
- * 80 % / 60 %. A broker counts as full at 80 % utilization (FULL_USE), and autoscalers aim for 60 %.
+ * If the brokers' loads are unknown, a broker counts as full when it leads 4/3 of the average number of partitions per broker. The reason
+ * is that autoscalers aim for an average utilization of 60 %, and a broker is full at 80 % (FULL_USE).
  */
 const FULL_COUNT = 4 / 3;
 
-/** Places the partitions of one metadata log entry. It counts each broker's partitions once, and updates the counts as it places more. */
+/**
+ * Chooses the leaders for all partitions that one metadata log entry creates or moves. It counts each broker's partitions once, and updates
+ * the counts with every choice.
+ */
 export class PartitionPlacer {
   readonly #draft: ImageDraft;
   readonly #allowSeveralBrokers: boolean;
@@ -126,7 +129,10 @@ export class PartitionPlacer {
     return placements;
   }
 
-  /** Chooses a new leader for a partition of `asker`, which is `toNodeId` if that is given. Returns undefined if no broker can take it. */
+  /**
+   * Chooses the broker that takes over a partition from its current leader `asker`. If `toNodeId` is given, only that broker is considered.
+   * Returns undefined if no broker can take the partition.
+   */
   pickOther({ topicId, work }: HandedPartition, asker: BrokerState, toNodeId: number | undefined): BrokerState | undefined {
     const wanted = this.#living(asker).filter(({ nodeId }) => nodeId !== asker.nodeId && (toNodeId ?? nodeId) === nodeId);
     const others = this.#prefer(wanted, this.#getZone(topicId));
@@ -159,8 +165,8 @@ export class PartitionPlacer {
     if (unmarked.length > 0) return unmarked;
     const fit = staying.filter((broker) => !isFaulty(this.#draft, broker));
     if (fit.length > 0) return fit;
-    // All brokers that could lead the partition are marked as faulty. For some, the only fault may be that their advertised address is not
-    // reachable yet. The one of those that registered first is chosen, because its address is the most likely to work by now.
+    // All brokers that could lead the partition are marked as faulty. Some may be marked only because their advertised address is not
+    // reachable yet. Among those, the broker that registered first is chosen, because its address is the most likely to work by now.
     const unproven = staying.filter((broker) => !isProvenFaulty(this.#draft, broker));
     return unproven.length > 0 ? unproven.sort((left, right) => left.brokerEpoch - right.brokerEpoch).slice(0, 1) : staying;
   }
@@ -175,10 +181,10 @@ export class PartitionPlacer {
   }
 
   /**
-   * Narrows the candidates for a partition's new leader, preferring the zone of its current leader `giver`. Brokers in other zones get only
-   * the load that would take this zone's brokers above 80 % utilization (FULL_USE). A topic's last partition in the zone stays there,
-   * unless all the zone's other brokers are at that limit already. Returns undefined if zones do not matter for the topic, or if the zone
-   * has no other candidate.
+   * Narrows the candidates for a partition's new leader, preferring the availability zone of its current leader `giver`. The other brokers
+   * of that zone are filled first, up to 80 % utilization (FULL_USE). Only the remaining load goes to other zones. A topic's last partition
+   * in the zone stays there, unless all those brokers are at 80 % already. Returns undefined if zones do not matter for the topic, or if
+   * the zone has no other candidate.
    */
   #narrowToZone(
     brokers: readonly BrokerState[],
@@ -235,10 +241,11 @@ export class PartitionPlacer {
   }
 
   /**
-   * Chooses the broker for one partition of a leaving broker. `room` says how much load each broker should take over, and the one that has
-   * received the smallest fraction of that is chosen. For example, with targets of 20 and 10 MB/s, the first broker gets two of every three
-   * equal partitions. The count restarts in each metadata log entry, which is harmless because every entry splits its partitions in the
-   * same ratio.
+   * Chooses the new leader for one partition of a leaving broker. `room` gives each remaining broker a target for the load that it should
+   * take over. The broker that has received the smallest fraction of its target is chosen. For example, with targets of 20 and 10 MB/s, the
+   * first broker gets two of every three equal partitions.
+   * Only load that is assigned in the current metadata log entry counts as received. That is enough, because every log entry splits its
+   * partitions in the same ratio.
    */
   #fill(brokers: readonly BrokerState[], room: NonNullable<Room>, work: number | undefined): BrokerState {
     const weight = work ?? 1;

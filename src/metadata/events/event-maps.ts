@@ -52,7 +52,10 @@ export type Shelf = (typeof SHELVES)[number];
 export interface EventKey {
   readonly shelf: Shelf;
   readonly nodeId: number | undefined;
-  /** The number of the metadata log entry that recorded the event. With `index`, it orders events without relying on clocks. */
+  /**
+   * The number of the metadata log entry that recorded this cluster event. Events are ordered by this number and then by `index`, so their
+   * order does not depend on clocks.
+   */
   readonly slot: number;
   readonly index: number;
 }
@@ -74,7 +77,10 @@ export interface Failure {
   readonly rack?: string | undefined;
   readonly status: "lost" | "replaced" | "back";
   readonly replacedBy?: number | undefined;
-  /** Describes the failover. The field is absent if the broker restarted without one. `tookMs` is absent until the failover has ended. */
+  /**
+   * Describes the failover that followed this broker failure. It is absent if the broker restarted without a failover. `tookMs` is absent
+   * until the failover has ended.
+   */
   readonly takeover?: (Omit<TakeoverFacts, "tookMs"> & { readonly tookMs?: number | undefined }) | undefined;
 }
 
@@ -123,8 +129,8 @@ export function listEventKeys(source: ResourceSource): EventKey[] {
 }
 
 /**
- * Lists each broker's last failure in order of node id. A failure may be outdated if a controller of an earlier release has registered the
- * broker again.
+ * Lists each broker's last failure, in order of node id. The status of a failure may be outdated, because a controller of an earlier
+ * release does not update it when the broker comes back.
  */
 export function listFailures(source: ResourceSource): (readonly [nodeId: number, failure: Failure])[] {
   const nodeIds = [...FAILURES.resources(source).filter((resource) => resource.startsWith(FAILURE_PREFIX))]
@@ -137,9 +143,9 @@ export function listFailures(source: ResourceSource): (readonly [nodeId: number,
 }
 
 /**
- * Returns the record of a broker's last failure, corrected if it is outdated. A controller of an earlier release does not update the record
- * when the broker registers again. In that case a running broker gets the status "back". For a broker that is not running, the result is
- * undefined, because it is unknown how the failure ended.
+ * Returns the stored description of a broker's last failure, and corrects it if it is outdated. It is outdated if the broker has registered
+ * again with a controller of an earlier release, which does not update it. If such a broker is running, the result has the status "back".
+ * Otherwise the result is undefined, because it is unknown how the failure ended.
  */
 export function checkFailure(failure: Failure | undefined, broker: BrokerView | undefined): Failure | undefined {
   if (failure === undefined || failure.status === "back" || broker === undefined || broker.brokerEpoch === failure.brokerEpoch)

@@ -38,8 +38,9 @@ export interface ResyncFinish extends Pick<LinkedTopic, "sourceTopicId"> {
   readonly keptId: string;
   readonly copyId: string;
   /**
-   * For each partition, the offset up to which the diverged topic still equals the topic in the source cluster. The topic that replaces it
-   * begins as a clone up to there. If this is null, the replacement begins empty, with the source's partition count.
+   * A topic that has diverged from its source in another cluster is replaced by a new copy. For each partition, this is the offset up to
+   * which the old topic still equals the source. The new copy begins as a clone of the old topic up to these offsets. If this is null, the
+   * new copy begins empty, with the source's partition count.
    */
   readonly commonEnds: readonly number[] | null;
   readonly sourcePartitionCount: number;
@@ -89,7 +90,10 @@ export type LinkEdit =
    * topic of the link is still a read-only copy of its source.
    */
   | { readonly op: "delete"; readonly name: string }
-  /** Creates a topic that the link copies, in the state "copying". Its partitions begin with the leader epoch `firstTerm`. */
+  /**
+   * Creates the local copy of a topic that a cluster link copies from another cluster. The copy begins in the state "copying", and its
+   * partitions begin with the leader epoch `firstTerm`.
+   */
   | ({ readonly op: "add-topic"; readonly topicId: string; readonly topic: NewTopic; readonly nowMs: number } & Pick<
       LinkedTopic,
       "link" | "sourceTopicId" | "firstTerm"
@@ -111,8 +115,9 @@ export interface LinkRefusal {
 
 export interface LinkEditor {
   /**
-   * Sends a change of cluster links to the controller. Resolves with undefined once the image shows the change, or else with the rejection.
-   * If the promise rejects with a Trouble, the change may or may not have been applied.
+   * Sends a change of cluster links to the controller. Resolves with undefined once this broker's metadata shows the change. If the
+   * controller refuses the change, it resolves with the reason. If the promise rejects with a Trouble (an expected error), the change may
+   * or may not have been applied.
    */
   editLinks(edit: LinkEdit, deadlineMs: number): Promise<LinkRefusal | undefined>;
 }

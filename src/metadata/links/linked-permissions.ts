@@ -14,7 +14,10 @@ export interface Right extends RightKey {
   readonly value: string;
 }
 
-/** A cluster link copies ACLs and quotas from another cluster. This map stores the value that each link has written for each of them. */
+/**
+ * A cluster link copies ACLs and quotas from another cluster. This map stores the value that a link has written to this cluster, by link
+ * name and by ACL or quota.
+ */
 export const LINKED_PERMISSIONS = new MetadataMap<readonly [link: string, right: RightKey], string>({
   type: OwnResourceType.LINKED_RIGHT,
   resource: ([link, { type, resource }]) => JSON.stringify([link, type, resource]),

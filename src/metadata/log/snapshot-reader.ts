@@ -11,7 +11,10 @@ import { chunkHash, decodeChunk, type SnapshotChunkRef, type SnapshotManifest } 
 /** While a snapshot chunk is decoded, about this many bytes of further chunks are prefetched. */
 const READ_AHEAD_BYTES = 32 * 1024 * 1024;
 
-/** Loads the image of a snapshot. Rejects with the Trouble "metadata-damaged" or "metadata-format-unknown", or with the object store's. */
+/**
+ * Loads the cluster metadata from a snapshot in the bucket. Rejects with the error code "metadata-damaged" or "metadata-format-unknown" if
+ * the snapshot cannot be decoded. Errors of the object store are passed on.
+ */
 export async function readSnapshot(store: ObjectStore, manifest: SnapshotManifest, crc32c: Crc32c): Promise<ClusterImage> {
   const loader = new ImageLoader(manifest.clusterId);
   for await (const [chunk, bytes] of readChunks(store, manifest.chunks)) {

@@ -20,14 +20,17 @@ export interface ResourceSource extends ConfigSource {
 }
 
 /**
- * Read access to the configs in the cluster metadata, plus a token by which a cache can tell whether they have changed. Committed metadata
- * provides this. The draft in which the next metadata log entry is being applied does not.
+ * Read access to the configs in the cluster metadata, plus a token by which a cache can tell whether they have changed. Only finished
+ * versions of the metadata implement this interface. A version that is still being modified (a draft) has no token.
  */
 export interface MapSource extends ResourceSource {
   getConfigsToken(resourceType: number): object;
 }
 
-/** Converts a map's values to text and back. Other releases read that text from the metadata log, so its format must stay compatible. */
+/**
+ * Converts the values of a key-value map in the cluster metadata to text and back. The text is stored in the metadata log and read by other
+ * releases, so its format must stay compatible.
+ */
 export interface Codec<Value> {
   format(value: Value): string;
   /** Parses the text that the metadata log stores for a key of a map. If the result is undefined, the map treats the key as absent. */
@@ -39,7 +42,10 @@ export interface MapLayout<Key, Value> {
   resource(key: Key): string;
   name(key: Key): string;
   readonly codec: Codec<Value>;
-  /** If true, parsed values are cached until their resource changes. Set it for maps that are read often. */
+  /**
+   * If true, this key-value map caches its parsed values until the config resource that stores them changes. Set it for maps that are read
+   * often.
+   */
   readonly keepsParsed?: boolean;
 }
 
@@ -85,12 +91,18 @@ export class MetadataMap<Key, Value> {
     return this.getTexts(source, this.layout.resource(key)).get(this.layout.name(key));
   }
 
-  /** Returns the unparsed values of a resource's entries, by entry name. The result is the same Map object until one of them changes. */
+  /**
+   * Returns all configs of the config resource `resource` as unparsed text, by config name. The result stays the same Map object until one
+   * of those configs changes.
+   */
   getTexts(source: ConfigSource, resource: string): ReadonlyMap<string, string> {
     return source.getConfigs(this.layout.type, resource) ?? NO_TEXTS;
   }
 
-  /** Lists the names of the config resources under which the metadata stores keys of this map, or of another map with its resource type. */
+  /**
+   * This key-value map is stored as configs of one resource type. Lists the names of all config resources of that type, including those
+   * that only other maps use.
+   */
   resources(source: ResourceSource): IteratorObject<string> {
     return Iterator.from(source.configuredResources(this.layout.type));
   }
@@ -128,7 +140,10 @@ export class MetadataMap<Key, Value> {
     return { resource: { kind: "other", type: this.layout.type, name: resource }, sets };
   }
 
-  /** Groups edits into one change for each resource, and omits edits that are stored already. If a key has two edits, the last one wins. */
+  /**
+   * Turns edits of this key-value map into config changes for the controller, one for each config resource that stores an edited key. Edits
+   * that would not change the stored value are left out. If a key has two edits, the last one wins.
+   */
   planChanges(source: ConfigSource, edits: readonly MapEdit<Key, Value>[]): ConfigChange[] {
     return [...Map.groupBy(edits, ([key]) => this.layout.resource(key))].flatMap(([name, ofResource]) => {
       const { resource, sets: all } = this.change(source, name, ofResource);
@@ -138,16 +153,17 @@ export class MetadataMap<Key, Value> {
   }
 
   /**
-   * Returns a token by which a cache can tell whether this map has changed. The token is the same object until a config record of the map's
-   * resource type changes. That record may belong to another map with the same type.
+   * Returns a token by which a cache can tell whether this key-value map may have changed. The map is stored as configs of one resource
+   * type, which other maps may share. The token stays the same object until any config of that type changes.
    */
   getToken(source: MapSource): object {
     return source.getConfigsToken(this.layout.type);
   }
 
   /**
-   * Returns a memoized version of `compute`, which derives a value from this map in the cluster metadata. The value is computed again only
-   * after a config record of the map's resource type has changed. That record may belong to another map with the same type.
+   * Returns a memoized version of `compute`, which derives a value from this key-value map in the cluster metadata. The map is stored as
+   * configs of one resource type, which other maps may share. A change to any config of that type makes the next call compute the value
+   * again.
    */
   derive<Result>(compute: (source: MapSource, before: Result | undefined) => Result): (source: MapSource) => Result {
     let last: { readonly token: object; readonly result: Result } | undefined;
@@ -158,7 +174,10 @@ export class MetadataMap<Key, Value> {
     };
   }
 
-  /** Calls `listener` for each later image in which an entry of the resource type has changed. */
+  /**
+   * Calls `listener` whenever this key-value map in the cluster metadata may have changed. A change to another map that is stored under the
+   * same config resource type also causes a call.
+   */
   onChange(metadata: { readonly image: MapSource; onChange(listener: () => void): unknown }, listener: () => void): void {
     let seen = this.getToken(metadata.image);
     metadata.onChange(() => {

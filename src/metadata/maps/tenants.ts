@@ -31,14 +31,14 @@ export interface Tenant {
   /** Name patterns for user groups of the single sign-on provider. A group whose name matches belongs to this tenant. */
   readonly groups?: readonly string[];
   readonly clients?: readonly string[];
-  /** If true, the tenant was deleted, and the entry only reserves its name. A deleted tenant is also closed. */
+  /** If true, the tenant was deleted, and stays in the metadata only to reserve its name. `isClosed` is then true as well. */
   readonly isDeleted?: boolean;
 }
 
 export const TENANT_NAME = /^[a-z0-9]{1,32}$/;
 const USER = "User:";
 
-/** Maps a tenant's name to its entry. */
+/** Maps a tenant's name to the tenant's settings, such as its limits and administrators. */
 export const TENANTS = new MetadataMap<string, Tenant>({
   type: OwnResourceType.TENANT,
   resource: String,

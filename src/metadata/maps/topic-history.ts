@@ -12,7 +12,7 @@ import { type ConfigSource, MetadataMap, type ResourceSource } from "./metadata-
 export interface Growth {
   /** The number of partitions that the topic had right after partitions were last added to it. */
   readonly partitionCount: number;
-  /** The end offset of each partition that the topic had just before its partition count was increased. */
+  /** For each partition of the topic, its end offset at the moment just before more partitions were added. */
   readonly endOffsets: readonly number[];
 }
 

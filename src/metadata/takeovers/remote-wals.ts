@@ -8,7 +8,10 @@ import type { RemoteWal, TakeoverAttempt } from "./takeover-state.ts";
 const FIRST_TIMEOUT_MS = 10_000;
 const MAX_TIMEOUT_MS = 3_600_000;
 
-/** Returns whether the WAL has a remote replica and is not retired. Such a WAL may hold records that exist nowhere else. */
+/**
+ * Returns whether a WAL has a remote replica and may still hold records that exist nowhere else. That ends when the WAL is retired, which
+ * means that no broker uses it and its records were uploaded or accepted as lost.
+ */
 export function isInUse(remoteWal: RemoteWal | undefined): remoteWal is RemoteWal & { readonly retiredSlot: undefined } {
   return remoteWal !== undefined && remoteWal.retiredSlot === undefined;
 }
@@ -19,8 +22,9 @@ export function listHeldBy(remoteWals: Iterable<RemoteWal>, nodeId: number): rea
 }
 
 /**
- * Returns whether an attempt to recover a failed broker's WAL has given up. The recovering process registers in that broker's name, and
- * registers again as stopped if it fails. That second registration gives the broker another epoch than the one that the attempt recorded.
+ * Returns whether an attempt to recover a failed broker's WAL was abandoned. The process that makes the attempt registers with the failed
+ * broker's node id, and the attempt stores the resulting broker epoch. If the process gives up, it registers once more to mark the broker
+ * as stopped. The broker's epoch then differs from the stored one.
  */
 export function isGivenUp({ brokerEpoch }: TakeoverAttempt, broker: Pick<BrokerState, "brokerEpoch"> | undefined): boolean {
   return broker?.brokerEpoch !== brokerEpoch;

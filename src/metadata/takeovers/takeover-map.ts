@@ -58,7 +58,10 @@ export class TakeoverMap {
     }
   }
 
-  /** Withdraws the report that a broker is unresponsive, if there is one. This also happens when the broker registers again or leaves. */
+  /**
+   * Withdraws another broker's report that the broker `nodeId` is unresponsive, if there is such a report. A report is also withdrawn when
+   * the reported broker registers again or leaves the cluster.
+   */
   closeSuspicion(nodeId: number): void {
     if (this.state.suspicions.has(nodeId)) this.#setSuspicion(nodeId, undefined);
   }

@@ -30,12 +30,12 @@ export function toLimits(retention: TopicRetention): { readonly retentionMs: num
   return { retentionMs: toLimit(retention, "ms"), retentionBytes: toLimit(retention, "bytes") };
 }
 
-/** Returns whether the retention `next` may delete a record that the retention `noted` keeps. */
+/** Returns whether changing a topic's retention settings from `noted` to `next` may delete records that would otherwise be kept. */
 export function isShorter(next: TopicRetention, noted: TopicRetention): boolean {
   return deletes(next) && (!deletes(noted) || isBelow(next, noted, "ms") || isBelow(next, noted, "bytes"));
 }
 
-/** Combines two retentions. For each setting, it takes the value that keeps more records. */
+/** Combines two versions of a topic's retention settings. For each setting, it takes the value that keeps more records. */
 export function widen(noted: TopicRetention, next: TopicRetention): TopicRetention {
   return {
     policy: deletes(next) && !deletes(noted) ? noted.policy : next.policy,

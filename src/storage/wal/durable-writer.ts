@@ -12,7 +12,9 @@ const BACKOFF = { firstPauseMs: 10, maxPauseMs: 1_000 };
 export interface WriteEvents {
   /** Is called when a write has failed and will be retried. `failingWrites` counts the writes that are failing now, including this one. */
   onFailing(reason: string, failingWrites: number): void;
-  /** Is called when all failing writes have succeeded at last. `repeats` is the number of retries that they needed. */
+  /**
+   * Is called when the disk works again, which means that every failed write has succeeded on a retry. `repeats` is the number of retries.
+   */
   onWorking(repeats: number): void;
   onGivenUp(trouble: Trouble): void;
 }
@@ -47,7 +49,7 @@ export class DurableWriter {
     this.#attempt(bytes, deviceOffset, onDurable, undefined, 0);
   }
 
-  /** Stops the writer. It retries nothing more, and does not report the outcome of writes that are still in flight. */
+  /** Stops retrying failed disk writes. The outcome of writes that are still in flight is not reported. */
   stop(): void {
     this.#stopped = true;
   }

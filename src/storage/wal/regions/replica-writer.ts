@@ -31,7 +31,10 @@ export interface ReplicaWriterOptions {
   readonly device: Pick<WalDevice, "write">;
   /** The header of the WAL replica. The caller must already have written it durably to the replica's area of the device. */
   readonly header: ReplicaHeader;
-  /** A page-aligned buffer for the arriving bytes. Nothing else may use it until `stop` has resolved. */
+  /**
+   * A page-aligned buffer that holds the WAL data received from another broker until it is written to disk. Nothing else may use the buffer
+   * until `stop` has resolved.
+   */
   readonly memory: Uint8Array;
   readonly crc32c: Crc32c;
   /**
@@ -58,12 +61,15 @@ interface Piece {
   state: "waiting" | "writing" | "durable";
 }
 
-/** The state of the commit that is being received and is not complete yet. */
+/** The state of a WAL commit (a unit of WAL data) that this replica has only partly received. */
 interface Arriving {
   readonly header: CommitHeader;
   missingBytes: number;
   checksum: number;
-  /** A WAL commit may be split over several device writes. This is the LSN of its first block that belongs to no write yet. */
+  /**
+   * The WAL position (LSN) of this commit's first block that is not assigned to a disk write yet. One WAL commit may be split over several
+   * disk writes.
+   */
   lsn: number;
 }
 
@@ -82,7 +88,10 @@ export class ReplicaWriter {
   #headAt = 0;
   #usedBytes = 0;
   #looseBytes = 0;
-  /** The end LSN of the last commit that has arrived completely. `#chainChecksum` is the checksum of that commit. */
+  /**
+   * `#completeLsn` is the WAL position at the end of the last WAL commit that this replica has received in full. `#chainChecksum` is the
+   * checksum of that commit.
+   */
   #completeLsn: Lsn;
   #chainChecksum: number;
   #durableLsn: Lsn;
@@ -116,8 +125,8 @@ export class ReplicaWriter {
   }
 
   /**
-   * Begins to receive a commit. `bytes` is its encoded header. If the commit is invalid, the reason is returned, and the caller must pass
-   * no more data.
+   * Begins to receive one commit (a unit of WAL data) from the broker whose WAL is replicated here. `bytes` is the commit's encoded header.
+   * If the commit is invalid, the reason is returned, and the caller must pass no more data.
    */
   begin(header: CommitHeader, bytes: Uint8Array): string | undefined {
     assert(this.#arriving === undefined, `the commit at LSN ${header.lsn} begins inside another`);
@@ -208,8 +217,8 @@ export class ReplicaWriter {
   }
 
   /**
-   * Assigns the newly received bytes to a device write. They join the last write that has not started yet, if they directly follow its
-   * bytes and it stays within its size limit.
+   * Assigns newly received WAL bytes to a disk write. The bytes are added to the last queued write if they directly follow its data and the
+   * write stays within its size limit.
    */
   #cutPiece(commit: Arriving): void {
     const { header, memory } = this.#options;

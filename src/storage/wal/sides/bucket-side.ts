@@ -46,7 +46,10 @@ export interface BucketSideOptions extends BucketWriterOptions, SidePace {
   readonly confirmByLog: () => Promise<void>;
   /** True if the WAL switches to another replica when this one fails. */
   readonly isReplaceable?: boolean;
-  /** Whether this broker still holds its lease. No new WAL object is sent while this returns false. */
+  /**
+   * Returns false if this broker has had no proof for 10 s that it still leads its partitions (its lease has expired). No new WAL object is
+   * sent to the bucket while this returns false.
+   */
   readonly hasLease: () => boolean;
   /**
    * Returns true if another broker may be trying to take over this broker's WAL in the bucket. That broker stops further WAL writes by

@@ -98,7 +98,10 @@ export class BucketTrimmer {
     }
   }
 
-  /** Deletes the keys in batches, and returns false if some remain. If a whole request fails, the later batches are not tried. */
+  /**
+   * Deletes WAL objects from the bucket, many per request. Returns false if some could not be deleted. If a whole request fails, no further
+   * request is sent.
+   */
   async #delete(keys: readonly string[]): Promise<boolean> {
     let deleted = 0;
     let failure: unknown;

@@ -38,8 +38,9 @@ const WRITE_SHARE = 0.5;
  */
 const OWN_WRITE_SHARE = 0.25;
 /**
- * Writes for other brokers' WAL replicas are charged to the volume's configured limit, which delays this broker's own commits. Once that
- * delay is this long, those writes are no longer charged. Otherwise replicas that alone exceed the limit would block the commits for ever.
+ * This broker's disk also stores replicas of other brokers' WALs. Writes to those replicas count against the disk's configured rate limit,
+ * and so delay this broker's own WAL writes. Once the delay reaches this value, replica writes no longer count. Otherwise replicas that use
+ * up the whole limit would block this broker's own writes for ever.
  */
 const COPY_DELAY_MS = 10;
 const READ_RESERVE_SHARE = 0.025;
@@ -99,7 +100,10 @@ export class VolumeBudget {
    */
   readonly #stated = new Allowance(1_000);
   readonly #whole = new Allowance(100);
-  /** The commit that is being delayed to stay within the volume's limits: when its wait began, when it last grew, and its size now. */
+  /**
+   * Set while the WAL's next disk write is delayed to stay within the volume's limits. It says when the delay began, when an append last
+   * joined the write, and how large the write is now.
+   */
   #held: { readonly sinceMs: number; grownMs: number; bytes: number } | undefined;
   #lastWriteMs = Number.NEGATIVE_INFINITY;
   #window = { startMs: 0, operations: 0, bytes: 0, writtenBytes: 0, copyOperations: 0, hasReads: false };
@@ -124,14 +128,17 @@ export class VolumeBudget {
     this.#setReserves(0);
   }
 
-  /** True if, in the last few seconds, the volume has throttled or the load has used up its known limit. */
+  /**
+   * True if the WAL's disk volume was a bottleneck in the last few seconds. Either it throttled requests, or the load reached its known
+   * IOPS or throughput limit.
+   */
   get isLimiting(): boolean {
     return this.#report.isLimiting;
   }
 
   /**
-   * Returns how long the next commit must wait before it is written. `bytes` is its size so far, so call this again whenever the commit has
-   * grown.
+   * Returns how long the WAL's next disk write (a commit) must wait to stay within the volume's limits. `bytes` is the commit's current
+   * size. Appends may join the commit while it waits, so call this again whenever it has grown.
    */
   getWriteWaitMs(nowMs: number, bytes: number, canGrow: boolean): number {
     const gathers = canGrow && bytes < OPERATION_BYTES;
@@ -201,7 +208,7 @@ export class VolumeBudget {
     return isQuiet || bytes <= (this.#bytes.allowed * READ_MS) / 1000;
   }
 
-  /** Resolves when a read of `bytes` may begin. */
+  /** Resolves when the disk volume's rate limits allow a read of `bytes` to begin. */
   admitRead(bytes: number, purpose: ReadPurpose): Promise<void> {
     return this.#reads.admit(bytes, purpose);
   }
@@ -246,12 +253,13 @@ export class VolumeBudget {
   #learn(nowMs: number, throttling: Throttling): void {
     const { kind, delivered, readShare } = throttling;
     this.#report.noteThrottled(throttling);
-    // Some disk volumes enforce their IOPS or throughput limit by queueing requests. If such a volume gets few reads, the broker does not
-    // adopt the measured rate as a limit of its own. There are hardly any reads to slow down, and WAL appends already merge into fewer,
-    // larger writes while the volume's queue is full.
+    // Some disk volumes throttle by queueing requests. The broker can react by limiting itself to the rate that it measured, but does not
+    // if the volume gets few reads. There are then hardly any reads to slow down, and WAL appends already merge into fewer, larger writes
+    // while the volume's queue is full.
     if (kind === "queued" && readShare < LEAST_READ_SHARE) return;
-    // The volume has throttled at either its IOPS limit or its throughput limit. If only one of the two measured rates is near the rate
-    // that the broker allows itself, that is the limit that was hit. Otherwise the average size of the operations decides.
+    // The volume has throttled, and this decides whether its IOPS limit or its throughput limit was hit. The broker compares the measured
+    // IOPS and throughput with its own rate limits. If exactly one of the two is near its limit, that one was hit. Otherwise small
+    // operations point to IOPS, and large ones to throughput.
     const [nearOperations, nearBytes] = [this.#operations.isNear(delivered.operations), this.#bytes.isNear(delivered.bytes)];
     const operationBytes = delivered.bytes / delivered.operations;
     const isClear = nearOperations !== nearBytes;
