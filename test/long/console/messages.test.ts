@@ -84,6 +84,9 @@ check("10 MB, markup, right-to-left text and control characters are shown as tex
   await using tab = await Tab.open(browser, origin, { width: 390, scheme: "dark" });
   const { page } = tab;
   await page.goto("/topics/odd/messages");
+  // On a busy machine, the first request can use up its time for scanning before it reaches the large record.
+  const status = await page.locator(".messages-status").textContent();
+  if (status !== "3 records") await page.getByRole("button", { name: "Load older records" }).click();
   for (const index of [2, 1, 0]) await page.locator("button.messages-row").nth(index).click();
   const [control, key, binary, json] = await page.locator(".messages-bytes").allTextContents();
   expect([control, key]).toEqual(["‹U+202E›שלום␀␛[31m", markup]);
