@@ -1,6 +1,7 @@
 /**
  * Small rules that neither the formatter nor the linter knows: how long a file may be, that it begins with a header comment, that each
- * module has a README, that no path of somebody's machine is written down, and that the console's pages work under a path prefix.
+ * module has a README, that no path of somebody's machine is written down, that the console's pages work under a path prefix, and that no
+ * title of a test has the number of a list's item.
  */
 import { dirname } from "node:path/posix";
 import { runMain } from "./lib/process.ts";
@@ -27,6 +28,25 @@ const machinePath = /(?<![\w.$}~-])\/(?:root|home\/\w+|Users\/\w+|work)\/[\w.-]+
 const unprefixedPath =
   /(?:\b(?:fetch|EventSource|URL|Worker|open|assign|route|location\.replace)\(|State\(.*, |\.href = |\b(?:src|action)=\{?)(?:withQuery\()?(?:["'`]\/|\w+(?<!api|Browser|Return|Object)Url\()|\burl\(["']?\/|location\.(?:origin|pathname)/;
 const isPage = (path: string): boolean => /^src\/console\/pages\/(?!kit\/(?:prefix|api|hooks)\.ts$).+\.(?:tsx?|css)$/.test(path);
+
+/** Finds the title in `test("…"`, `describe.each(…)("…"` and wrappers such as `helmTest("…"`, also if it is on the next line. */
+const testTitle = /(?:(?<![.\w])(?:test|describe|run|check)\w*(?:\.\w+)?|\wTest|\))\(\s*(["'`])((?:\\.|(?!\1).)*)\1,/g;
+/**
+ * Labels that mean nothing without a list: "way 11", "issue #7", or a title that begins with "row 3:", "4:" or "M13:".
+ * An id that the repository explains may end a title, as "(case M13)" does for test/sim/cases.md.
+ */
+const listNumber =
+  /\b(?:ways?|issues?|findings?) #?\d|\((?:cases?|rows?|items?) \d|^(?:(?:cases?|rows?|items?) \d+|(?!S3)[A-Z]?\d{1,2})(?:(?:,| and| to)? [A-Z]?\d+)*:(?: |$)/;
+
+function checkTitles({ path, text }: SourceFile): Finding[] {
+  return [...text.matchAll(testTitle)]
+    .filter((match) => listNumber.test(match[2] ?? ""))
+    .map((match) => ({
+      path,
+      line: text.slice(0, match.index + match[0].length).split("\n").length,
+      message: "the title has the number of a list's item; drop it, and state a rule that is clear alone",
+    }));
+}
 
 function countCodeLines(text: string): number {
   return text.split("\n").filter((line) => !/^\s*(?:$|\/\/|\/\*|\*(?:$|[ /]))/.test(line)).length;
@@ -66,6 +86,7 @@ export function checkTidy(files: readonly SourceFile[], exceptions = longFiles):
   for (const file of files) {
     if (isGenerated(file.path)) continue;
     if (isCode(file.path)) findings.push(...checkCode(file, exceptions));
+    if (/\.test\.tsx?$/.test(file.path)) findings.push(...checkTitles(file));
     file.text.split("\n").forEach((text, index) => {
       if (machinePath.test(text)) findings.push({ path: file.path, line: index + 1, message: "names a path of one machine" });
       if (isPage(file.path) && unprefixedPath.test(text)) {

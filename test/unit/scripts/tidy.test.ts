@@ -73,3 +73,34 @@ test.each([
   const page = { path: "src/console/pages/topics/a.tsx", text: `/** Header. */\n${line}\n` };
   expect(messages([{ ...readme, path: "src/console/README.md" }, page])).toHaveLength(count);
 });
+
+const findTitleLines = (text: string) => checkTidy([{ path: "test/unit/a.test.ts", text }]).map(({ line }) => line);
+
+test.each([
+  "way 11: a write waits",
+  "cloud way 22: a write waits",
+  "ways 3 and 4: a write waits",
+  "a write waits (issue #7)",
+  "a write waits (row 3)",
+  "finding 12: a write waits",
+  "case 7: a write waits",
+  "3, 5: a write waits",
+  "R1, R2: a write waits",
+])("the title '%s' is rejected for its number, however the test is declared", (title) => {
+  for (const call of ["test", "describe", "test.each(ALL)", "describe.skipIf(!has())", "helmTest", "testWeir"]) {
+    expect(findTitleLines(`${call}("${title}", () => {});\n`)).toEqual([1]);
+    expect(findTitleLines(`${call}(\n  \`${title}\`,\n  () => {},\n);\n`)).toEqual([2]);
+  }
+});
+
+test.each([
+  "a write waits (case M13)",
+  "version 2: a write waits",
+  "v5: a write waits",
+  "S3: a write waits",
+  "404: a write waits",
+  "a gateway 2 hops away answers",
+  "row 3 of a file is deleted",
+])("the title '%s' may keep its number", (title) => {
+  expect(findTitleLines(`test("${title}", () => {});\n`)).toEqual([]);
+});
