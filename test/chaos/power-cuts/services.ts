@@ -76,7 +76,8 @@ export async function replaceExecutable(guest: Guest, services: readonly Service
 }
 
 export async function readStarts(guest: Guest, services: readonly Service[]): Promise<Start[]> {
-  const journal = await guest.mustRun("journalctl --boot --output=with-unit --unit='weir-*'");
+  // A pattern for the units would be looked up in the journals of earlier boots too, and that fails if a cut has damaged one.
+  const journal = await guest.mustRun("journalctl --boot --output=with-unit");
   return services.map(({ name }) => {
     const lines = journal.split("\n").filter((line) => line.includes(`weir-${name}.service`));
     const recovery = lines.find((line) => line.includes("wal.recovered")) ?? "";
