@@ -55,9 +55,9 @@ export class ImageCommittedRanges implements CommittedRangesPort {
   }
 
   /**
-   * Returns whether the metadata has more than two references to this object in the bucket. One partition accounts for up to two: one for
-   * its records, and one for its saved producer state. The result is false for an object that the in-memory metadata no longer lists. Such
-   * an object holds only one offset range of one partition.
+   * Returns whether this object in the bucket is known to have data of several partitions. One partition refers to an object at most twice,
+   * for its records and for its saved producer state, so a third reference proves it. The result is false for an old object that the
+   * in-memory metadata no longer lists, because only objects with the records of a single partition leave that list.
    */
   isShared(objectKey: string): boolean {
     return (this.#log.image.getObject(objectKey)?.references ?? 0) > 2;

@@ -55,7 +55,7 @@ export interface ActAsBrokerOptions {
   readonly witness?: BrokerRegistration["witness"];
   readonly relay?: Relay | undefined;
   readonly onRegistered?: (brokerEpoch: number) => void;
-  /** Cancels the recovery of a failed broker's WAL. It aborts the recovering process's registration and its later metadata changes. */
+  /** Cancels the recovery of a failed broker's WAL. Requests to the controller that are still open then fail. */
   readonly signal?: AbortSignal;
   /** Records the durations of two steps in recovering a failed broker: registering with its node id, and scanning its WAL. */
   readonly steps?: StepTimes;

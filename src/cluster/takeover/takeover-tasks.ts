@@ -145,8 +145,9 @@ export class TakeoverTasks {
   }
 
   /**
-   * Plans this broker's request to reassign the partitions of a broker that has stopped with an empty WAL. The requesting broker may be
-   * given those partitions. So if it cannot reach a majority of the brokers, it waits longer, to let another broker ask first.
+   * Another broker has stopped with an empty WAL, and its partitions need new leaders. Returns how long this broker waits before it asks the
+   * controller for that. The broker that asks may receive the partitions, and one that is cut off should not. So a broker that cannot reach
+   * a majority of the brokers waits longer, to let another one ask first.
    */
   #findAdoption(broker: BrokerState, graceMs: number): TakeoverTask | undefined {
     const { metadata, nodeId } = this.#options;

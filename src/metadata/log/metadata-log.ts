@@ -66,7 +66,7 @@ const EVERYTHING: ReadonlySet<string> = new Set(["*"]);
 const MAX_READ_WINDOW = 32;
 const FIRST_READ_WINDOW = 4;
 const SLOW_POLL_WINDOW = 3;
-/** A log entry up to this size can be sent to other brokers directly. Each broker reads a larger one from the object store. */
+/** A metadata log entry up to this size can be sent to other brokers directly. Each broker reads a larger one from the bucket. */
 const MAX_COPY_BYTES = 262_144;
 
 export class MetadataLog {

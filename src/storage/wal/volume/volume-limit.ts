@@ -131,7 +131,10 @@ export class VolumeLimit {
     if (this.#measured !== undefined && this.#findSustained(nowMs) > FORGOTTEN_ABOVE * this.#measured) this.#measured = undefined;
   }
 
-  /** Returns the highest IOPS or throughput that the volume has kept up for about 1.5 s within the last 10 s. Its limit cannot be lower. */
+  /**
+   * Returns the highest IOPS or throughput that the volume has kept up for about 1.5 s within the last 10 s. The volume's real limit is at
+   * least that high.
+   */
   #findSustained(nowMs: number): number {
     const rates = this.#history.filter(({ atMs }) => nowMs - atMs <= HISTORY_MS).map(({ used }) => used);
     const runs = rates.slice(SUSTAINED_REVIEWS - 1).map((_, start) => Math.min(...rates.slice(start, start + SUSTAINED_REVIEWS)));
