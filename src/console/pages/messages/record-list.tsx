@@ -10,7 +10,7 @@ import { type Columns, listParts, nameDecoder, useColumns } from "./decoder-choi
 import { type Column, type Decoder, hasFixedSize, type Part, type PartName, pickDecoder, tryGetPart } from "./pick-decoder.ts";
 import { toBytes, toPreview, toText } from "./record-text.ts";
 import { recordFileUrl, recordUrl } from "./record-urls.ts";
-import { ResendDialog } from "./resend-dialog.tsx";
+import { ResendDialog } from "./write/resend-dialog.tsx";
 
 /** Opens the dialog that deletes a key. Undefined: the page does not offer that. */
 export const KeyDeletion = createContext<((key: Uint8Array) => void) | undefined>(undefined);

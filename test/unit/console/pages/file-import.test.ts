@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { formatRanges } from "../../../../src/console/pages/kit/format.ts";
-import { type Answer, FileImport } from "../../../../src/console/pages/messages/file-import.ts";
+import { type Answer, FileImport } from "../../../../src/console/pages/messages/write/file-import.ts";
 
 type Line = readonly [number: number, text: string];
 

@@ -2,7 +2,7 @@ import { expect, test } from "bun:test";
 import { showRecord } from "../../../../../src/console/api/records/show-record.ts";
 import { isErrorHeader, tryGuessOriginalTopic, tryReadOrigin } from "../../../../../src/console/pages/messages/dead-letter-origin.ts";
 import { guessUsualDecoder, type Part, pickDecoder } from "../../../../../src/console/pages/messages/pick-decoder.ts";
-import { changeFormat, type Draft, openDraft, toRequest } from "../../../../../src/console/pages/messages/record-draft.ts";
+import { changeFormat, type Draft, openDraft, toRequest } from "../../../../../src/console/pages/messages/write/record-draft.ts";
 import { toLetterRecord } from "../../../../../src/share/dead-letters/letter-records.ts";
 
 const hex = (digits: string) => Buffer.from(digits, "hex");

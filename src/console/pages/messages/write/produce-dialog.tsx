@@ -1,13 +1,13 @@
 /** Writes one record. The subjects TOPIC-key and TOPIC-value encode it, unless the user chooses otherwise. */
 import { useState } from "preact/hooks";
-import type { RecordPage } from "../../api/records/record-schemas.ts";
-import type { SubjectList } from "../../api/schemas/subject-schemas.ts";
-import { api, FormDialog, Notice, TextArea, useApi, useLoad } from "../kit/kit.ts";
-import { useColumns } from "./decoder-choices.tsx";
+import type { RecordPage } from "../../../api/records/record-schemas.ts";
+import type { SubjectList } from "../../../api/schemas/subject-schemas.ts";
+import { api, FormDialog, Notice, TextArea, useApi, useLoad } from "../../kit/kit.ts";
+import { useColumns } from "../decoder-choices.tsx";
+import { type Column, hasFixedSize, type PartName } from "../pick-decoder.ts";
+import { recordsPath } from "../record-urls.ts";
 import { PartEditor, PartitionField, WriteWarnings } from "./part-editor.tsx";
-import { type Column, hasFixedSize, type PartName } from "./pick-decoder.ts";
 import { type Draft, parseHeaders, toRequest } from "./record-draft.ts";
-import { recordsPath } from "./record-urls.ts";
 import { useSend } from "./send-draft.ts";
 
 interface ProduceDialogProps {

@@ -1,10 +1,10 @@
 /** Produces the record of a dialog, and shows an error at its field. A record with warnings is written at the second try. */
 import { useState } from "preact/hooks";
-import type { Produced } from "../../api/records/produce-schemas.ts";
-import { ApiError, api, formatInteger, toast, toSentence } from "../kit/kit.ts";
+import type { Produced } from "../../../api/records/produce-schemas.ts";
+import { ApiError, api, formatInteger, toast, toSentence } from "../../kit/kit.ts";
+import { recordsPath } from "../record-urls.ts";
 import type { Warnings } from "./file-import.ts";
 import { DraftError, type toRequest } from "./record-draft.ts";
-import { recordsPath } from "./record-urls.ts";
 
 function toMistake(error: unknown, topic: string): DraftError | undefined {
   if (!(error instanceof ApiError)) return error instanceof DraftError ? error : undefined;

@@ -1,7 +1,7 @@
 /** The field for the key or the value of a record that will be written, and the warnings about that write. */
 import { useState } from "preact/hooks";
-import { PLAIN_DECODERS } from "../../../client/records/plain-decoders.ts";
-import type { RecordExample, SubjectList } from "../../api/schemas/subject-schemas.ts";
+import { PLAIN_DECODERS } from "../../../../client/records/plain-decoders.ts";
+import type { RecordExample, SubjectList } from "../../../api/schemas/subject-schemas.ts";
 import {
   api,
   Button,
@@ -15,10 +15,10 @@ import {
   UserText,
   useAction,
   useApi,
-} from "../kit/kit.ts";
-import { nameDecoder } from "./decoder-choices.tsx";
+} from "../../kit/kit.ts";
+import { nameDecoder } from "../decoder-choices.tsx";
+import type { PartName } from "../pick-decoder.ts";
 import type { Warnings } from "./file-import.ts";
-import type { PartName } from "./pick-decoder.ts";
 import {
   changeEncoding,
   changeFormat,

@@ -1,5 +1,5 @@
 /** Imports a file piece by piece, and knows for each line whether it is stored. After a failure it can go on with the others. */
-import type { Produced, RecordOutcome } from "../../api/records/produce-schemas.ts";
+import type { Produced, RecordOutcome } from "../../../api/records/produce-schemas.ts";
 import { joinLines, type Piece, readPieces } from "./file-pieces.ts";
 
 export type Warnings = Readonly<NonNullable<Produced["warnings"]>>;

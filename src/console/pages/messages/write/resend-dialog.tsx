@@ -1,7 +1,7 @@
 /** "Edit and resend": appends a copy of a record to any topic. It reads the record again, because a list truncates a long one. */
 import { useState } from "preact/hooks";
-import type { TopicRecord } from "../../api/records/record-schemas.ts";
-import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
+import type { TopicRecord } from "../../../api/records/record-schemas.ts";
+import type { TopicDetail } from "../../../api/topics/topic-schemas.ts";
 import {
   ApiError,
   Await,
@@ -18,11 +18,12 @@ import {
   UserText,
   useApi,
   useLoad,
-} from "../kit/kit.ts";
-import { isErrorHeader, isTopicName, type Origin, tryGuessOriginalTopic, tryReadOrigin } from "./dead-letter-origin.ts";
-import { type Columns, nameDecoder } from "./decoder-choices.tsx";
+} from "../../kit/kit.ts";
+import { isErrorHeader, isTopicName, type Origin, tryGuessOriginalTopic, tryReadOrigin } from "../dead-letter-origin.ts";
+import { type Columns, nameDecoder } from "../decoder-choices.tsx";
+import { type Column, type Part, type PartName, pickDecoder, tryGetPart } from "../pick-decoder.ts";
+import { EVEN_UNCOMMITTED, recordPath, recordUrl } from "../record-urls.ts";
 import { PartEditor, PartitionField, WriteWarnings } from "./part-editor.tsx";
-import { type Column, type Part, type PartName, pickDecoder, tryGetPart } from "./pick-decoder.ts";
 import {
   DraftError,
   type HeaderDraft,
@@ -33,7 +34,6 @@ import {
   toRequest,
   tryDescribeHidden,
 } from "./record-draft.ts";
-import { EVEN_UNCOMMITTED, recordPath, recordUrl } from "./record-urls.ts";
 import { useSend } from "./send-draft.ts";
 
 const TITLE = "Edit and resend";

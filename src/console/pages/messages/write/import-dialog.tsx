@@ -1,6 +1,6 @@
 /** Writes the records of a file. If that ends early, it says which lines are stored, and can go on with the others. */
 import { useEffect, useId, useRef, useState } from "preact/hooks";
-import type { Produced } from "../../api/records/produce-schemas.ts";
+import type { Produced } from "../../../api/records/produce-schemas.ts";
 import {
   ApiError,
   api,
@@ -16,10 +16,10 @@ import {
   type Query,
   toast,
   useAction,
-} from "../kit/kit.ts";
+} from "../../kit/kit.ts";
+import { recordsPath } from "../record-urls.ts";
 import { type Answer, FileImport, type SendPiece } from "./file-import.ts";
 import { WriteWarnings } from "./part-editor.tsx";
-import { recordsPath } from "./record-urls.ts";
 
 const HEADERS = { "content-type": "application/x-ndjson" };
 

@@ -1,9 +1,9 @@
 /** A record while the user writes or edits it. A part whose text was not changed is sent as the bytes that it was. */
-import { encodePlain, type PlainDecoder, tryDecodePlain } from "../../../client/records/plain-decoders.ts";
-import type { NewRecord } from "../../api/records/produce-schemas.ts";
-import type { Bytes } from "../../api/records/record-schemas.ts";
-import { type Decoder, hasFixedSize, type Part, type PartName } from "./pick-decoder.ts";
-import { layOutJson, toBytes } from "./record-text.ts";
+import { encodePlain, type PlainDecoder, tryDecodePlain } from "../../../../client/records/plain-decoders.ts";
+import type { NewRecord } from "../../../api/records/produce-schemas.ts";
+import type { Bytes } from "../../../api/records/record-schemas.ts";
+import { type Decoder, hasFixedSize, type Part, type PartName } from "../pick-decoder.ts";
+import { layOutJson, toBytes } from "../record-text.ts";
 
 /** A longer part is not turned into text. A browser would take seconds for that, and for each key press. */
 const MAX_EDITED_BYTES = 1024 * 1024;
