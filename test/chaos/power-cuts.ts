@@ -109,7 +109,7 @@ async function runRound(
   await guest.boot({ disks: disksOf(all) });
 
   const describe = (error: unknown): string[] => [`${error}`];
-  const failedStarts = await Promise.all(brokers.map((broker) => awaitReady(broker).then(() => [], describe)));
+  const failedStarts = await Promise.all(brokers.map((broker) => awaitStart(guest, broker).then(() => [], describe)));
   const starts = await readStarts(guest, brokers);
   const found = await Promise.all(
     brokers.map(({ load }, index) => {
@@ -134,6 +134,15 @@ async function runRound(
 
 function awaitReady({ name, httpPort }: Broker): Promise<void> {
   return waitUntil(`${name} has not started`, async () => (await tryGet(httpPort, "readyz")) !== undefined);
+}
+
+/** A broker that has failed or has a damaged WAL never becomes ready, so its journal ends the wait too. Reading that is slow. */
+function awaitStart(guest: Guest, broker: Broker): Promise<void> {
+  let polls = 0;
+  return waitUntil(`${broker.name} has not started`, async () => {
+    if ((await tryGet(broker.httpPort, "readyz")) !== undefined) return true;
+    return ++polls % 60 === 0 && (await readStarts(guest, [broker]))[0]!.troubles.length > 0;
+  });
 }
 
 /** Waits until each kind of write has been acknowledged from now on, and the broker has uploaded since its start. */
