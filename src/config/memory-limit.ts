@@ -1,6 +1,6 @@
 /**
  * How much memory and how many cores this process may use: the least of the cgroup's limit (any level above us) and what the machine has.
- * Defaults of every buffer derive from it, so that a small container survives every load (case M11 of `test/sim/cases.md`).
+ * Defaults of every buffer derive from it, so that a small container survives every load.
  */
 const CGROUP_ROOT = "/sys/fs/cgroup";
 /** Used when nothing can be read: a small machine. */
