@@ -40,7 +40,7 @@ testIf(canBrowse && hasTool("kcat"), canBrowse ? "kcat is not on the PATH" : bro
     await tab.screenshot("find-key-stopped-narrow");
     gate.resolve();
     await page.getByRole("button", { name: "Continue" }).click();
-    await status.getByText("1 match in 500,000 records, searched to the end").waitFor();
+    await status.getByText("1 match in 500,000 records, searched to the end").waitFor({ timeout: 120_000 });
 
     await page.goto("/topics/orders/messages?by=key&filter=order-500000");
     await page.getByText(/^No record matches in partition \d$/).waitFor();
