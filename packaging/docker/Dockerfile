@@ -1,6 +1,6 @@
 # Weir, glibc, Kerberos' library, bash and sleep. No package manager. The executable has the public certificate authorities built in.
 #
-#   npm run build && docker build -f packaging/docker/Dockerfile -t weir:0.3.0 .
+#   npm run build && docker build -f packaging/docker/Dockerfile -t weir .
 #
 # The libraries come from Debian 12. The executable needs glibc 2.34 or newer. See docs/installation.md#in-a-container.
 FROM debian:12-slim AS libraries
