@@ -1,11 +1,13 @@
 /** Kubernetes' programs, which .ci/install installs, and the chart as `helm template` renders it. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { RELEASES } from "../../../src/cluster/releases.ts";
 import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
 
 export const CHART = join(repositoryRoot, "packaging", "helm", "weir");
-/** The chart of the last release, from `git archive`. */
-export const EARLIER = { version: "0.2.0", chart: join(repositoryRoot, "test", "fixtures", "chart-0.2.0.tgz") };
+export const LAST_VERSION = RELEASES.at(-1)!.version;
+/** The file comes from `git archive --format=tar.gz --prefix=weir/ COMMIT:packaging/helm/weir`. */
+export const getReleasedChart = (version: string): string => join(repositoryRoot, "test", "fixtures", `chart-${version}.tgz`);
 export const KUBERNETES_BIN = join(repositoryRoot, "build", "kubernetes", "bin");
 export const hasKubernetes = existsSync(join(KUBERNETES_BIN, "helm"));
 export const noKubernetes = "needs build/kubernetes (see .ci/install)";

@@ -36,7 +36,7 @@ done
 
 /** The arguments are the executable and the lines of /etc/default/weir. */
 const SETUP = `
-  touch ${FILES}/weir ${DISK}/weir_0.3.0_amd64.deb
+  touch ${FILES}/weir ${DISK}/weir_0.4.0_amd64.deb
   mount --bind "$1" ${FILES}/weir
   mount -t tmpfs tmpfs /run
   for folder in /etc /usr/bin /var/lib /var/log; do

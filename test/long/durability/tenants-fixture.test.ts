@@ -1,7 +1,12 @@
-/** The cluster that release 0.2.0 has left in `test/fixtures` opens with its tenants, and its backup is restored. */
+/**
+ * The clusters that releases 0.2.0 and 0.3.0 have left in `test/fixtures` open with their tenants, and their backups are restored.
+ * Both name the same address of their bucket, so their tests share this file and never run at once.
+ */
 import { expect } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import expectedOfFormat17 from "../../fixtures/release-6f9a63ef/expected.json";
+import { ask, restoreOrders } from "../../fixtures/release-6f9a63ef/questions.ts";
 import { FixtureBrokers, toUrl } from "../../fixtures/release-a0c06d0e/brokers.ts";
 import expected from "../../fixtures/release-a0c06d0e/expected.json";
 import { waitForOffsets } from "../../support/lake/table-rig.ts";
@@ -12,9 +17,9 @@ import { hasWeir, weirExecutable, weirMissing } from "../../support/weir-process
 
 const test = (name: string, run: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, run, 240_000);
 
-async function unpack(): Promise<TemporaryFolder> {
+async function unpack(commit = "a0c06d0e"): Promise<TemporaryFolder> {
   const folder = new TemporaryFolder("upgraded");
-  await mustRunTool(["tar", "-xzf", join(import.meta.dir, "../../fixtures/release-a0c06d0e/cluster.tar.gz"), "-C", folder.path]);
+  await mustRunTool(["tar", "-xzf", join(import.meta.dir, `../../fixtures/release-${commit}/cluster.tar.gz`), "-C", folder.path]);
   return folder;
 }
 
@@ -77,4 +82,37 @@ test("the backup of commit a0c06d0e is restored with its tenants, without the cl
   expect(await cluster.ask()).toMatchObject({ ...expected.inBackup, salesConfigs: { configs } });
   await expectRulesApply(cluster);
   await cluster.runOffline("audit --scrub", toUrl("restored"));
+});
+
+test("the cluster of commit 6f9a63ef opens completely, and goes on with its link and the restore of a topic", async () => {
+  using folder = await unpack("6f9a63ef");
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  await cluster.start({ "upload.interval.ms": "200" });
+  expect(await ask(cluster)).toMatchObject(expectedOfFormat17.beforeKill);
+  await expect(cluster.runAs("pay.app", "produce shop.orders", "denied\n")).rejects.toThrow("authorization-failed)");
+  await expect(cluster.run("tenant create trial")).rejects.toThrow("deleted");
+
+  await cluster.run("produce clicks", "click 3\n", cluster.source);
+  await askUntil(
+    () => cluster.read("ads.clicks"),
+    ({ length }) => length === 3,
+  );
+
+  expect(await cluster.run("config describe topic unfinished")).toContain("weir.restore");
+  await restoreOrders(cluster, "unfinished");
+  expect(await cluster.read("unfinished")).toMatchObject(
+    expectedOfFormat17.inBackup.restored.map(({ partition, offset, value }) => ({ partition, offset, value })),
+  );
+
+  expect(await cluster.runOffline(`backup create ${toUrl("vault")}`)).toStartWith("point 3 ");
+  await cluster.runOffline("audit --scrub");
+});
+
+test("the backup of commit 6f9a63ef is restored without the cluster's own objects", async () => {
+  using folder = await unpack("6f9a63ef");
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  for (const key of [...cluster.bucket.objects.keys()]) if (key.startsWith("cluster/")) cluster.bucket.objects.delete(key);
+  await cluster.runOffline(`restore --from ${toUrl("vault")} --accept-data-loss`, toUrl("restored"));
+  await cluster.startOn(toUrl("restored"));
+  expect(await ask(cluster)).toMatchObject(expectedOfFormat17.inBackup);
 });

@@ -222,8 +222,9 @@ test("the last release's executable keeps serving under the new unit", async () 
   await type("systemctl daemon-reload; systemctl restart --no-block weir");
   await awaitProperty("MainPID", new RegExp(`^(?!(?:0|${processId})$)`));
   const restarted = await show("MainPID");
-  // That is longer than the watchdog's time, and than systemd's default limit for a start.
-  await type("sleep 95");
+  await awaitProperty("ActiveState", /^active$/);
+  // That is longer than the watchdog's time, which begins when the broker has reported its start.
+  await type("sleep 70");
   await expectAllRecords();
-  expect([await show("MainPID"), await show("SubState")]).toEqual([restarted, "start"]);
+  expect([await show("MainPID"), await show("SubState")]).toEqual([restarted, "running"]);
 });

@@ -34,6 +34,7 @@ test.each([
   ["release-fabe7f39", 1],
   ["release-22e5ba6a", 9],
   ["release-a0c06d0e", 9],
+  ["release-6f9a63ef", 9],
 ])("broker 1 serves all topics of %s after a restore by node %d", async (fixture, nodeId) => {
   const objects = await readBucket(fixture);
   const operator = new Operator(startRegion());
@@ -42,7 +43,8 @@ test.each([
   operator.beginPoint(bucket)();
   const restored = operator.restore({ nodeId });
   restored.run(5_000);
-  const topics = [...image.topics()].filter((topic) => !topic.isInternal);
+  // A topic whose own restore was interrupted has no leader.
+  const topics = [...image.topics()].filter((topic) => !topic.isInternal && !topic.configs.has("weir.restore"));
   expect(topics).not.toEqual([]);
   for (const { name, partitions } of topics) {
     for (const [partition, { logStartOffset, committedEndOffset }] of partitions.entries()) {

@@ -6,9 +6,10 @@ import { readEnvironment } from "../../../../src/config/sources/environment.ts";
 import { parseProperties } from "../../../../src/config/sources/properties.ts";
 import {
   CHART,
-  EARLIER,
   getProperties,
+  getReleasedChart,
   hasKubernetes,
+  LAST_VERSION,
   type Manifest,
   noKubernetes,
   renderChart,
@@ -227,13 +228,14 @@ describe("upgrades", () => {
     },
   );
 
-  helmTest("the fields that Kubernetes cannot change are as in the last release, also with its values alone", async () => {
+  helmTest("the fields that Kubernetes cannot change are as in earlier releases, also with their values alone", async () => {
     const values = { ...stateful, external, tls };
     const listFixed = (manifests: readonly Manifest[]) =>
       listWorkloads(manifests).map(({ kind, metadata, spec: { template, ...rest } }) => [kind, metadata.name, rest]);
-    // `helm upgrade --reuse-values` leaves out the defaults that the last release did not have.
+    // `helm upgrade --reuse-values` leaves out the defaults that chart 0.2.0 did not have.
     const reused = await renderChart({ ...values, rollout: null, tls: { ...tls, http: null }, image: { repository: "r", digest: null } });
-    expect(listFixed(reused)).toEqual(listFixed(await renderChart(values, "weir", EARLIER.chart)));
+    for (const version of ["0.2.0", LAST_VERSION])
+      expect(listFixed(reused)).toEqual(listFixed(await renderChart(values, "weir", getReleasedChart(version))));
     expect(ofKind(reused, "Job")).toHaveLength(2);
   });
 
