@@ -28,9 +28,7 @@ export class FramedStream<Message> implements ConnectionEvents {
   readonly #protocol: FramedProtocol<Message>;
   readonly #events: StreamEvents<Message>;
   readonly #sender = new FrameSender();
-  #connection: TransportConnection | undefined;
   #skipsFirstByte = false;
-  #isHeld = false;
   #isClosed = false;
 
   constructor(protocol: FramedProtocol<Message>, events: StreamEvents<Message>, end?: "opening" | "accepting") {
@@ -46,9 +44,12 @@ export class FramedStream<Message> implements ConnectionEvents {
     return this.#isClosed;
   }
 
+  get waitingBytes(): number {
+    return this.#sender.waitingBytes;
+  }
+
   /** Frames that were sent before wait for this. */
   attach(connection: TransportConnection): void {
-    this.#connection = connection;
     this.#sender.attach(connection);
   }
 
@@ -56,15 +57,6 @@ export class FramedStream<Message> implements ConnectionEvents {
   sendFrames(frames: Uint8Array): void {
     this.#sender.send(frames);
     if (this.#protocol.isOverfull(this.#sender)) this.close(`it does not read: ${this.#sender.waitingBytes} bytes wait`);
-  }
-
-  /** While held, no message is delivered, and the peer is soon not read any more. */
-  hold(isHeld: boolean): void {
-    if (this.#isHeld === isHeld || this.#isClosed) return;
-    this.#isHeld = isHeld;
-    if (isHeld) this.#connection?.pause();
-    else this.#connection?.resume();
-    this.#deliver();
   }
 
   /** Ends the connection at once. */
@@ -91,7 +83,7 @@ export class FramedStream<Message> implements ConnectionEvents {
   }
 
   #deliver(): void {
-    while (!this.#isHeld && !this.#isClosed) {
+    while (!this.#isClosed) {
       let message: Message;
       try {
         const frame = this.reader.next();

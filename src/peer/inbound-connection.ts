@@ -1,15 +1,14 @@
-/** A connection from another broker, after its certificate was accepted. It serves a bounded number of requests at once. */
+/** A connection from another broker, after its certificate was accepted. It is always read, so a ping never waits for other requests. */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { encodeFrame, type PeerMessage, PROTOCOL_VERSION } from "./messages.ts";
+import { OpenCalls, peerBusy } from "./open-calls.ts";
 import type { PeerHandler } from "./peer-call.ts";
 import type { PeerChannel } from "./peer-channel.ts";
 
 const HELLO_MS = 5000;
 /** It pings at least every four seconds. Silent for so long, its connection is dead. */
 const SILENCE_MAX_MS = 30_000;
-/** More requests wait in the connection. */
-const SERVED_AT_ONCE_MAX = 256;
 
 export interface InboundParts {
   readonly clock: Clock;
@@ -22,7 +21,7 @@ export class InboundConnection {
   private readonly channel: PeerChannel;
   private readonly parts: InboundParts;
   private hasGreeted = false;
-  private served = 0;
+  private readonly calls = new OpenCalls();
   private timer: TimerHandle;
 
   constructor(nodeId: number, channel: PeerChannel, parts: InboundParts) {
@@ -48,12 +47,8 @@ export class InboundConnection {
       this.channel.close(`it sent "${message.type}" as a request`);
       return;
     }
-    this.served++;
-    if (this.served >= SERVED_AT_ONCE_MAX) this.channel.hold(true);
     void this.serve(message).then((frame) => {
-      this.served--;
       if (frame !== undefined) this.channel.sendFrames(frame);
-      this.channel.hold(this.served >= SERVED_AT_ONCE_MAX);
     });
   }
 
@@ -62,10 +57,7 @@ export class InboundConnection {
   }
 
   private expectMessage(withinMs: number): TimerHandle {
-    return this.parts.clock.schedule(withinMs, () => {
-      // While we do not read, we cannot know.
-      if (this.served < SERVED_AT_ONCE_MAX) this.channel.close(`it was silent for ${withinMs} ms`);
-    });
+    return this.parts.clock.schedule(withinMs, () => this.channel.close(`it was silent for ${withinMs} ms`));
   }
 
   private async serve(message: PeerMessage & { readonly type: "request" | "tell" }): Promise<Uint8Array | undefined> {
@@ -74,8 +66,13 @@ export class InboundConnection {
     try {
       const handler = this.parts.findHandler(kind);
       if (handler === undefined) throw new Trouble({ code: "peer-unsupported", message: `"${kind}" is not supported`, retryable: false });
-      const body = await handler(this.nodeId, message.body);
-      return message.type === "request" ? encodeFrame({ type: "answer", id: message.id, body }) : undefined;
+      if (!this.calls.tryOpen(kind)) throw peerBusy(`too many "${kind}" requests are open`);
+      try {
+        const body = await handler(this.nodeId, message.body);
+        return message.type === "request" ? encodeFrame({ type: "answer", id: message.id, body }) : undefined;
+      } finally {
+        this.calls.close(kind);
+      }
     } catch (error) {
       if (!(error instanceof Trouble)) {
         this.parts.onBug(error);

@@ -8,7 +8,8 @@
 import { nonRetryable } from "../base/trouble.ts";
 import { decodeBody, encodeBody, type Renames } from "./body-codec.ts";
 
-export const PROTOCOL_VERSION = 1;
+/** Version 2 has the messages of version 1. It promises that each kind of call has its own limit (`open-calls.ts`). */
+export const PROTOCOL_VERSION = 2;
 export const FRAME_HEADER_BYTES = 4;
 /** The largest message: a commit of a segment object with many thousands of partitions stays below it. */
 export const MESSAGE_BYTES_MAX = 16 * 1024 ** 2;

@@ -10,6 +10,7 @@ import type { Random } from "../base/random.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { encodeFrame, type PeerMessage, PROTOCOL_VERSION } from "./messages.ts";
+import { OpenCalls, peerBusy } from "./open-calls.ts";
 import { type PeerCall, type PeerCallKind, PING, type PulseAnswer } from "./peer-call.ts";
 import { PeerChannel, QUEUED_BYTES_MAX } from "./peer-channel.ts";
 import { type PeerPlace, type PeerState, unreachable } from "./peer-network.ts";
@@ -25,7 +26,8 @@ const RECONNECT = { firstPauseMs: 50, maxPauseMs: 1000, shares: [0.5, 1] } as co
 const FAILURES_BEFORE_WARNING = 5;
 /** A connection that lasted shorter counts as a failure to connect, or a peer that closes each one would be called without a pause. */
 const STABLE_MS = 1000;
-const OPEN_REQUESTS_MAX = 1000;
+/** Large requests leave a quarter of the send buffer to small ones, because a full buffer ends the connection with all of its requests. */
+const LARGE = { fromBytes: 16 * 1024, queuedBytesMax: (3 / 4) * QUEUED_BYTES_MAX } as const;
 
 export interface ClientParts {
   readonly transport: PeerTransport;
@@ -38,6 +40,7 @@ export interface ClientParts {
 }
 
 interface OpenRequest {
+  readonly kind: PeerCallKind;
   readonly resolve: (body: unknown) => void;
   readonly reject: (trouble: Trouble) => void;
   readonly timer: TimerHandle;
@@ -47,6 +50,9 @@ export class PeerClient {
   readonly place: PeerPlace;
   private readonly parts: ClientParts;
   private readonly open = new Map<number, OpenRequest>();
+  private readonly calls = new OpenCalls();
+  /** The protocol version that both ends speak. It is 0 until the peer has said hello. */
+  private version = 0;
   private nextId = 0;
   /** Requests made while the connection is being opened. */
   private early: Uint8Array[] = [];
@@ -87,22 +93,26 @@ export class PeerClient {
   /** `overdueMs`: how late our own event loop is since the last `ping`. */
   getState(overdueMs: number): PeerState {
     const silentMs = this.pingedAtMs === undefined ? 0 : this.parts.clock.monotonicMs() - this.pingedAtMs - overdueMs;
-    return { isConnected: this.isConnected, silentMs: Math.max(0, silentMs), ...this.#pulse };
+    return { isConnected: this.isConnected, silentMs: Math.max(0, silentMs), limitsEachKind: this.version >= 2, ...this.#pulse };
   }
 
   request<Request, Reply>(kind: PeerCall<Request, Reply>, body: NoInfer<Request>, deadlineMs: number): Promise<Reply> {
     const { nodeId } = this.place;
     if (this.state === "pausing" || this.state === "closed") return Promise.reject(unreachable(nodeId, this.lastFailure));
-    if (this.open.size >= OPEN_REQUESTS_MAX) return Promise.reject(unreachable(nodeId, `${this.open.size} requests wait for its response`));
     const id = this.nextId++;
     return new Promise((resolve, reject) => {
       const frame = encodeFrame({ type: "request", id, kind, body });
+      const queuedBytes = this.earlyBytes + (this.channel?.waitingBytes ?? 0);
+      if (frame.length >= LARGE.fromBytes && queuedBytes + frame.length > LARGE.queuedBytesMax)
+        throw peerBusy(`${queuedBytes} bytes wait to be sent to broker ${nodeId}`);
+      if (!this.calls.tryOpen(kind)) throw peerBusy(`too many "${kind}" requests wait for broker ${nodeId}`);
       const timer = this.parts.clock.schedule(deadlineMs, () => {
         this.open.delete(id);
+        this.calls.close(kind);
         const message = `broker ${nodeId} did not respond to "${kind}" within ${deadlineMs} ms`;
         reject(new Trouble({ code: "peer-timeout", message, retryable: true }));
       });
-      this.open.set(id, { resolve: (reply) => resolve(reply as Reply), reject, timer });
+      this.open.set(id, { kind, resolve: (reply) => resolve(reply as Reply), reject, timer });
       this.send(frame);
     });
   }
@@ -183,6 +193,7 @@ export class PeerClient {
     // Its time was up before.
     if (request === undefined) return;
     this.open.delete(message.id);
+    this.calls.close(request.kind);
     request.timer.cancel();
     if (message.type === "answer") {
       request.resolve(message.body);
@@ -199,6 +210,7 @@ export class PeerClient {
     }
     this.timer?.cancel();
     this.state = "connected";
+    this.version = version;
     this.connectedAtMs = this.parts.clock.monotonicMs();
     this.isMissed = false;
     this.isReported = false;
@@ -253,7 +265,8 @@ export class PeerClient {
     this.open.clear();
     this.early = [];
     this.earlyBytes = 0;
-    for (const { reject, timer } of requests) {
+    for (const { kind, reject, timer } of requests) {
+      this.calls.close(kind);
       timer.cancel();
       reject(unreachable(this.place.nodeId, reason));
     }

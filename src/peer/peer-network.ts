@@ -19,6 +19,8 @@ export interface PeerPlace {
 /** What is known of a peer without asking it. The fields of `PulseAnswer` are from its last response to a ping. */
 export interface PeerState extends PulseAnswer {
   readonly isConnected: boolean;
+  /** Requests that wait there do not delay other kinds of calls. A broker of release 0.3 has one limit for all kinds. */
+  readonly limitsEachKind?: boolean;
   /** How long it has owed the answer to a ping; 0: it owes none. Time in which this process itself was too busy to read does not count. */
   readonly silentMs: number;
 }
@@ -40,6 +42,7 @@ export interface PeerNetwork {
   /** Who may connect and be called: from the image's members, after each image. The own node is skipped. */
   setPeers(peers: readonly PeerPlace[]): void;
   /**
+   * Above a limit of `open-calls.ts`, it rejects at once with the retryable Trouble "peer-busy".
    * Rejects with Trouble "peer-unreachable" or "peer-timeout" (retryable; the peer may have done what was asked), "peer-unsupported" when its release does not
    * know the kind, "peer-message-too-large", or the Trouble that its handler ended with.
    */

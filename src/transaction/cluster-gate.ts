@@ -9,6 +9,8 @@ import type { TransactionGate, VerificationRequest } from "../partition/transact
 import { peerCall } from "../peer/peer-call.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { PeerCalls } from "./confirmed-peers.ts";
+import { HoldLimit } from "./hold-limit.ts";
+import { RetryPace } from "./retry-pace.ts";
 import { TRANSACTIONS_TOPIC, type TransactionCoordinator } from "./transaction-coordinator.ts";
 
 export interface ClusterGateOptions {
@@ -42,12 +44,20 @@ const ASK_AGAIN_MS = 20;
 
 export class ClusterGate implements TransactionGate {
   private readonly options: ClusterGateOptions;
+  readonly #sent: HoldLimit;
+  readonly #retries: RetryPace;
 
   constructor(options: ClusterGateOptions) {
     this.options = options;
+    this.#sent = new HoldLimit(options.peers);
+    this.#retries = new RetryPace(options.clock);
+    const received = new HoldLimit(options.peers);
     options.peers.handle(
       VERIFY,
-      (_from, request) => options.local.verify(request, request.mayBeHeld === true),
+      (from, request) =>
+        request.mayBeHeld === true
+          ? received.run(from, (mayBeHeld) => options.local.verify(request, mayBeHeld))
+          : options.local.verify(request, false),
       (request, codes) => this.#isSafeIfStale(request, codes),
     );
   }
@@ -61,7 +71,7 @@ export class ClusterGate implements TransactionGate {
       if (codes === undefined) return request.partitions.map(() => ErrorCodes.NOT_COORDINATOR);
       const isMoving = codes.some((code) => MOVING_CODES.includes(code)) && metadata.image.getTopic(TRANSACTIONS_TOPIC) !== undefined;
       if (!isMoving || clock.monotonicMs() >= endMs) return codes;
-      await clock.sleep(ASK_AGAIN_MS);
+      await this.#retries.pause(ASK_AGAIN_MS);
     }
   }
 
@@ -72,7 +82,9 @@ export class ClusterGate implements TransactionGate {
     if (metadata.image.getTopic(TRANSACTIONS_TOPIC) === undefined) return local.verify(request);
     const coordinator = await local.findCoordinator(request.transactionalId);
     if (coordinator === nodeId || typeof coordinator !== "number") return local.verify(request);
-    return peers.request(coordinator, VERIFY, { ...this.#addMarkerEpoch(request), mayBeHeld: true }, ANSWER_WITHIN_MS).catch(ignoreTrouble);
+    return this.#sent.run(coordinator, (mayBeHeld) =>
+      peers.request(coordinator, VERIFY, { ...this.#addMarkerEpoch(request), mayBeHeld }, ANSWER_WITHIN_MS).catch(ignoreTrouble),
+    );
   }
 
   #addMarkerEpoch(request: VerificationRequest): VerifyBody {

@@ -8,7 +8,7 @@ import type { PeerCall, PeerHandler } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import { answerConfirmed, type Confirmations } from "../storage/wal/confirmations.ts";
 
-export interface PeerCalls extends Pick<PeerNetwork, "request"> {
+export interface PeerCalls extends Pick<PeerNetwork, "request" | "getState"> {
   /** `isSafeIfStale`: this reply does no harm even if the broker was taken over, so it is sent at once. */
   handle<Request, Reply>(
     call: PeerCall<Request, Reply>,
@@ -20,6 +20,7 @@ export interface PeerCalls extends Pick<PeerNetwork, "request"> {
 export function confirmReplies(peers: PeerCalls, confirmations: Pick<Confirmations, "noteArrival" | "confirm">): PeerCalls {
   return {
     request: (nodeId, call, request, deadlineMs) => peers.request(nodeId, call, request, deadlineMs),
+    getState: (nodeId) => peers.getState(nodeId),
     handle: (call, handler, isSafeIfStale) =>
       peers.handle(call, (fromNodeId, request) =>
         answerConfirmed(

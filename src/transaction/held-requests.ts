@@ -14,7 +14,7 @@ export const HOLD_MS = 3_000;
 export class HeldRequests {
   readonly #clock: Clock;
   readonly #isBusy: (transactionalId: string) => boolean;
-  /** By transactional id. Each held request belongs to a connection or to a call of another broker, which bounds their number. */
+  /** By transactional id. Each held request belongs to a connection, or is counted by `hold-limit.ts`. */
   readonly #changes = new Map<string, PromiseWithResolvers<void>>();
 
   /** `isBusy`: a change of the id is under way, after which `wake` is called. */

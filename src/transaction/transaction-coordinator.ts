@@ -21,6 +21,7 @@ import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import { isEarlyProducerId } from "../metadata/links/early-producer-ids.ts";
 import type { TransactionGate, VerificationRequest } from "../partition/transaction-ports.ts";
 import { TRANSACTION_STATES } from "../protocol/transaction-states.ts";
+import { RetryPace } from "./retry-pace.ts";
 import type { TransactionVersion } from "./transaction-entry.ts";
 import { partitionKey, type TransactionEntry, type TransactionState } from "./transaction-entry.ts";
 import { transactionErrorCode } from "./transaction-errors.ts";
@@ -55,6 +56,7 @@ export class TransactionCoordinator implements TransactionGate {
   readonly #settings: TransactionShardSettings;
   readonly #metrics: TransactionMetrics;
   readonly #timers: TimerQueue;
+  readonly #markerRetries: RetryPace;
   readonly #rewrites: LogRewrites;
   readonly #shards: ShardSet<TransactionShard>;
   readonly #tasks: PeriodicTasks;
@@ -64,6 +66,7 @@ export class TransactionCoordinator implements TransactionGate {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
     this.#timers = new TimerQueue(clock);
+    this.#markerRetries = new RetryPace(clock);
     this.#settings = {
       loadBufferBytes: config.getNumber("transaction.state.log.load.buffer.size"),
       idExpirationMs: config.getNumber("transactional.id.expiration.ms"),
@@ -125,6 +128,7 @@ export class TransactionCoordinator implements TransactionGate {
         partition: log.log.partition,
         settings: this.#settings,
         timers: this.#timers,
+        markerRetries: this.#markerRetries,
         metrics: this.#metrics,
         rewrites: this.#rewrites,
         maxBatchBytes: () => readMaxBatchBytes(this.#options, TRANSACTIONS_TOPIC),

@@ -34,6 +34,7 @@ import { reportUnreadable } from "../coordinator/unreadable-records.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import { HeldRequests } from "./held-requests.ts";
+import type { RetryPace } from "./retry-pace.ts";
 import type { TransactionVersion } from "./transaction-entry.ts";
 import {
   NO_EPOCH,
@@ -91,6 +92,7 @@ export interface TransactionShardOptions {
   readonly logger: Logger;
   readonly metrics: TransactionMetrics;
   readonly markers: MarkerWriter;
+  readonly markerRetries: RetryPace;
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
   readonly rewrites: LogRewrites;
@@ -348,7 +350,7 @@ export class TransactionShard implements LogShard {
 
   /** Writes the markers of what is decided, however long it takes, then CompleteX. Does not reject. */
   async #finish(entry: TransactionEntry, complete: TransactionFields): Promise<void> {
-    const { clock, markers, metrics } = this.#options;
+    const { markers, markerRetries, metrics } = this.#options;
     const { producerId, producerEpoch, clientVersion, state, lastUpdateTimestampMs } = entry.fields;
     const isCommit = state === "PrepareCommit";
     const coordinatorEpoch = this.#log.log.leaderEpoch;
@@ -368,7 +370,7 @@ export class TransactionShard implements LogShard {
       entry.removePartitions(done);
       left = left.filter((_, index) => results[index] !== "written" && results[index] !== "gone");
       if (left.length === 0) break;
-      await clock.sleep(MARKER_RETRY_MS);
+      await markerRetries.pause(MARKER_RETRY_MS);
       if (this.#isClosed()) return;
     }
     const failure = this.#append(entry, complete, () => {

@@ -34,8 +34,8 @@ const RETRIES = { firstPauseMs: 5, maxPauseMs: 200 } as const;
 const FIRST_ROOM_BYTES = 64 * 1024;
 const ROOM_GROWTH = 16;
 /**
- * The room of all calls under way. An owner serves 256 calls of a peer at once, and ends a connection in which 32 MiB wait. Transactions
- * need their share of both. Changes wait for each other, and must not hold up reads.
+ * The room of all calls under way. An owner ends a connection in which 32 MiB wait, and transactions need their share of that.
+ * Changes wait for each other, and must not hold up reads.
  */
 const QUEUE_BYTES = { GET: 48 * FIRST_ROOM_BYTES, other: 48 * FIRST_ROOM_BYTES, large: MAX_REGISTRY_ANSWER_BYTES } as const;
 type Queue = keyof typeof QUEUE_BYTES;
@@ -110,7 +110,7 @@ export class Forwarding {
     }
   }
 
-  /** At the owner. It ends in time, because a peer's connection is not read while 256 of its calls are open, not even for pings. */
+  /** At the owner. It ends in time, because only a limited number of calls of each peer may be open. */
   serve(call: RegistryCall): Promise<RegistryReply> {
     return this.#await(this.#owner.answer(call), call.withinMs);
   }

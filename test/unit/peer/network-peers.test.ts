@@ -288,7 +288,7 @@ test("a newer release may say more, and speaks the older version", () => {
     connection.write(Buffer.concat([encodeFrame(hello), encodeFrame({ type: "request", id: 5, kind: "dance" })])),
   );
   sim.runUntil(() => Buffer.concat(read).includes("failure"));
-  expect(Buffer.concat(read).toString()).toContain('"version":1');
+  expect(Buffer.concat(read).toString()).toContain('"version":2');
   expect(Buffer.concat(read).toString()).toContain('"id":5,"code":"peer-unsupported"');
 });
 

@@ -1,5 +1,7 @@
 /** A shard of transactional ids, its producers, and random steps in their life: for tests that let many seeds live. */
+
 import { TimerQueue } from "../../../src/coordinator/timer-queue.ts";
+import { RetryPace } from "../../../src/transaction/retry-pace.ts";
 import { declareTransactionMetrics } from "../../../src/transaction/transaction-metrics.ts";
 import { encodeTransaction } from "../../../src/transaction/transaction-records.ts";
 import { TransactionShard } from "../../../src/transaction/transaction-shard.ts";
@@ -40,6 +42,7 @@ export class World {
         settings: { loadBufferBytes: 1 << 20, idExpirationMs: HOUR_MS, answerTimeoutMs: 1_000_000 },
         clock,
         timers: new TimerQueue(clock),
+        markerRetries: new RetryPace(clock),
         logger: log.logger,
         metrics: declareTransactionMetrics(NO_METRICS, { countTransactions: () => 0, countLoading: () => 0 }),
         markers: {

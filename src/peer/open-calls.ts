@@ -1,0 +1,35 @@
+/**
+ * Counts the open requests of one connection between brokers, at either end. Each kind of call has its own limit, so requests that wait
+ * never take the place of another kind, such as a ping. A request above its limit fails at once.
+ */
+import { assert } from "../base/assert.ts";
+import { Trouble } from "../base/trouble.ts";
+import type { PeerCallKind } from "./peer-call.ts";
+
+export const OPEN_CALLS_MAX = 1_000;
+/** Each transactional producer can have one of these small requests open. The senders of the other calls batch them, or have few. */
+export const OPEN_TRANSACTION_CALLS_MAX = 20_000;
+const TRANSACTION_CALLS: ReadonlySet<string> = new Set<PeerCallKind>(["verify", "markers"]);
+
+export class OpenCalls {
+  readonly #counts = new Map<string, number>();
+
+  /** False: that kind is at its limit. */
+  tryOpen(kind: string): boolean {
+    const count = this.#counts.get(kind) ?? 0;
+    if (count >= (TRANSACTION_CALLS.has(kind) ? OPEN_TRANSACTION_CALLS_MAX : OPEN_CALLS_MAX)) return false;
+    this.#counts.set(kind, count + 1);
+    return true;
+  }
+
+  close(kind: string): void {
+    const count = this.#counts.get(kind) ?? 0;
+    assert(count > 0, "a request was closed that was not open");
+    this.#counts.set(kind, count - 1);
+  }
+}
+
+/** The peer has not acted on the request. */
+export function peerBusy(message: string): Trouble {
+  return new Trouble({ code: "peer-busy", message, retryable: true });
+}

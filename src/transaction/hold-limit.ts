@@ -1,0 +1,35 @@
+/**
+ * Limits the verifications between this broker and each other one that a coordinator may hold (`held-requests.ts`), in one direction.
+ * The limit is half of what the connection allows, so the other half stays free for verifications that need not wait. Above the limit, a
+ * busy transactional id gets CONCURRENT_TRANSACTIONS at once, as in Kafka.
+ */
+import { OPEN_TRANSACTION_CALLS_MAX } from "../peer/open-calls.ts";
+import type { PeerNetwork } from "../peer/peer-network.ts";
+
+export const HELD_MAX = OPEN_TRANSACTION_CALLS_MAX / 2;
+/** A broker of release 0.3 stops reading at 256 open requests of all kinds, and then responds to no ping. */
+export const HELD_WITH_SHARED_LIMIT_MAX = 128;
+
+export class HoldLimit {
+  readonly #peers: Pick<PeerNetwork, "getState">;
+  /** By node id. */
+  readonly #counts = new Map<number, number>();
+
+  constructor(peers: Pick<PeerNetwork, "getState">) {
+    this.#peers = peers;
+  }
+
+  async run<Reply>(nodeId: number, verify: (mayBeHeld: boolean) => Promise<Reply>): Promise<Reply> {
+    const count = this.#counts.get(nodeId) ?? 0;
+    const isFull = count >= HELD_WITH_SHARED_LIMIT_MAX && (count >= HELD_MAX || this.#peers.getState(nodeId)?.limitsEachKind !== true);
+    if (isFull) return verify(false);
+    this.#counts.set(nodeId, count + 1);
+    try {
+      return await verify(true);
+    } finally {
+      const left = this.#counts.get(nodeId)! - 1;
+      if (left === 0) this.#counts.delete(nodeId);
+      else this.#counts.set(nodeId, left);
+    }
+  }
+}
