@@ -3,6 +3,7 @@ import type { MessageDefinition } from "./definitions.ts";
 import { makeNamesUnique } from "./definitions.ts";
 import { emitMessage } from "./emit-message.ts";
 import { requireDecidedStrings } from "./name-fields.ts";
+import { findSplitStructs } from "./split-structs.ts";
 
 const NO_FLEXIBLE = 32767;
 
@@ -42,9 +43,11 @@ export function recordName(pair: RecordPair): string {
 /** Import lines for what `code` uses. `up` leads from the file's folder to src/protocol. */
 function imports(code: string, up: string): string {
   const groups: [file: string, types: string[], values: string[]][] = [
+    ["../base/work/steps.ts", ["Steps"], []],
     ["api-definition.ts", ["ApiDefinition", "CoordinatorRecordDefinition"], []],
     ["codec-error.ts", [], ["requireNonNull", "unsupportedField"]],
     ["field-types.ts", ["Records", "UnknownTaggedField"], []],
+    ["lists/read-lists.ts", [], ["readFlatList", "readNestedList"]],
     ["reader.ts", ["Reader"], ["ZERO_UUID"]],
     ["writer.ts", ["Writer"], ["NO_BYTES", "NO_TAG", "NO_TAGS"]],
   ];
@@ -76,8 +79,11 @@ export function emitApiFile(pair: ApiPair, header: string): string {
   };
   // KIP-511: a client that asks with a version the broker does not know must still understand the answer.
   const responseHeader = name === "ApiVersions" ? "() => 0" : headerVersion(response, 0);
-  const code = `${emitMessage(request)}
-${emitMessage(response)}
+  const split = findSplitStructs([request, response]);
+  const inSteps = (kind: string, message: MessageDefinition): string =>
+    split.has(message.root) ? `  read${kind}InSteps: read${message.name}InSteps,\n` : "";
+  const code = `${emitMessage(request, split)}
+${emitMessage(response, split)}
 export const ${lowerFirst(name)}Api: ApiDefinition<${request.name}, ${response.name}> = {
   key: ${request.apiKey},
   name: "${name}",
@@ -91,7 +97,7 @@ export const ${lowerFirst(name)}Api: ApiDefinition<${request.name}, ${response.n
   writeRequest: write${request.name},
   readResponse: read${response.name},
   writeResponse: write${response.name},
-};
+${inSteps("Request", request)}${inSteps("Response", response)}};
 `;
   return header + imports(code, "../") + code;
 }

@@ -40,16 +40,19 @@ const METHOD: Partial<Record<Primitive, string>> = {
 interface Context {
   readonly message: MessageDefinition;
   readonly struct: StructDefinition;
+  /** See `split-structs.ts`. */
+  readonly split: ReadonlySet<StructDefinition>;
 }
 
-export function emitMessage(message: MessageDefinition): string {
+export function emitMessage(message: MessageDefinition, split: Context["split"] = new Set()): string {
   const needDefaultCheck = new Set<StructDefinition>();
   const parts: string[] = [];
   for (const struct of [...message.structs].reverse()) {
-    const context = { message, struct };
+    const context = { message, struct, split };
     parts.push(emitInterface(context), emitNew(context), emitRead(context), emitWrite(context, needDefaultCheck));
+    if (split.has(struct)) parts.push(emitRead(context, true));
   }
-  for (const struct of needDefaultCheck) parts.push(emitIsDefault({ message, struct }, needDefaultCheck));
+  for (const struct of needDefaultCheck) parts.push(emitIsDefault({ message, struct, split }, needDefaultCheck));
   return parts.join("\n");
 }
 
@@ -198,7 +201,7 @@ function isFlexible({ message }: Context, field: FieldDefinition, version: numbe
 }
 
 /** Expression that reads the field's data as `version` has it on the wire. */
-function readExpression(context: Context, field: FieldDefinition, version: number): string {
+function readExpression(context: Context, field: FieldDefinition, version: number, isInSteps = false): string {
   const flexible = isFlexible(context, field, version);
   const nullable = contains(field.nullable, version);
   const compact = flexible ? "Compact" : "";
@@ -209,17 +212,26 @@ function readExpression(context: Context, field: FieldDefinition, version: numbe
   if (type.kind === "array") {
     const length = `r.read${compact}${nullable ? "Nullable" : ""}ArrayLength(${quoted})`;
     const elements = (count: string): string => {
+      if (isInSteps && type.element.kind === "struct") {
+        const { struct } = type.element;
+        if (context.split.has(struct)) return `yield* readNestedList(r, v, ${count}, read${struct.name}InSteps)`;
+        return `yield* readFlatList(r, v, ${count}, read${struct.name})`;
+      }
       if (type.element.kind === "struct") return `read${type.element.struct.name}Array(r, v, ${count})`;
+      if (isInSteps && type.element.primitive === "string")
+        return `yield* readFlatList(r, v, ${count}, () => ${stored("toStoredName", `r.read${compact}String(${quoted})`)})`;
       if (type.element.primitive === "string") return stored("toStoredNames", `r.read${compact}StringArray(${count}, ${quoted})`);
       return `r.read${METHOD[type.element.primitive]}Array(${count})`;
     };
     return nullable ? `(n = ${length}) < 0 ? null : ${elements("n")}` : elements(length);
   }
   if (type.kind === "struct") {
-    if (!nullable) return `read${type.struct.name}(r, v)`;
+    const { name } = type.struct;
+    const read = isInSteps && context.split.has(type.struct) ? `yield* read${name}InSteps(r, v)` : `read${name}(r, v)`;
+    if (!nullable) return read;
     // Kafka marks a nullable struct with an int8 of -1 or 1, but as a tagged field with a varint of 0 or 1.
     const isNull = field.tagged === undefined ? "r.readInt8() < 0" : "r.readUvarint() === 0";
-    return `${isNull} ? null : read${type.struct.name}(r, v)`;
+    return `${isNull} ? null : ${read}`;
   }
   if (type.primitive === "string") return stored("toStoredName", `r.read${compact}${nullable ? "Nullable" : ""}String(${quoted})`);
   if (type.primitive === "bytes" || type.primitive === "records") {
@@ -228,13 +240,13 @@ function readExpression(context: Context, field: FieldDefinition, version: numbe
   return `r.read${METHOD[type.primitive]}()`;
 }
 
-function emitRead(context: Context): string {
+function emitRead(context: Context, isInSteps = false): string {
   const { struct } = context;
   const name = struct.name;
   const fields = struct.fields.map((field) => {
     const merged = runs(context, (version) =>
       contains(field.versions, version) && !contains(field.tagged, version)
-        ? readExpression(context, field, version)
+        ? readExpression(context, field, version, isInSteps)
         : defaultExpression(field),
     );
     return `    ${field.name}: ${asTernary(merged.map((run) => ({ ...run, text: run.text.includes("?") ? `(${run.text})` : run.text })))},\n`;
@@ -247,6 +259,7 @@ function emitRead(context: Context): string {
   }
   let body = tags === "" ? `  return {\n${fields.join("")}  };\n` : `  const m: ${name} = {\n${fields.join("")}  };\n${tags}  return m;\n`;
   if (/\bn = /.test(body)) body = `  let n: number;\n${body}`;
+  if (isInSteps) return `function* read${name}InSteps(r: Reader, v: number): Steps<${name}> {\n${body}}\n`;
   const version = /\bv\b/.test(body) ? "v" : "_v";
   const reader = /\br\./.test(body) || /\(r,/.test(body) ? "r" : "_r";
   const single = `export function read${name}(${reader}: Reader, ${version}: number): ${name} {\n${body}}\n`;
@@ -310,8 +323,11 @@ function writeStatement(context: Context, field: FieldDefinition, version: numbe
   const isRenamed = isApiName(context.message, field);
   const short = (text: string): string => (isRenamed ? `w.toShortName(${text})` : text);
   if (type.kind === "array") {
-    const elements = (array: string): string =>
-      `w.write${compact}ArrayLength(${array}.length); for (const e of ${array}) ${writeElement(type.element, short("e"), compact, label)};`;
+    const elements = (array: string): string => {
+      const atOnce = `w.write${compact}ArrayLength(${array}.length); for (const e of ${array}) ${writeElement(type.element, short("e"), compact, label)};`;
+      if (type.element.kind !== "struct" || field.tagged !== undefined || !context.split.has(context.struct)) return atOnce;
+      return `if (w.admitsList(${array})) { ${atOnce} } else w.deferList(m, ${array}, write${type.element.struct.name}, v, ${flexible});`;
+    };
     if (nullable) return `if (${raw} === null) w.write${compact}ArrayLength(-1); else { ${elements(raw)} }`;
     return value === raw ? elements(raw) : `{ const a = ${value}; ${elements("a")} }`;
   }

@@ -1,6 +1,7 @@
 /** Bit fields of the operations that a client may do on a resource (KIP-430), among those that Kafka knows for its type (AclEntry.supportedOperations). */
 
 import { ErrorCodes } from "../protocol/error-codes.ts";
+import { editEntries, type LazyList } from "../protocol/lists/lazy-list.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../security/authorizer.ts";
 import type { RequestContext } from "./handler.ts";
 import { isAllowedOnCluster, type Right } from "./permissions.ts";
@@ -34,13 +35,13 @@ export function listClusterOperations(services: Pick<ApiServices, "authorizer">,
 }
 
 /** Fills in the field of each group that was described without an error. */
-export function addGroupOperations(
+export function addGroupOperations<Group extends { groupId: string; errorCode: number; authorizedOperations: number }>(
   services: Pick<ApiServices, "authorizer">,
   context: RequestContext,
-  groups: readonly { groupId: string; errorCode: number; authorizedOperations: number }[],
-): void {
-  for (const group of groups) {
+  groups: LazyList<Group>,
+): LazyList<Group> {
+  return editEntries(groups, (group) => {
     if (group.errorCode === ErrorCodes.NONE)
       group.authorizedOperations = listAuthorized(services, context, AclResource.GROUP, group.groupId);
-  }
+  });
 }

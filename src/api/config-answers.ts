@@ -57,22 +57,29 @@ function listTopicSettings(configs: ReadonlyMap<string, string>): readonly Topic
   return TOPIC_SETTINGS.filter(({ name, isInternal }) => isInternal !== true || configs.has(name));
 }
 
-/** A topic's settings in order of name; internal ones only where they are set. */
-export function describeTopicConfigs(config: Config, configs: ReadonlyMap<string, string>): ConfigFields[] {
-  return listTopicSettings(configs)
-    .map((setting) => describeTopicSetting(config, configs, setting))
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
+/** Each topic setting in order of name, as it is described for a topic that does not set it. */
+export type TopicDefaults = readonly { readonly setting: TopicSetting; readonly fields: ConfigFields }[];
+
+export function describeTopicDefaults(config: Config): TopicDefaults {
+  return TOPIC_SETTINGS.toSorted((a, b) => (a.name < b.name ? -1 : 1)).map((setting) => {
+    const value = rewriteSetting(setting.type, getEffectiveTopicSetting(config, new Map(), setting.name));
+    return { setting, fields: describeOpen(setting, value, describeBrokerSynonyms(config, setting.synonyms.map(getSynonymName))) };
+  });
 }
 
-function describeTopicSetting(config: Config, configs: ReadonlyMap<string, string>, setting: TopicSetting): ConfigFields {
-  const { name } = setting;
-  const synonyms: SynonymFields[] = [];
-  const explicit = configs.get(name);
-  // Kafka tells internal ones as they were said.
-  const own = explicit === undefined || setting.isInternal ? explicit : rewriteSetting(setting.type, explicit);
-  if (own !== undefined) synonyms.push({ name, value: own, source: ConfigSource.DYNAMIC_TOPIC });
-  synonyms.push(...describeBrokerSynonyms(config, setting.synonyms.map(getSynonymName)));
-  return describeOpen(setting, own ?? rewriteSetting(setting.type, getEffectiveTopicSetting(config, configs, name)), synonyms);
+/** A topic's settings in order of name; internal ones only where they are set. */
+export function describeTopicConfigs(defaults: TopicDefaults, configs: ReadonlyMap<string, string>): ConfigFields[] {
+  const described: ConfigFields[] = [];
+  for (const { setting, fields } of defaults) {
+    const { name, type, isInternal } = setting;
+    const explicit = configs.get(name);
+    if (explicit !== undefined) {
+      // Kafka tells internal ones as they were said.
+      const value = isInternal ? explicit : rewriteSetting(type, explicit);
+      described.push(describeOpen(setting, value, [{ name, value, source: ConfigSource.DYNAMIC_TOPIC }, ...fields.synonyms]));
+    } else if (isInternal !== true) described.push(fields);
+  }
+  return described;
 }
 
 /**

@@ -2,6 +2,7 @@
 
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import type { Who } from "../security/authorizer.ts";
+import type { Quotas } from "../security/quotas.ts";
 import type { Reader } from "../storage/catch-up-share.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
 import type { ApiError } from "./answers.ts";
@@ -74,6 +75,10 @@ export interface RequestContext {
    * For a part of a ShareFetch, another part has news.
    */
   readonly hurry?: AbortSignal | undefined;
+  /** The time of the request's work in turns that no quota has counted yet (`listings/split-work.ts`). */
+  splitMs?: number;
+  /** Counts that time. `request-time.ts` sets it if anybody has such a quota. */
+  quotas?: Pick<Quotas, "countRequestTime">;
 }
 
 /**

@@ -298,7 +298,12 @@ export function findConfigRefusal(
   permissions: { readonly topic: Right; readonly group: Right; readonly cluster: Right },
   { resourceType, resourceName }: { readonly resourceType: number; readonly resourceName: string },
 ): ApiError | undefined {
-  const ofResource = { [ConfigResourceType.TOPIC]: permissions.topic, [ConfigResourceType.GROUP]: permissions.group }[resourceType];
+  const ofResource =
+    resourceType === ConfigResourceType.TOPIC
+      ? permissions.topic
+      : resourceType === ConfigResourceType.GROUP
+        ? permissions.group
+        : undefined;
   const right = ofResource ?? permissions.cluster;
   return isAllowed(asked, context, right, ofResource === undefined ? CLUSTER_NAME : resourceName) ? undefined : refusalOf(right);
 }

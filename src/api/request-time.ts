@@ -1,8 +1,9 @@
 /**
  * Measures the time of request handlers for clients that have the quota `request_percentage`.
  *
- * What counts is the time in which a handler keeps the event loop from everybody else, from its call to its return. Decoding, encoding, sending, and what a handler does after
- * it has waited are not counted. So this is an approximation: 100 is about the whole event loop, where Kafka means one of its threads.
+ * What counts is the time from a handler's call to its return, the decoding of a large request, and the making and encoding of lazy or long
+ * lists (`listings/`). Other decoding and encoding, sending, and whatever else a handler does after it has waited are not counted.
+ * So this is an approximation: 100 is about the whole event loop, where Kafka means one of its threads.
  *
  * SASL requests are not counted, as in Kafka.
  */
@@ -59,8 +60,10 @@ function timePipelined<Request, Response>(
 }
 
 function time<Result>({ clock, quotas }: Timing, context: RequestContext, run: () => Result): { result: Result; throttleMs: number } {
-  const startedMs = clock.monotonicMs();
+  const startedMs = clock.monotonicMs() - (context.splitMs ?? 0);
   const result = run();
+  context.splitMs = 0;
+  context.quotas = quotas;
   return { result, throttleMs: quotas.countRequestTime(context, clock.monotonicMs() - startedMs) };
 }
 

@@ -181,6 +181,6 @@ export function createApiHandlers(services: ApiServices): readonly ApiHandler[] 
   const guarded = timeHandlers(services, guardHandlers(services.authorizer, handlers));
   const { authorizer, config, logger } = services;
   const audited = authorizer.isEnabled || config.get("audit.log") !== "" ? auditHandlers(logger, guarded) : guarded;
-  const fenced = fenceHandlers(services.fencing, audited);
+  const fenced = fenceHandlers(services, audited);
   return addShortNames(services, relay === undefined ? fenced : addRelaying(services, relay, produce, fenced));
 }

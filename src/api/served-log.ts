@@ -8,6 +8,8 @@ import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { TopicProduceData } from "../protocol/messages/produce.ts";
 import { ZERO_UUID } from "../protocol/reader.ts";
+import type { RequestContext } from "./handler.ts";
+import { visitAll } from "./listings/split-work.ts";
 import type { ApiServices } from "./services.ts";
 
 export interface NotServed {
@@ -39,6 +41,21 @@ export function readOnIfUnconfigured(
   );
 }
 
+/** The same for a request that may name all topics. `nameOf` returns undefined for an element that is no topic. */
+export async function readOnIfAnyUnknown<Element>(
+  { clock, metadata }: Pick<ApiServices, "clock" | "metadata">,
+  context: RequestContext,
+  elements: readonly Element[],
+  nameOf: (element: Element) => string | undefined,
+): Promise<void> {
+  let isAnyUnknown = false;
+  await visitAll(clock, context, elements, (element) => {
+    const name = nameOf(element);
+    isAnyUnknown ||= name !== undefined && metadata.image.getTopic(name) === undefined;
+  });
+  if (isAnyUnknown) await metadata.readOn();
+}
+
 /** The topic as the image has it. Another broker may have created it a moment ago: the image reads on before the answer is "none". */
 export async function findTopic(metadata: Pick<ClusterMetadata, "image" | "readOn">, name: string): Promise<TopicView | undefined> {
   const found = metadata.image.getTopic(name);
@@ -62,6 +79,16 @@ export function codeForEpoch(errorCode: number, requestedEpoch: number, view: Pa
 
 export function codeOfUnavailable(why: Unavailable): number {
   return why === "unknown-partition" ? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION : ErrorCodes.NOT_LEADER_OR_FOLLOWER;
+}
+
+/** As `findServedLog` for a reader, without a promise if the log is open. */
+export function findLogToRead(
+  services: Pick<ApiServices, "partitions" | "logger">,
+  topic: TopicView | undefined,
+  partition: number,
+): PartitionLog | Promise<PartitionLog | NotServed> {
+  const open = topic === undefined || isRestoring(topic) ? undefined : services.partitions.find(topic.topicId, partition);
+  return open instanceof PartitionLog ? open : findServedLog(services, topic, partition);
 }
 
 /** `topic`: as the image has it; undefined when it has none. `isAppending`: waits while the partition is frozen. Never rejects. */

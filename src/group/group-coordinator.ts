@@ -8,6 +8,7 @@
 
 import { PeriodicTasks } from "../base/periodic.ts";
 import { type Random, randomUuid } from "../base/random.ts";
+import { runSteps, type Steps } from "../base/work/steps.ts";
 import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
 import { LogRewrites } from "../coordinator/log-rewrite.ts";
 import type { MarkerResult } from "../coordinator/marker-writer.ts";
@@ -68,6 +69,7 @@ export interface GroupCoordinatorOptions extends CoordinatorOptions, MovePorts {
 }
 
 const MINUTE_MS = 60_000;
+const OFFSETS_IN_STEP = 256;
 
 export interface TopicOffsetsWanted {
   readonly topic: string;
@@ -370,7 +372,16 @@ export class GroupCoordinator {
     if (!(shard instanceof CoordinatorShard)) return shard;
     const refusal = shard.findFetchError(groupId, fetcher);
     if (refusal !== undefined) return refusal;
-    const found = (wanted ?? listCommitted(shard, groupId)).map((topic) => pickOffsets(shard, groupId, topic, requireStable));
+    let found = runSteps(
+      this.#options.clock,
+      "OffsetFetch",
+      pickOffsets(shard, groupId, wanted ?? listCommitted(shard, groupId), requireStable),
+    );
+    if (found instanceof Promise) {
+      found = await found;
+      // The group may have moved between two turns.
+      if (shard.state !== "active" || !shard.isServing) return "not-coordinator";
+    }
     return (await shard.whenDurable()) ?? found;
   }
 
@@ -457,24 +468,33 @@ function listSubscribed({ protocolType, protocols }: JoinRequest): UsedTopics {
   return protocolType === "consumer" ? protocols.flatMap(({ metadata }) => readSubscription(metadata)?.topics ?? []) : "any";
 }
 
-function listCommitted({ offsets }: CoordinatorShard, groupId: string): TopicOffsetsWanted[] {
-  return Array.from(offsets.ofGroup(groupId), ([topic, committed]) => ({ topic, topicId: ZERO_UUID, partitions: [...committed.keys()] }));
+function* listCommitted({ offsets }: CoordinatorShard, groupId: string): Generator<TopicOffsetsWanted> {
+  // The names are copied, because a topic that is removed and committed again between two turns would be listed twice.
+  for (const topic of [...offsets.ofGroup(groupId).keys()]) {
+    const committed = offsets.ofGroup(groupId).get(topic);
+    if (committed !== undefined) yield { topic, topicId: ZERO_UUID, partitions: [...committed.keys()] };
+  }
 }
 
-function pickOffsets(
+function* pickOffsets(
   shard: CoordinatorShard,
   groupId: string,
-  { topic, topicId, partitions }: TopicOffsetsWanted,
+  wanted: Iterable<TopicOffsetsWanted>,
   requireStable: boolean,
-): TopicOffsets {
-  return {
-    topic,
-    partitions: partitions.map((partition) => {
+): Steps<TopicOffsets[]> {
+  const found: TopicOffsets[] = [];
+  let count = 0;
+  for (const { topic, topicId, partitions } of wanted) {
+    const picked: FetchedOffset[] = [];
+    for (const partition of partitions) {
       const isUnstable = requireStable && shard.pending.has(groupId, { topic, partition });
       const committed = shard.offsets.get(groupId, { topic, partition });
       const isOfAnother =
         committed !== undefined && topicId !== ZERO_UUID && committed.topicId !== ZERO_UUID && committed.topicId !== topicId;
-      return { partition, committed: isOfAnother || isUnstable ? undefined : committed, isUnstable };
-    }),
-  };
+      picked.push({ partition, committed: isOfAnother || isUnstable ? undefined : committed, isUnstable });
+      if (++count % OFFSETS_IN_STEP === 0) yield;
+    }
+    found.push({ topic, partitions: picked });
+  }
+  return found;
 }

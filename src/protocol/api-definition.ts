@@ -4,6 +4,8 @@
  * view into the frame; records is `Records | null`; nullable fields are `T | null`; arrays are JS arrays; unknown tagged fields are kept in
  * `unknownTaggedFields` (absent when none).
  */
+
+import type { Steps } from "../base/work/steps.ts";
 import type { Reader } from "./reader.ts";
 import type { Writer } from "./writer.ts";
 
@@ -26,6 +28,9 @@ export interface ApiDefinition<Request, Response> {
   writeRequest(writer: Writer, message: Request, version: number): void;
   readResponse(reader: Reader, version: number): Response;
   writeResponse(writer: Writer, message: Response, version: number): void;
+  /** The same results in steps. They are missing if the message has no list to split, or if the API carries records. */
+  readRequestInSteps?(reader: Reader, version: number): Steps<Request>;
+  readResponseInSteps?(reader: Reader, version: number): Steps<Response>;
 }
 
 /** For tables that hold every API. */

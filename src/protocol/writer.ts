@@ -9,6 +9,7 @@ import type { ByteSource } from "../base/byte-source.ts";
 import { writeUuidBytes } from "../base/uuid-bytes.ts";
 import { EncodeError } from "./codec-error.ts";
 import type { Records, UnknownTaggedField } from "./field-types.ts";
+import { type LazyList, RepeatedList } from "./lists/lazy-list.ts";
 import { MAX_STRING_BYTES } from "./reader.ts";
 import { toShortName } from "./tenants/name-prefix.ts";
 
@@ -25,6 +26,20 @@ export interface Output {
 export interface WrittenError {
   readonly code: number;
   readonly part: object;
+  /** In a response with deferred lists: its parts from the outside in. The last one is `part`, or has it in its arrays. */
+  readonly within?: readonly object[];
+  /** So many further parts have this code, and are not listed. */
+  readonly repeats?: number;
+}
+
+/** A list of structs that was left out, with its length, at the position `at`. `lists/write-lists.ts` writes it. */
+export interface DeferredList {
+  readonly at: number;
+  /** The struct that has the list as a field. */
+  readonly holder: object;
+  readonly entries: readonly object[] | LazyList<object>;
+  readonly write: (writer: Writer, entry: never, version: number) => void;
+  readonly isCompact: boolean;
 }
 
 /** Smaller Uint8Arrays are cheaper to copy than to send as a piece of their own. */
@@ -32,6 +47,7 @@ const COPY_BELOW_BYTES = 4096;
 const ASCII_LOOP_CHARS = 48;
 /** So many bytes are copied in less time than it takes to make a view of them. */
 const LOOP_COPY_BYTES = 128;
+const ALL_ENTRIES = 0x7fff_ffff;
 
 export class Writer {
   #buffer: Buffer;
@@ -45,6 +61,9 @@ export class Writer {
   namePrefix = "";
   /** The errors of the response that was written. Undefined: it has none. */
   errors: WrittenError[] | undefined;
+  /** An array with more entries than this is deferred. Whoever lowers it must look at `deferred`. */
+  entriesLeft = ALL_ENTRIES;
+  deferred: DeferredList[] | undefined;
 
   /** `initial`: the size to begin with, or memory to write into. The output then refers to that memory. */
   constructor(initial: number | Buffer = 256) {
@@ -91,6 +110,22 @@ export class Writer {
     this.#externalBytes = 0;
     this.#framed = false;
     this.errors = undefined;
+    this.entriesLeft = ALL_ENTRIES;
+    this.deferred = undefined;
+  }
+
+  /** Removes the bytes from `at` on, and returns a copy of them. The writer must have no external pieces. */
+  cutFrom(at: number): Uint8Array {
+    const bytes = this.#getPiece(at, this.#pos, true);
+    this.#pos = at;
+    return bytes;
+  }
+
+  /** The writer must have no external pieces. */
+  insert(at: number, bytes: Uint8Array): void {
+    const end = this.#room(bytes.length);
+    this.#buffer.copyWithin(at + bytes.length, at, end);
+    this.#buffer.set(bytes, at);
   }
 
   get capacityBytes(): number {
@@ -103,6 +138,7 @@ export class Writer {
 
   /** Each piece is copied by itself. A view of one copy would give it an ArrayBuffer, which a garbage collection must visit. */
   #cut(isCopy: boolean): Output {
+    if (this.deferred !== undefined) throw new EncodeError("a deferred list has not been written");
     const { sizeBytes } = this;
     if (this.#cuts === undefined) return { pieces: this.#pos === 0 ? [] : [this.#getPiece(0, this.#pos, isCopy)], sizeBytes };
     const pieces: OutputPiece[] = [];
@@ -293,7 +329,7 @@ export class Writer {
       return;
     }
     this.writeInt32(recordsSize(value));
-    this.#records(value);
+    this.writePiece(value);
   }
 
   writeCompactRecords(value: Records | null): void {
@@ -302,10 +338,11 @@ export class Writer {
       return;
     }
     this.writeUvarint(recordsSize(value) + 1);
-    this.#records(value);
+    this.writePiece(value);
   }
 
-  #records(value: Records): void {
+  /** The bytes alone. Only a small array is copied. */
+  writePiece(value: Records): void {
     if (value instanceof Uint8Array && value.length < COPY_BELOW_BYTES) {
       this.writeRaw(value);
       return;
@@ -324,6 +361,41 @@ export class Writer {
   /** -1 for null. */
   writeCompactArrayLength(length: number): void {
     this.writeUvarint(length + 1);
+  }
+
+  writeListLength(length: number, isCompact: boolean): void {
+    if (isCompact) this.writeCompactArrayLength(length);
+    else this.writeArrayLength(length);
+  }
+
+  /** Whether the codec writes this list itself. Otherwise it calls `deferList`. */
+  admitsList(entries: unknown): boolean {
+    if (!Array.isArray(entries) || entries.length > this.entriesLeft) return false;
+    this.entriesLeft -= entries.length;
+    return true;
+  }
+
+  /** A repeated list is short, and is written at once all the same. */
+  deferList(
+    holder: object,
+    entries: DeferredList["entries"] | RepeatedList<object>,
+    write: DeferredList["write"],
+    version: number,
+    isCompact: boolean,
+  ): void {
+    const at = this.#pos;
+    if (!(entries instanceof RepeatedList)) {
+      this.deferred ??= [];
+      this.deferred.push({ at, holder, entries, write, isCompact });
+    } else if (entries.bytes !== undefined) this.writeRaw(entries.bytes);
+    else {
+      const { entriesLeft } = this;
+      this.entriesLeft = ALL_ENTRIES;
+      this.writeListLength(entries.entries.length, isCompact);
+      for (const entry of entries.entries) write(this, entry as never, version);
+      entries.bytes = this.#getPiece(at, this.#pos, true);
+      this.entriesLeft = Math.max(0, entriesLeft - entries.entries.length);
+    }
   }
 
   /** Begins a known tagged field; its data follows, then `endTag` with what this returned. */

@@ -59,15 +59,19 @@ export class CredentialStore {
   }
 
   users(): readonly string[] {
-    return [...CREDENTIALS.resources(this.#metadata.image)].filter((name) => name !== NOBODY).sort();
+    return [...this.unsortedUsers()].sort();
+  }
+
+  unsortedUsers(image = this.#metadata.image): Iterable<string> {
+    return CREDENTIALS.resources(image).filter((name) => name !== NOBODY);
   }
 
   has(user: string): boolean {
     return user !== NOBODY && CREDENTIALS.getTexts(this.#metadata.image, user).size > 0;
   }
 
-  find(user: string, mechanism: ScramMechanism): ScramCredential | undefined {
-    return user === NOBODY ? undefined : CREDENTIALS.get(this.#metadata.image, [user, mechanism]);
+  find(user: string, mechanism: ScramMechanism, image = this.#metadata.image): ScramCredential | undefined {
+    return user === NOBODY ? undefined : CREDENTIALS.get(image, [user, mechanism]);
   }
 
   /** What somebody who does not exist is asked for: always the same, and like that of others, so that nobody learns who exists. No password fits. */

@@ -6,11 +6,16 @@
  */
 
 import type { ApiHandler, ConnectionView, RequestContext } from "../api/handler.ts";
+import { EncodedResponse, encodeResponse } from "../api/listings/encoded-response.ts";
+import { LargeResponses } from "../api/listings/large-responses.ts";
+import { runSplit } from "../api/listings/split-work.ts";
 import type { Clock } from "../base/clock.ts";
 import { messageOf } from "../base/trouble.ts";
 import { noteWork } from "../base/work/loop-work.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
+import { READ_IN_STEPS_FROM_BYTES } from "../protocol/lists/read-lists.ts";
+import { ENTRIES_AT_ONCE } from "../protocol/lists/write-lists.ts";
 import { newSaslAuthenticateRequest, type SaslAuthenticateResponse, saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
 import { Reader } from "../protocol/reader.ts";
 import { type Output, Writer, type WrittenError } from "../protocol/writer.ts";
@@ -65,6 +70,7 @@ export class Dispatcher {
   readonly #handlers = new Map<number, { readonly handler: ApiHandler; readonly metrics: ApiMetrics }>();
   readonly #clock: Clock;
   readonly #metrics: Metrics;
+  readonly #largeResponses = new LargeResponses();
   /** Encodes one answer after another. */
   #writer = new Writer();
   /** Empty: the client is no member of a tenant. */
@@ -169,19 +175,36 @@ export class Dispatcher {
       request.message = newSaslAuthenticateRequest({ authBytes: request.frame });
       return undefined;
     }
+    try {
+      request.message = request.handler.api.readRequest(this.#openBody(request, connection), request.codedVersion);
+      return undefined;
+    } catch (error) {
+      return rejectUnreadable(request, error);
+    }
+  }
+
+  /** Whether the request needs `decodeInTurns` in the place of `decode`. */
+  isLarge({ frame, bodyAt, handler }: RoutedRequest): boolean {
+    return frame.length - bodyAt >= READ_IN_STEPS_FROM_BYTES && handler.kind === "serial" && handler.api.readRequestInSteps !== undefined;
+  }
+
+  async decodeInTurns(request: RoutedRequest, context: RequestContext): Promise<Rejection | undefined> {
+    try {
+      const steps = request.handler.api.readRequestInSteps!(this.#openBody(request, context.connection), request.codedVersion);
+      request.message = await runSplit(this.#clock, context, steps);
+      return undefined;
+    } catch (error) {
+      return rejectUnreadable(request, error);
+    }
+  }
+
+  #openBody(request: RoutedRequest, connection: ConnectionView): Reader {
     const reader = new Reader(request.frame, request.bodyAt);
     // The tenant may be created after the login. Its connections end before it is removed.
     connection.namePrefix = connection.usesStoredNames === true ? "" : connection.namePrefix || this.findTenantPrefix(connection);
     reader.namePrefix = connection.namePrefix;
     request.namePrefix = connection.namePrefix;
-    try {
-      request.message = request.handler.api.readRequest(reader, request.codedVersion);
-      return undefined;
-    } catch (error) {
-      if (!(error instanceof DecodeError)) throw error;
-      const { name } = request.handler.api;
-      return malformed(`${name} version ${request.apiVersion} cannot be read: ${error.message}`, request.clientId, name);
-    }
+    return reader;
   }
 
   contextOf(request: RoutedRequest, connection: ConnectionView, hurry: AbortSignal | undefined): RequestContext {
@@ -189,8 +212,8 @@ export class Dispatcher {
     return { apiName: handler.api.name, apiVersion, correlationId, clientId, requestBytes: frame.length, connection, arrival, hurry };
   }
 
-  /** The whole frame of the answer. Undefined: none is sent. */
-  encode(request: RoutedRequest, response: unknown): Output | undefined {
+  /** The whole frame of the answer. Undefined: none is sent. A promise: the lists take several turns, and its result is to be passed here. */
+  encode(request: RoutedRequest, response: unknown, context: RequestContext): Output | undefined | Promise<EncodedResponse> {
     const { api } = request.handler;
     const writer = this.#writer;
     writer.clear();
@@ -203,8 +226,18 @@ export class Dispatcher {
     } else {
       writer.writeInt32(request.correlationId);
       if (api.responseHeaderVersion(request.codedVersion) >= 1) writer.writeTagSection(undefined);
-      api.writeResponse(writer, response, request.codedVersion);
-      request.errors = writer.errors;
+      if (response instanceof EncodedResponse) {
+        for (const piece of response.pieces) writer.writePiece(piece);
+        request.errors = response.errors;
+      } else {
+        writer.entriesLeft = ENTRIES_AT_ONCE;
+        api.writeResponse(writer, response, request.codedVersion);
+        request.errors = writer.errors;
+      }
+    }
+    if (writer.deferred !== undefined) {
+      const encoded = encodeResponse(this.#clock, api, response as object, context, this.#largeResponses);
+      return encoded instanceof Promise ? encoded : this.encode(request, encoded, context);
     }
     if (writer.capacityBytes <= KEPT_WRITER_BYTES) return writer.finishCopy();
     this.#writer = new Writer();
@@ -220,6 +253,12 @@ export class Dispatcher {
     metrics.seconds.observe((nowMs - request.receivedMs) / 1000);
     connection.activity?.noteAnswered(request, response, openCount, nowMs);
   }
+}
+
+function rejectUnreadable({ handler, apiVersion, clientId }: RoutedRequest, error: unknown): Rejection {
+  if (!(error instanceof DecodeError)) throw error;
+  const { name } = handler.api;
+  return malformed(`${name} version ${apiVersion} cannot be read: ${error.message}`, clientId, name);
 }
 
 function malformed(message: string, clientId: string | null, api = "unknown"): Rejection {

@@ -8,7 +8,7 @@
  * looks for the coordinator, and queues the commit again after 100 ms. If the coordinator's address arrives later, for example after a long poll of
  * 500 ms, the client fails that commit itself and starts over. It sends no heartbeat in this loop, which can outlast its session.
  */
-import type { ConnectionView } from "../api/handler.ts";
+import type { ConnectionView, RequestContext } from "../api/handler.ts";
 import { type FetchRequest, fetchApi } from "../protocol/messages/fetch.ts";
 import { findCoordinatorApi } from "../protocol/messages/find-coordinator.ts";
 import type { Output } from "../protocol/writer.ts";
@@ -134,7 +134,8 @@ export class RequestLine {
       return false;
     }
     if (request.handler.kind === "serial" && !isAlone) return false;
-    const rejection = this.#events.findRefusal(request) ?? this.#dispatcher.decode(request, this.#view);
+    const isLarge = this.#dispatcher.isLarge(request);
+    const rejection = this.#events.findRefusal(request) ?? (isLarge ? undefined : this.#dispatcher.decode(request, this.#view));
     if (rejection !== undefined) {
       turn.request = rejection;
       if (isAlone) this.#events.rejected(rejection);
@@ -142,21 +143,37 @@ export class RequestLine {
     }
     turn.state = "running";
     this.#nextToBegin++;
-    this.#begin(turn, request);
+    const isFetch = request.handler.api.key === fetchApi.key;
+    if (isFetch) this.#view.rack = (request.message as FetchRequest).rackId;
+    const context = this.#dispatcher.contextOf(request, this.#view, isFetch ? this.#getHurry() : undefined);
+    if (isLarge) this.#beginLarge(turn, request, context).catch((error: unknown) => this.#failed(turn, request, error));
+    else this.#begin(turn, request, context);
     return true;
   }
 
-  #begin(turn: Turn, request: RoutedRequest): void {
+  /** A large request is serial, so it is alone while it is decoded. */
+  async #beginLarge(turn: Turn, request: RoutedRequest, context: RequestContext): Promise<void> {
+    this.#isSerialRunning = true;
+    const rejection = await this.#dispatcher.decodeInTurns(request, context);
+    if (this.#isClosed) turn.lease.release();
+    else if (rejection === undefined) this.#begin(turn, request, context);
+    else {
+      turn.request = rejection;
+      turn.state = "waiting";
+      this.#nextToBegin--;
+      this.#isSerialRunning = false;
+      this.#advance();
+    }
+  }
+
+  #begin(turn: Turn, request: RoutedRequest, context: RequestContext): void {
     const { handler, message } = request;
-    const isFetch = handler.api.key === fetchApi.key;
-    if (isFetch) this.#view.rack = (message as FetchRequest).rackId;
-    const context = this.#dispatcher.contextOf(request, this.#view, isFetch ? this.#getHurry() : undefined);
     try {
       if (handler.kind === "serial") {
         this.#isSerialRunning = true;
         const answer = handler.handle(message, context);
-        if (answer instanceof Promise) this.#await(turn, request, answer);
-        else this.#answered(turn, request, answer);
+        if (answer instanceof Promise) this.#await(turn, request, context, answer);
+        else this.#answered(turn, request, context, answer);
         return;
       }
       const { admitted, answer } = handler.begin(message, context);
@@ -164,7 +181,7 @@ export class RequestLine {
         this.#isAdmissionPending = true;
         admitted.then(this.#admitted, this.#admitted);
       }
-      this.#await(turn, request, answer);
+      this.#await(turn, request, context, answer);
     } catch (error) {
       this.#failed(turn, request, error);
     }
@@ -177,19 +194,23 @@ export class RequestLine {
     if (wasHeldUp && !this.#isClosed) this.#events.shortened();
   };
 
-  #await(turn: Turn, request: RoutedRequest, answer: Promise<unknown>): void {
+  #await(turn: Turn, request: RoutedRequest, context: RequestContext, answer: Promise<unknown>): void {
     const fail = (error: unknown): void => this.#failed(turn, request, error);
     answer.then((response) => {
       try {
-        this.#answered(turn, request, response);
+        this.#answered(turn, request, context, response);
       } catch (error) {
         fail(error);
       }
     }, fail);
   }
 
-  #answered(turn: Turn, request: RoutedRequest, response: unknown): void {
-    const output = response === undefined ? undefined : this.#dispatcher.encode(request, response);
+  #answered(turn: Turn, request: RoutedRequest, context: RequestContext, response: unknown): void {
+    const output = response === undefined ? undefined : this.#dispatcher.encode(request, response, context);
+    if (output instanceof Promise) {
+      this.#await(turn, request, context, output);
+      return;
+    }
     this.#dispatcher.recordAnswered(request, response, this.#view, this.#turns.length);
     turn.state = "answered";
     turn.lease.release();

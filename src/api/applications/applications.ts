@@ -79,7 +79,7 @@ export class Applications {
     for (const error of errors) {
       const kinds = counts.getOrInsertComputed(error.code, () => new Map());
       const kind = getErrorKind(apiName, error);
-      kinds.set(kind, (kinds.get(kind) ?? 0) + 1);
+      kinds.set(kind, (kinds.get(kind) ?? 0) + 1 + (error.repeats ?? 0));
     }
   }
 

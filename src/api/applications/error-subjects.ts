@@ -32,8 +32,8 @@ const toNumber = (value: unknown): number | undefined => (typeof value === "numb
 
 /** Returns at most `maxCount` different errors. Kafka's messages use the same few field names for each kind of resource. */
 export function findErrorSubjects(request: unknown, response: unknown, errors: readonly WrittenError[], maxCount: number): FoundError[] {
-  const byPart = Map.groupBy(errors.slice(0, MAX_EXAMINED_ERRORS), ({ part }) => part);
-  let remainingCount = Math.min(errors.length, MAX_EXAMINED_ERRORS);
+  let byPart = new Map<object, WrittenError[]>();
+  let remainingCount = 0;
   const found = new Map<string, FoundError>();
   // A key has numbers for the names. A name of 32 kB would otherwise be copied for each partition.
   const numbers = new Map<string | undefined, number>();
@@ -56,7 +56,14 @@ export function findErrorSubjects(request: unknown, response: unknown, errors: r
     }
   };
 
-  visit(response as Fields, narrow({}, { groupId, transactionalId, key }, keyType === TRANSACTION_KEY));
+  const ofRequest = narrow({}, { groupId, transactionalId, key }, keyType === TRANSACTION_KEY);
+  for (const [within = [response], inside] of Map.groupBy(errors.slice(0, MAX_EXAMINED_ERRORS), (error) => error.within)) {
+    byPart = Map.groupBy(inside, ({ part }) => part);
+    remainingCount = inside.length;
+    const parts = within as readonly Fields[];
+    const outer = parts.slice(0, -1).reduce<ErrorSubject>((subject, part) => narrow(subject, part, keyType === TRANSACTION_KEY), ofRequest);
+    visit(parts.at(-1)!, outer);
+  }
   return [...found.values()];
 }
 

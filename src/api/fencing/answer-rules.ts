@@ -7,15 +7,19 @@
  * costs nothing more. So the table need not know which requests write.
  */
 import { assert } from "../../base/assert.ts";
+import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { NO_LEASE } from "../../cluster/lease.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { isLazy } from "../../protocol/lists/lazy-list.ts";
 import { type ApiHandler, factsOf, type SerialHandler } from "../handler.ts";
-import type { Fencing } from "../services.ts";
+import { encodeResponse } from "../listings/encoded-response.ts";
+import type { ApiServices, Fencing } from "../services.ts";
 import * as elsewhere from "./ask-elsewhere.ts";
+import { beginsAsRefusal, isSameAsRefusal } from "./same-as-refusal.ts";
 
 /** Makes the retriable answer that sends the client to look for the leader or coordinator again. */
-type Refuse = (request: never, apiVersion: number) => unknown;
+type Refuse = (request: never, apiVersion: number) => object;
 
 type AnswerRule =
   /** Needs the lease and a confirmation. */
@@ -131,13 +135,16 @@ const HARMLESS_CODES: ReadonlySet<number> = new Set([
 ]);
 
 /** The handlers as they are served. Without `fencing` they stay the same objects. */
-export function fenceHandlers(fencing: Fencing | undefined, handlers: readonly ApiHandler[]): readonly ApiHandler[] {
+export function fenceHandlers(
+  { fencing, clock }: Pick<ApiServices, "fencing" | "clock">,
+  handlers: readonly ApiHandler[],
+): readonly ApiHandler[] {
   return handlers.map((handler) => {
     const rule = ANSWER_RULES[handler.api.name];
     assert(rule !== undefined, `${handler.api.name} has no entry in the table of answer rules`);
     if (fencing === undefined || rule.kind === "free" || rule.kind === "own") return handler;
     assert(handler.kind === "serial", `${handler.api.name} must apply the answer rules itself`);
-    return rule.kind === "directions" ? closeIfCutOff(fencing, handler) : confirmAnswers(fencing, handler, rule);
+    return rule.kind === "directions" ? closeIfCutOff(fencing, handler) : confirmAnswers(fencing, clock, handler, rule);
   });
 }
 
@@ -154,7 +161,8 @@ function closeIfCutOff({ hasLease, reachesPeer }: Fencing, handler: SerialHandle
 
 function confirmAnswers(
   { confirmations, hasLease }: Fencing,
-  handler: SerialHandler<unknown, unknown>,
+  clock: Clock,
+  handler: SerialHandler<unknown, object>,
   { kind, refuse }: Extract<AnswerRule, { refuse: Refuse }>,
 ): ApiHandler {
   return {
@@ -163,11 +171,15 @@ function confirmAnswers(
     async handle(request, context) {
       const arrival = context.arrival ?? confirmations.noteArrival();
       if (kind !== "heartbeat" && !hasLease()) return refuse(request as never, context.apiVersion);
-      const response = await handler.handle(request, context);
-      if (response === undefined) return undefined;
+      const declared = await handler.handle(request, context);
+      if (declared === undefined) return undefined;
+      // Lazy lists read this broker's state when they are encoded, and the checks below must follow the last read.
+      const response = isLazy(declared) ? await encodeResponse(clock, handler.api, declared, context) : declared;
       const isHarmless = kind !== "confirmed" && HARMLESS_CODES.has((response as { errorCode: number }).errorCode);
       // A broker that has just handed a coordinator over may be unable to confirm anything, and the refusal needs no confirmation.
-      if (kind === "confirmed" && Bun.deepEquals(response, refuse(request as never, context.apiVersion))) return response;
+      if (kind === "confirmed" && beginsAsRefusal(response)) {
+        if (await isSameAsRefusal(clock, handler.api, response, refuse(request as never, context.apiVersion), context)) return response;
+      }
       const isCurrent = isHarmless || (hasLease() && (await confirmations.confirm(arrival)));
       // The process may have been frozen since the answer was decided.
       return isCurrent && hasLease() ? response : refuse(request as never, context.apiVersion);

@@ -3,6 +3,7 @@
  * retries it.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { lazyList } from "../../protocol/lists/lazy-list.ts";
 import { newAddOffsetsToTxnResponse } from "../../protocol/messages/add-offsets-to-txn.ts";
 import type { AddPartitionsToTxnRequest } from "../../protocol/messages/add-partitions-to-txn.ts";
 import { newAlterShareGroupOffsetsResponse } from "../../protocol/messages/alter-share-group-offsets.ts";
@@ -96,16 +97,18 @@ const LOADING = { errorCode: ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS };
 
 export function listOffsets({ topics }: ListOffsetsRequest) {
   const refuse = ({ partitionIndex }: ListOffsetsPartition) => newListOffsetsPartitionResponse({ partitionIndex, ...NOT_LEADER });
-  return newListOffsetsResponse({
-    topics: topics.map(({ name, partitions }) => ({ name, partitions: partitions.map(refuse) })),
-  });
+  return {
+    ...newListOffsetsResponse(),
+    topics: lazyList(topics, ({ name, partitions }) => ({ name, partitions: lazyList(partitions, refuse) })),
+  };
 }
 
 export function offsetForLeaderEpoch({ topics }: OffsetForLeaderEpochRequest) {
   const refuse = ({ partition }: OffsetForLeaderPartition) => newEpochEndOffset({ partition, ...NOT_LEADER });
-  return newOffsetForLeaderEpochResponse({
-    topics: topics.map(({ topic, partitions }) => ({ topic, partitions: partitions.map(refuse) })),
-  });
+  return {
+    ...newOffsetForLeaderEpochResponse(),
+    topics: lazyList(topics, ({ topic, partitions }) => ({ topic, partitions: lazyList(partitions, refuse) })),
+  };
 }
 
 export function deleteRecords({ topics }: DeleteRecordsRequest) {
@@ -118,9 +121,10 @@ export function deleteRecords({ topics }: DeleteRecordsRequest) {
 
 export function describeProducers({ topics }: DescribeProducersRequest) {
   const refuse = (partitionIndex: number) => newPartitionResponse({ partitionIndex, ...NOT_LEADER });
-  return newDescribeProducersResponse({
-    topics: topics.map(({ name, partitionIndexes }) => ({ name, partitions: partitionIndexes.map(refuse) })),
-  });
+  return {
+    ...newDescribeProducersResponse(),
+    topics: lazyList(topics, ({ name, partitionIndexes }) => ({ name, partitions: lazyList(partitionIndexes, refuse) })),
+  };
 }
 
 export function writeTxnMarkers(request: WriteTxnMarkersRequest) {
@@ -149,11 +153,14 @@ export const offsetDelete = () => newOffsetDeleteResponse(NOT_COORDINATOR);
 export const listGroups = () => newListGroupsResponse(LOADING);
 
 export function describeGroups({ groups }: DescribeGroupsRequest) {
-  return newDescribeGroupsResponse({ groups: groups.map((groupId) => newDescribedGroup({ groupId, ...NOT_COORDINATOR })) });
+  return { ...newDescribeGroupsResponse(), groups: lazyList(groups, (groupId) => newDescribedGroup({ groupId, ...NOT_COORDINATOR })) };
 }
 
 export function consumerGroupDescribe({ groupIds }: ConsumerGroupDescribeRequest) {
-  return newConsumerGroupDescribeResponse({ groups: groupIds.map((groupId) => newConsumerGroup({ groupId, ...NOT_COORDINATOR })) });
+  return {
+    ...newConsumerGroupDescribeResponse(),
+    groups: lazyList(groupIds, (groupId) => newConsumerGroup({ groupId, ...NOT_COORDINATOR })),
+  };
 }
 
 export const shareGroupHeartbeat = () => newShareGroupHeartbeatResponse(NOT_COORDINATOR);
@@ -161,7 +168,7 @@ export const alterShareGroupOffsets = () => newAlterShareGroupOffsetsResponse(NO
 export const deleteShareGroupOffsets = () => newDeleteShareGroupOffsetsResponse(NOT_COORDINATOR);
 
 export function shareGroupDescribe({ groupIds }: ShareGroupDescribeRequest) {
-  return newShareGroupDescribeResponse({ groups: groupIds.map((groupId) => newShareGroup({ groupId, ...NOT_COORDINATOR })) });
+  return { ...newShareGroupDescribeResponse(), groups: lazyList(groupIds, (groupId) => newShareGroup({ groupId, ...NOT_COORDINATOR })) };
 }
 
 export function describeShareGroupOffsets(request: DescribeShareGroupOffsetsRequest) {
@@ -173,7 +180,10 @@ export const streamsGroupHeartbeat = () => newStreamsGroupHeartbeatResponse(NOT_
 export const streamsGroupTopologyDescriptionUpdate = () => newStreamsGroupTopologyDescriptionUpdateResponse(NOT_COORDINATOR);
 
 export function streamsGroupDescribe({ groupIds }: StreamsGroupDescribeRequest) {
-  return newStreamsGroupDescribeResponse({ groups: groupIds.map((groupId) => newStreamsGroup({ groupId, ...NOT_COORDINATOR })) });
+  return {
+    ...newStreamsGroupDescribeResponse(),
+    groups: lazyList(groupIds, (groupId) => newStreamsGroup({ groupId, ...NOT_COORDINATOR })),
+  };
 }
 
 export function deleteGroups({ groupsNames }: DeleteGroupsRequest) {

@@ -14,8 +14,10 @@ import { messageOf } from "../../base/trouble.ts";
 import type { ImageView, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { editEntries, indexedList, type Lazy, type LazyList, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type MetadataRequest,
+  type MetadataRequestTopic,
   type MetadataResponse,
   type MetadataResponsePartition,
   type MetadataResponseTopic,
@@ -29,43 +31,56 @@ import { AclResource } from "../../security/authorizer.ts";
 import { findEndpoint } from "../answers.ts";
 import { listAuthorized, listClusterOperations } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { visitAll } from "../listings/split-work.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import { routeReplicas } from "../relay/client-routes.ts";
-import { readOnIfUnknown } from "../served-log.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { planTopic } from "../topics/topic-creation.ts";
 import { findTopicNameError, isInternalTopicName } from "../topics/topic-names.ts";
 
-export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataResponse> {
+type TopicAnswer = Lazy<MetadataResponseTopic>;
+
+export class MetadataHandler extends BaseHandler<MetadataRequest, Lazy<MetadataResponse>> {
   readonly api = metadataApi;
   readonly minVersion = 0;
   readonly maxVersion = 13;
 
-  async handle(request: MetadataRequest, context: RequestContext): Promise<MetadataResponse> {
+  async handle(request: MetadataRequest, context: RequestContext): Promise<Lazy<MetadataResponse>> {
     const { apiVersion } = context;
     const { topics } = request;
     const isAll = topics === null || (apiVersion === 0 && topics.length === 0);
     if (!isAll && apiVersion < 12 && topics.some((topic) => topic.name === null || topic.topicId !== ZERO_UUID)) {
       return this.#refuseTopicIds(request);
     }
-    if (!isAll) {
-      await readOnIfUnknown(this.services.metadata, topics);
-      await this.#createUnknown(request, context);
-    }
+    if (!isAll) await this.#awaitUnknown(request, context);
     const { image } = this.services.metadata;
-    const answers = isAll ? this.#describeAll(request, image, context) : this.#describeNamed(request, image, context);
+    let answers = isAll ? this.#describeAll(request, image, context) : this.#describeNamed(request, image, context);
     if (apiVersion >= 8 && request.includeTopicAuthorizedOperations) {
       // As Kafka: also for names that are unknown or wrong, since it asks about the name; not for an unknown id, and not for what is refused.
-      for (const answer of answers) {
-        if (answer.name === null || answer.errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED) continue;
+      answers = editEntries(answers, (answer) => {
+        if (answer.name === null || answer.errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED) return;
         answer.topicAuthorizedOperations = listAuthorized(this.services, context, AclResource.TOPIC, answer.name);
-      }
+      });
     }
-    return this.#answer(image, context, answers, request.includeClusterAuthorizedOperations);
+    return { ...this.#describeCluster(image, context, request.includeClusterAuthorizedOperations), topics: answers };
   }
 
-  #answer(image: ImageView, context: RequestContext, topics: MetadataResponseTopic[], withOperations: boolean): MetadataResponse {
-    const response = newMetadataResponse({ clusterId: image.clusterId, controllerId: this.services.admin.controllerNodeId, topics });
+  /** Another broker may have created a topic a moment ago. A name counts only where there is no id. */
+  async #awaitUnknown(request: MetadataRequest, context: RequestContext): Promise<void> {
+    const { clock, metadata } = this.services;
+    const unknown: MetadataRequestTopic[] = [];
+    await visitAll(clock, context, request.topics ?? [], (topic) => {
+      const { image } = metadata;
+      if ((topic.topicId === ZERO_UUID ? image.getTopic(topic.name ?? "") : image.getTopicById(topic.topicId)) === undefined)
+        unknown.push(topic);
+    });
+    if (unknown.length === 0) return;
+    await metadata.readOn();
+    if (this.#createsTopics(request)) await this.#createUnknown(unknown, context);
+  }
+
+  #describeCluster(image: ImageView, context: RequestContext, withOperations: boolean): MetadataResponse {
+    const response = newMetadataResponse({ clusterId: image.clusterId, controllerId: this.services.admin.controllerNodeId });
     for (const broker of image.brokers()) {
       const isAway = broker.isFenced || this.services.admin.isDown(broker.nodeId);
       const endpoint = isAway ? undefined : findEndpoint(broker, context.connection.listenerName);
@@ -79,71 +94,65 @@ export class MetadataHandler extends BaseHandler<MetadataRequest, MetadataRespon
     return response;
   }
 
-  #describeAll(request: MetadataRequest, image: ImageView, context: RequestContext): MetadataResponseTopic[] {
-    const answers: MetadataResponseTopic[] = [];
+  #describeAll(request: MetadataRequest, image: ImageView, context: RequestContext): LazyList<TopicAnswer> {
     const replicas = new Replicas(image, this.services.admin);
-    for (const topic of image.topics()) {
-      if (isAllowed(this.services, context, PERMISSIONS[3].topic, topic.name, true))
-        answers.push(this.#describeTopic(request, replicas, topic, context));
-    }
-    return answers;
+    return lazyList(image.topics(), (topic) =>
+      isAllowed(this.services, context, PERMISSIONS[3].topic, topic.name, true)
+        ? this.#describeTopic(request, replicas, topic, context)
+        : undefined,
+    );
   }
 
-  #describeNamed(request: MetadataRequest, image: ImageView, context: RequestContext): MetadataResponseTopic[] {
+  #describeNamed(request: MetadataRequest, image: ImageView, context: RequestContext): LazyList<TopicAnswer> {
     const requested = request.topics ?? [];
-    const answers: MetadataResponseTopic[] = [];
     const replicas = new Replicas(image, this.services.admin);
     const seen = new Set<string>();
     // As in Kafka: where any topic is asked for by id, only those are answered.
     const usesIds = requested.some((topic) => topic.topicId !== ZERO_UUID);
-    for (const { name, topicId } of requested) {
-      if (usesIds && topicId === ZERO_UUID) continue;
+    return lazyList(requested, ({ name, topicId }): TopicAnswer | undefined => {
+      if (usesIds && topicId === ZERO_UUID) return undefined;
       const key = usesIds ? topicId : (name ?? "");
-      if (seen.has(key)) continue;
+      if (seen.has(key)) return undefined;
       seen.add(key);
       const topic = usesIds ? image.getTopicById(topicId) : image.getTopic(name ?? "");
       const asked = topic?.name ?? name;
       const isRefused = asked !== null && !isAllowed(this.services, context, PERMISSIONS[3].topic, asked);
       // The client gets back what it has said itself.
-      if (isRefused)
-        answers.push(newMetadataResponseTopic({ errorCode: PERMISSIONS[3].topic.refusal, name: usesIds ? null : asked, topicId }));
-      else if (topic !== undefined) answers.push(this.#describeTopic(request, replicas, topic, context));
-      else if (usesIds) answers.push(newMetadataResponseTopic({ errorCode: ErrorCodes.UNKNOWN_TOPIC_ID, name: null, topicId }));
-      else if (this.#createsTopics(request) && !this.#mayCreate(name ?? "", context)) {
-        const isInternal = isInternalTopicName(name ?? "");
-        answers.push(newMetadataResponseTopic({ errorCode: PERMISSIONS[3].create.refusal, name, isInternal }));
-      } else answers.push(describeUnknown(name ?? ""));
-    }
-    return answers;
+      if (isRefused) return newMetadataResponseTopic({ errorCode: PERMISSIONS[3].topic.refusal, name: usesIds ? null : asked, topicId });
+      if (topic !== undefined) return this.#describeTopic(request, replicas, topic, context);
+      if (usesIds) return newMetadataResponseTopic({ errorCode: ErrorCodes.UNKNOWN_TOPIC_ID, name: null, topicId });
+      if (!this.#createsTopics(request) || this.#mayCreate(name ?? "", context)) return describeUnknown(name ?? "");
+      return newMetadataResponseTopic({ errorCode: PERMISSIONS[3].create.refusal, name, isInternal: isInternalTopicName(name ?? "") });
+    });
   }
 
-  #describeTopic(request: MetadataRequest, replicas: Replicas, topic: TopicView, context: RequestContext): MetadataResponseTopic {
+  #describeTopic(request: MetadataRequest, replicas: Replicas, topic: TopicView, context: RequestContext): TopicAnswer {
     const route = OWNER_LISTING.read(request) === undefined ? routeReplicas(this.services, context, topic) : undefined;
     // Without a leader, producers and consumers wait with their usual pauses.
     const isWithheld = isRestoring(topic) && OWNER_LISTING.read(request) === undefined;
-    const partitions: MetadataResponsePartition[] = [];
-    for (let partitionIndex = 0; partitionIndex < topic.partitionCount; partitionIndex++) {
+    const partitions = indexedList(topic.partitionCount, (partitionIndex): MetadataResponsePartition => {
       const usual = replicas.describe(topic, partitionIndex);
       const { leaderId: listedId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas } = route?.(usual) ?? usual;
       const leaderId = isWithheld ? -1 : listedId;
       const errorCode = leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE;
-      partitions.push({ errorCode, partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas });
-    }
-    return newMetadataResponseTopic({ name: topic.name, topicId: topic.topicId, isInternal: topic.isInternal, partitions });
+      return { errorCode, partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas };
+    });
+    const answer: TopicAnswer = newMetadataResponseTopic({ name: topic.name, topicId: topic.topicId, isInternal: topic.isInternal });
+    answer.partitions = partitions;
+    return answer;
   }
 
   /** Topic names that are unknown and valid are created; whatever goes wrong shows as an unknown topic, and the client asks again. */
-  async #createUnknown(request: MetadataRequest, context: RequestContext): Promise<void> {
+  async #createUnknown(unknown: readonly MetadataRequestTopic[], context: RequestContext): Promise<void> {
     const { config, metadata, logger } = this.services;
-    if (!this.#createsTopics(request)) return;
     const plans = new Map<string, NewTopic>();
     const quota = this.services.quotas.limitMutations(context, true);
-    for (const { name, topicId } of request.topics ?? []) {
-      if (topicId !== ZERO_UUID || name === null || isInternalTopicName(name) || metadata.image.getTopic(name) !== undefined) continue;
-      if (!isAllowed(this.services, context, PERMISSIONS[3].topic, name, true) || !this.#mayCreate(name, context, true)) continue;
+    await visitAll(this.services.clock, context, unknown, ({ name, topicId }) => {
+      if (topicId !== ZERO_UUID || name === null || isInternalTopicName(name) || metadata.image.getTopic(name) !== undefined) return;
+      if (!isAllowed(this.services, context, PERMISSIONS[3].topic, name, true) || !this.#mayCreate(name, context, true)) return;
       const plan = planTopic(this.services, { name, partitionCount: -1, replicationFactor: -1, assignments: [], configs: [] });
       if ("name" in plan && !plans.has(name) && quota.tryCount(plan.partitionCount)) plans.set(name, plan);
-    }
+    });
     // A link is about to copy such a topic.
     const reserved = this.services.links?.commands.findReserved([...plans.keys()]);
     if (reserved !== undefined) for (const name of (await reserved).keys()) plans.delete(name);

@@ -6,25 +6,26 @@
  * same name, is -1, never 0 (case B2). From v9 members of consumer groups receive offsets only under their epoch (KIP-848).
  */
 
-import type { FetchedOffset, TopicOffsets } from "../../group/group-coordinator.ts";
+import type { FetchedOffset, TopicOffsetsWanted } from "../../group/group-coordinator.ts";
 import type { GroupError, OffsetFetcher } from "../../group/group-types.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { indexedList, type Lazy, type LazyList, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   newOffsetFetchResponse,
   newOffsetFetchResponseGroup,
-  newOffsetFetchResponseTopics,
   type OffsetFetchRequest,
   type OffsetFetchRequestGroup,
   type OffsetFetchRequestTopic,
-  type OffsetFetchRequestTopics,
   type OffsetFetchResponse,
   type OffsetFetchResponseGroup,
   type OffsetFetchResponseTopics,
   offsetFetchApi,
 } from "../../protocol/messages/offset-fetch.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
-import { groupErrorCode, topicIdOf } from "../group-answers.ts";
+import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { visitAll } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 /** From here on a group's error stands above its topics. */
@@ -32,94 +33,85 @@ const FIRST_WITH_TOP_LEVEL_ERROR = 2;
 const FIRST_WITH_GROUPS = 8;
 const FIRST_WITH_TOPIC_IDS = 10;
 
-export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, OffsetFetchResponse> {
+/** These three fit all versions. */
+type AskedTopic = OffsetFetchRequestTopic & { readonly topicId?: string };
+type AskedGroup = Omit<OffsetFetchRequestGroup, "topics"> & { readonly topics: readonly AskedTopic[] | null };
+type TopicAnswer = Lazy<OffsetFetchResponseTopics>;
+
+export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, Lazy<OffsetFetchResponse>> {
   readonly api = offsetFetchApi;
   readonly minVersion = 1;
   readonly maxVersion = 10;
 
-  async handle(request: OffsetFetchRequest, context: RequestContext): Promise<OffsetFetchResponse> {
-    if (context.apiVersion < FIRST_WITH_GROUPS) return this.#fetchOld(request, context);
-    return newOffsetFetchResponse({
-      groups: await Promise.all(request.groups.map((group) => this.#fetchGroup(group, context, request.requireStable))),
-    });
-  }
-
-  async #fetchGroup(
-    { groupId, topics, memberId, memberEpoch }: OffsetFetchRequestGroup,
-    context: RequestContext,
-    requireStable: boolean,
-  ): Promise<OffsetFetchResponseGroup> {
+  async handle(request: OffsetFetchRequest, context: RequestContext): Promise<Lazy<OffsetFetchResponse>> {
     const { image } = this.services.metadata;
-    const byId = context.apiVersion >= FIRST_WITH_TOPIC_IDS;
-    if (!this.#mayDescribeGroup(groupId, context)) return newOffsetFetchResponseGroup({ groupId, errorCode: PERMISSIONS[9].group.refusal });
-    const refused: OffsetFetchResponseTopics[] = [];
-    const wanted = topics?.flatMap((topic) => {
-      const known = byId ? image.getTopicById(topic.topicId) : { name: topic.name, topicId: topicIdOf(this.services, topic.name) };
-      const mayDescribe = known === undefined || isAllowed(this.services, context, PERMISSIONS[9].topic, known.name);
-      if (known === undefined) refused.push(refuseTopic(topic, ErrorCodes.UNKNOWN_TOPIC_ID));
-      else if (!mayDescribe) refused.push(refuseTopic(topic, PERMISSIONS[9].topic.refusal));
-      return known === undefined || !mayDescribe ? [] : [{ topic: known.name, topicId: known.topicId, partitions: topic.partitionIndexes }];
-    });
-    const found = await this.services.groups.fetch(groupId, wanted, requireStable, fetcherOf(memberId, memberEpoch));
-    if (typeof found === "string") return newOffsetFetchResponseGroup({ groupId, errorCode: fetchErrorCode(found) });
-    const shown = wanted === undefined ? this.#listDescribable(found, context) : found;
-    return newOffsetFetchResponseGroup({ groupId, topics: [...this.#describe(shown, byId), ...refused] });
-  }
-
-  #mayDescribeGroup(groupId: string, context: RequestContext): boolean {
-    return isAllowed(this.services, context, PERMISSIONS[9].group, groupId);
-  }
-
-  /** Filters the group's topics by the client's ACLs. */
-  #listDescribable(found: readonly TopicOffsets[], context: RequestContext): readonly TopicOffsets[] {
-    return found.filter(({ topic }) => isAllowed(this.services, context, PERMISSIONS[9].topic, topic, true));
-  }
-
-  #describe(found: readonly TopicOffsets[], byId: boolean): OffsetFetchResponseTopics[] {
-    return found.flatMap(({ topic, partitions }) => {
-      const topicId = topicIdOf(this.services, topic);
-      // A topic that is gone has no id to be named by.
-      if (byId && topicId === ZERO_UUID) return [];
-      const answers = partitions.map(describePartition);
-      return [newOffsetFetchResponseTopics(byId ? { topicId, partitions: answers } : { name: topic, partitions: answers })];
-    });
-  }
-
-  async #fetchOld(request: OffsetFetchRequest, context: RequestContext): Promise<OffsetFetchResponse> {
     const { groupId, topics, requireStable } = request;
-    const refuseAll = (errorCode: number): OffsetFetchResponse => refuseOffsetFetch(request, context.apiVersion, errorCode);
-    if (!this.#mayDescribeGroup(groupId, context)) return refuseAll(PERMISSIONS[9].group.refusal);
-    const mayDescribe = ({ name }: OffsetFetchRequestTopic): boolean => isAllowed(this.services, context, PERMISSIONS[9].topic, name);
-    const { allowed = [], refused = [] } = Object.groupBy(topics ?? [], (topic) => (mayDescribe(topic) ? "allowed" : "refused"));
-    const wanted = (topics === null ? undefined : allowed)?.map(({ name, partitionIndexes }) => ({
-      topic: name,
-      topicId: topicIdOf(this.services, name),
-      partitions: partitionIndexes,
-    }));
-    const found = await this.services.groups.fetch(groupId, wanted, requireStable);
-    if (typeof found === "string") return refuseAll(fetchErrorCode(found));
-    const shown = wanted === undefined ? this.#listDescribable(found, context) : found;
-    return newOffsetFetchResponse({ topics: [...describeOld(shown), ...refuseOld(refused, PERMISSIONS[9].topic.refusal)] });
+    if (context.apiVersion < FIRST_WITH_GROUPS) {
+      const found = await this.#fetch({ groupId, topics, memberId: null, memberEpoch: -1 }, requireStable, image, context);
+      return typeof found === "number"
+        ? refuseOffsetFetch(request, context.apiVersion, found)
+        : { ...newOffsetFetchResponse(), topics: found };
+    }
+    const groups = lazyList(request.groups, async (group): Promise<Lazy<OffsetFetchResponseGroup>> => {
+      const found = await this.#fetch(group, requireStable, image, context);
+      if (typeof found === "number") return { groupId: group.groupId, topics: [], errorCode: found };
+      return { groupId: group.groupId, topics: found, errorCode: ErrorCodes.NONE };
+    });
+    return { ...newOffsetFetchResponse(), groups };
+  }
+
+  /** The topics of one group, or its error code. Refused topics come last. */
+  async #fetch(
+    { groupId, topics, memberId, memberEpoch }: AskedGroup,
+    requireStable: boolean,
+    image: ImageView,
+    context: RequestContext,
+  ): Promise<LazyList<TopicAnswer> | number> {
+    const { services } = this;
+    const rights = PERMISSIONS[9];
+    const byId = context.apiVersion >= FIRST_WITH_TOPIC_IDS;
+    if (!isAllowed(services, context, rights.group, groupId)) return rights.group.refusal;
+    const [wanted, refused]: [TopicOffsetsWanted[], TopicAnswer[]] = [[], []];
+    const sort = (topic: AskedTopic): void => {
+      const known = byId ? image.getTopicById(topic.topicId!) : (image.getTopic(topic.name) ?? { name: topic.name, topicId: ZERO_UUID });
+      if (known === undefined) refused.push(refuseTopic(topic, ErrorCodes.UNKNOWN_TOPIC_ID));
+      else if (!isAllowed(services, context, rights.topic, known.name)) refused.push(refuseTopic(topic, rights.topic.refusal));
+      else wanted.push({ topic: known.name, topicId: known.topicId, partitions: topic.partitionIndexes });
+    };
+    if (topics !== null) await visitAll(services.clock, context, topics, sort);
+    const found = await services.groups.fetch(
+      groupId,
+      topics === null ? undefined : wanted,
+      requireStable,
+      fetcherOf(memberId, memberEpoch),
+    );
+    if (typeof found === "string") return fetchErrorCode(found);
+    return lazyList([...found, ...refused], (each): TopicAnswer | undefined => {
+      if ("name" in each) return each;
+      const { topic, partitions } = each;
+      if (topics === null && !isAllowed(services, context, rights.topic, topic, true)) return undefined;
+      const topicId = byId ? image.getTopic(topic)?.topicId : ZERO_UUID;
+      // A topic that is gone has no id to be named by.
+      if (topicId === undefined) return undefined;
+      return { name: byId ? "" : topic, topicId, partitions: indexedList(partitions.length, (at) => describePartition(partitions[at]!)) };
+    });
   }
 }
 
-export function refuseOffsetFetch({ groups, topics }: OffsetFetchRequest, apiVersion: number, errorCode: number): OffsetFetchResponse {
-  if (apiVersion < FIRST_WITH_TOP_LEVEL_ERROR) return newOffsetFetchResponse({ topics: refuseOld(topics ?? [], errorCode) });
+export function refuseOffsetFetch(
+  { groups, topics }: OffsetFetchRequest,
+  apiVersion: number,
+  errorCode: number,
+): Lazy<OffsetFetchResponse> {
+  if (apiVersion < FIRST_WITH_TOP_LEVEL_ERROR)
+    return { ...newOffsetFetchResponse(), topics: lazyList(topics ?? [], (topic) => refuseTopic(topic, errorCode)) };
   if (apiVersion < FIRST_WITH_GROUPS) return newOffsetFetchResponse({ errorCode });
-  return newOffsetFetchResponse({ groups: groups.map(({ groupId }) => newOffsetFetchResponseGroup({ groupId, errorCode })) });
+  return { ...newOffsetFetchResponse(), groups: lazyList(groups, ({ groupId }) => newOffsetFetchResponseGroup({ groupId, errorCode })) };
 }
 
 /** A client without a member id is an administrator, or one from before KIP-848: it may read. */
 function fetcherOf(memberId: string | null, memberEpoch: number): OffsetFetcher | undefined {
   return memberId === null && memberEpoch < 0 ? undefined : { memberId: memberId ?? "", memberEpoch };
-}
-
-function refuseOld(topics: readonly OffsetFetchRequestTopic[], errorCode: number) {
-  return topics.map(({ name, partitionIndexes }) => ({ name, partitions: refusePartitions(partitionIndexes, errorCode) }));
-}
-
-function describeOld(found: readonly TopicOffsets[]) {
-  return found.map(({ topic, partitions }) => ({ name: topic, partitions: partitions.map(describePartition) }));
 }
 
 /** The fields are the same in all versions. */
@@ -134,11 +126,14 @@ function describePartition({ partition, committed, isUnstable }: FetchedOffset) 
 }
 
 function refusePartitions(partitions: readonly number[], errorCode: number) {
-  return partitions.map((partition) => ({ ...describePartition({ partition, committed: undefined, isUnstable: false }), errorCode }));
+  return indexedList(partitions.length, (at) => ({
+    ...describePartition({ partition: partitions[at]!, committed: undefined, isUnstable: false }),
+    errorCode,
+  }));
 }
 
 /** Names the topic as the client did. */
-function refuseTopic({ name, topicId, partitionIndexes }: OffsetFetchRequestTopics, errorCode: number): OffsetFetchResponseTopics {
+function refuseTopic({ name, topicId = ZERO_UUID, partitionIndexes }: AskedTopic, errorCode: number): TopicAnswer {
   return { name, topicId, partitions: refusePartitions(partitionIndexes, errorCode) };
 }
 

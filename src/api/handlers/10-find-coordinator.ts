@@ -9,6 +9,7 @@
 
 import type { GroupError } from "../../group/group-types.ts";
 import { ErrorCodes, errorTable } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type Coordinator,
   type FindCoordinatorRequest,
@@ -29,16 +30,15 @@ const SHARE_KEY = 2;
 const FIRST_WITH_SHARE_KEY = 6;
 const SHARE_KEY_FORM = /^(.*):([\w-]{22}):([+-]?\d{1,10})$/s;
 
-export class FindCoordinatorHandler extends BaseHandler<FindCoordinatorRequest, FindCoordinatorResponse> {
+export class FindCoordinatorHandler extends BaseHandler<FindCoordinatorRequest, Lazy<FindCoordinatorResponse>> {
   readonly api = findCoordinatorApi;
   readonly minVersion = 0;
   readonly maxVersion = 6;
 
-  async handle(request: FindCoordinatorRequest, context: RequestContext): Promise<FindCoordinatorResponse> {
+  async handle(request: FindCoordinatorRequest, context: RequestContext): Promise<Lazy<FindCoordinatorResponse>> {
     if (context.apiVersion >= 4) {
-      const coordinators: Coordinator[] = [];
-      for (const key of request.coordinatorKeys) coordinators.push(await this.#find(key, request.keyType, context));
-      return newFindCoordinatorResponse({ coordinators });
+      const coordinators = lazyList(request.coordinatorKeys, (key) => this.#find(key, request.keyType, context));
+      return { ...newFindCoordinatorResponse(), coordinators };
     }
     const { nodeId, host, port, errorCode, errorMessage } = await this.#find(request.key, request.keyType, context);
     return newFindCoordinatorResponse({ nodeId, host, port, errorCode, errorMessage: errorMessage || "NONE" });

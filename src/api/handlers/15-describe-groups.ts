@@ -6,6 +6,7 @@
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type DescribedGroup,
   type DescribeGroupsRequest,
@@ -18,20 +19,20 @@ import { addGroupOperations } from "../authorized-operations.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
-import { hideForeignTopics } from "../tenants/embedded-topics.ts";
+import { showEmbeddedTopics } from "../tenants/embedded-topics.ts";
 
 const FIRST_WITH_INSTANCE_IDS = 4;
 const FIRST_WITH_NOT_FOUND = 6;
 
-export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, DescribeGroupsResponse> {
+export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, Lazy<DescribeGroupsResponse>> {
   readonly api = describeGroupsApi;
   readonly minVersion = 0;
   readonly maxVersion = 6;
 
-  async handle(request: DescribeGroupsRequest, context: RequestContext): Promise<DescribeGroupsResponse> {
-    const groups = await Promise.all(request.groups.map((groupId) => this.#describe(groupId, context)));
-    if (request.includeAuthorizedOperations) addGroupOperations(this.services, context, groups);
-    return newDescribeGroupsResponse({ groups });
+  handle(request: DescribeGroupsRequest, context: RequestContext): Lazy<DescribeGroupsResponse> {
+    const described = lazyList(request.groups, (groupId) => this.#describe(groupId, context));
+    const groups = request.includeAuthorizedOperations ? addGroupOperations(this.services, context, described) : described;
+    return { ...newDescribeGroupsResponse(), groups };
   }
 
   async #describe(groupId: string, context: RequestContext): Promise<DescribedGroup> {
@@ -42,7 +43,7 @@ export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, De
     if (found === "other-type") return describeMissing(groupId, apiVersion, `Group ${groupId} is not a classic group.`);
     if (found === "group-not-found") return describeMissing(groupId, apiVersion, `Group ${groupId} not found.`);
     if (typeof found === "string") return newDescribedGroup({ groupId, errorCode: groupErrorCode(found) });
-    const hide = hideForeignTopics(this.services, context, found.protocolType);
+    const show = showEmbeddedTopics(this.services, context, found.protocolType);
     return newDescribedGroup({
       groupId,
       groupState: found.state,
@@ -53,8 +54,8 @@ export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, De
         groupInstanceId: apiVersion >= FIRST_WITH_INSTANCE_IDS ? (member.groupInstanceId ?? null) : null,
         clientId: member.clientId,
         clientHost: member.clientHost,
-        memberMetadata: hide("subscription", member.metadata),
-        memberAssignment: hide("assignment", member.assignment),
+        memberMetadata: show("subscription", member.metadata),
+        memberAssignment: show("assignment", member.assignment),
       })),
     });
   }

@@ -4,6 +4,7 @@
  * Behaviour: the groups that this broker coordinates; filters by state from v4 (KIP-518) and by type from v5 (KIP-848), both without regard to case.
  */
 
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type ListGroupsRequest,
   type ListGroupsResponse,
@@ -14,12 +15,12 @@ import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 
-export class ListGroupsHandler extends BaseHandler<ListGroupsRequest, ListGroupsResponse> {
+export class ListGroupsHandler extends BaseHandler<ListGroupsRequest, Lazy<ListGroupsResponse>> {
   readonly api = listGroupsApi;
   readonly minVersion = 0;
   readonly maxVersion = 5;
 
-  handle(request: ListGroupsRequest, context: RequestContext): ListGroupsResponse {
+  handle(request: ListGroupsRequest, context: RequestContext): Lazy<ListGroupsResponse> {
     const { apiVersion } = context;
     const listed = this.services.groups.list();
     if (typeof listed === "string") return newListGroupsResponse({ errorCode: groupErrorCode(listed) });
@@ -35,14 +36,10 @@ export class ListGroupsHandler extends BaseHandler<ListGroupsRequest, ListGroups
     const isWanted = (wanted: ReadonlySet<string>, word: string): boolean => wanted.size === 0 || wanted.has(word.toLowerCase());
     const isEveryShown = isAllowedOnCluster(this.services, context, PERMISSIONS[16].every, true);
     const isShown = (groupId: string): boolean => isEveryShown || isAllowed(this.services, context, PERMISSIONS[16].group, groupId, true);
-    const groups = listed.filter((group) => isWanted(types, group.type) && isWanted(states, group.state) && isShown(group.groupId));
-    return newListGroupsResponse({
-      groups: groups.map(({ groupId, type, protocolType, state }) => ({
-        groupId,
-        protocolType,
-        groupState: apiVersion >= 4 ? state : "",
-        groupType: apiVersion >= 5 ? type : "",
-      })),
+    const groups = lazyList(listed, ({ groupId, type, protocolType, state }) => {
+      if (!isWanted(types, type) || !isWanted(states, state) || !isShown(groupId)) return undefined;
+      return { groupId, protocolType, groupState: apiVersion >= 4 ? state : "", groupType: apiVersion >= 5 ? type : "" };
     });
+    return { ...newListGroupsResponse(), groups };
   }
 }

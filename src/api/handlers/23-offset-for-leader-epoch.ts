@@ -3,8 +3,11 @@
  * watermark: nothing is said of records that are not durable. An epoch that nothing is known of answers -1 and -1 without an error.
  */
 
+import { whenDone } from "../../base/work/steps.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type EpochEndOffset,
   newEpochEndOffset,
@@ -17,30 +20,35 @@ import {
 import { checkLeaderEpoch } from "../fetch/fetch-read.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
-import { codeForEpoch, findServedLog, findTopic } from "../served-log.ts";
+import { codeForEpoch, findLogToRead, type NotServed, readOnIfAnyUnknown } from "../served-log.ts";
 
-export class OffsetForLeaderEpochHandler extends BaseHandler<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse> {
+export class OffsetForLeaderEpochHandler extends BaseHandler<OffsetForLeaderEpochRequest, Lazy<OffsetForLeaderEpochResponse>> {
   readonly api = offsetForLeaderEpochApi;
   readonly minVersion = 2;
   readonly maxVersion = 4;
 
-  async handle(request: OffsetForLeaderEpochRequest, context: RequestContext): Promise<OffsetForLeaderEpochResponse> {
-    const response = newOffsetForLeaderEpochResponse();
-    for (const { topic, partitions } of request.topics) {
-      const right = PERMISSIONS[23].topic;
-      const answers = isAllowed(this.services, context, right, topic)
-        ? await Promise.all(partitions.map((partition) => this.#findEpochEnd(topic, partition)))
-        : partitions.map(({ partition }) => newEpochEndOffset({ partition, errorCode: right.refusal }));
-      response.topics.push({ topic, partitions: answers });
-    }
-    return response;
+  async handle(request: OffsetForLeaderEpochRequest, context: RequestContext): Promise<Lazy<OffsetForLeaderEpochResponse>> {
+    const { services } = this;
+    const right = PERMISSIONS[23].topic;
+    await readOnIfAnyUnknown(services, context, request.topics, ({ topic }) =>
+      isAllowed(services, context, right, topic, true) ? topic : undefined,
+    );
+    const { image } = services.metadata;
+    const topics = lazyList(request.topics, ({ topic: name, partitions }) => {
+      const topic = image.getTopic(name);
+      const answers = isAllowed(services, context, right, name)
+        ? lazyList(partitions, (asked) =>
+            whenDone(findLogToRead(services, topic, asked.partition), (found) => this.#describe(topic, found, asked)),
+          )
+        : lazyList(partitions, ({ partition }) => newEpochEndOffset({ partition, errorCode: right.refusal }));
+      return { topic: name, partitions: answers };
+    });
+    return { ...newOffsetForLeaderEpochResponse(), topics };
   }
 
-  async #findEpochEnd(topicName: string, request: OffsetForLeaderPartition): Promise<EpochEndOffset> {
+  #describe(topic: TopicView | undefined, found: PartitionLog | NotServed, request: OffsetForLeaderPartition): EpochEndOffset {
     const { partition, currentLeaderEpoch, leaderEpoch } = request;
     const { metadata } = this.services;
-    const topic = await findTopic(metadata, topicName);
-    const found = await findServedLog(this.services, topic, partition);
     if (!(found instanceof PartitionLog)) {
       const view = topic === undefined ? undefined : metadata.image.getPartition(topic.topicId, partition);
       return newEpochEndOffset({ partition, errorCode: codeForEpoch(found.errorCode, currentLeaderEpoch, view) });

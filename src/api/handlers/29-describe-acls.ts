@@ -3,25 +3,27 @@
  * MirrorMaker 2 accepts.
  */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type DescribeAclsRequest,
   type DescribeAclsResponse,
   describeAclsApi,
   newDescribeAclsResponse,
 } from "../../protocol/messages/describe-acls.ts";
-import { readAcls, storedResourceName } from "../../security/acl-store.ts";
+import { ACLS, parseEntry, parsePattern } from "../../security/acl-store.ts";
 import { findFilterError, toAclFilter } from "../acl-answers.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { unlessEmpty } from "../listings/split-work.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
 
-export class DescribeAclsHandler extends BaseHandler<DescribeAclsRequest, DescribeAclsResponse> {
+export class DescribeAclsHandler extends BaseHandler<DescribeAclsRequest, Lazy<DescribeAclsResponse>> {
   readonly api = describeAclsApi;
   readonly minVersion = 1;
   readonly maxVersion = 3;
 
-  async handle(request: DescribeAclsRequest, context: RequestContext): Promise<DescribeAclsResponse> {
+  async handle(request: DescribeAclsRequest, context: RequestContext): Promise<Lazy<DescribeAclsResponse>> {
     const { authorizer, metadata } = this.services;
     if (!authorizer.isEnabled)
       return this.refuse(request, { code: ErrorCodes.SECURITY_DISABLED, message: "No Authorizer is configured on the broker" });
@@ -31,18 +33,18 @@ export class DescribeAclsHandler extends BaseHandler<DescribeAclsRequest, Descri
     const scope = new AccessScope(this.services, context, PERMISSIONS[29]);
     // Another broker may have changed them a moment ago.
     await metadata.readOn();
-    const matching = [...readAcls(metadata.image)].filter((acl) => scope.matches(filter, acl));
-    const resources = [...Map.groupBy(matching, storedResourceName).values()].map((acls) => {
-      const [{ resourceType, resourceName, patternType }] = acls as [(typeof acls)[number]];
-      const described = acls.map(({ principal, host, operation, permission }) => ({
-        principal,
-        host,
-        operation,
-        permissionType: permission,
-      }));
-      return { resourceType, resourceName, patternType, acls: described };
+    const { image } = metadata;
+    const resources = lazyList(ACLS.resources(image), (stored) => {
+      const { resourceType, resourceName, patternType } = parsePattern(stored);
+      const describe = (entry: string) => {
+        const { principal, host, operation, permission } = parseEntry(entry);
+        if (!scope.matches(filter, { resourceType, resourceName, patternType, principal, host, operation, permission })) return undefined;
+        return { principal, host, operation, permissionType: permission };
+      };
+      const entries = ACLS.getTexts(image, stored).keys();
+      return unlessEmpty(this.services.clock, context, entries, describe, (acls) => ({ resourceType, resourceName, patternType, acls }));
     });
-    return newDescribeAclsResponse({ errorMessage: null, resources });
+    return { ...newDescribeAclsResponse({ errorMessage: null }), resources };
   }
 
   override refuse(_request: DescribeAclsRequest, { code, message }: ApiError): DescribeAclsResponse {

@@ -7,12 +7,14 @@
 import type { SettingName } from "../../config/settings.ts";
 import { fromStoredNames } from "../../config/sources/stored-names.ts";
 import { getTopicValue } from "../../config/topic-settings.ts";
-import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type DescribeConfigsRequest,
   type DescribeConfigsResource,
+  type DescribeConfigsResourceResult,
   type DescribeConfigsResponse,
   type DescribeConfigsResult,
   describeConfigsApi,
@@ -29,10 +31,13 @@ import {
   describeClusterConfigs,
   describeGroupConfigs,
   describeTopicConfigs,
+  describeTopicDefaults,
+  type TopicDefaults,
 } from "../config-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { TopicConfigLists } from "../listings/topic-config-lists.ts";
 import { findConfigRefusal, PERMISSIONS } from "../permissions.ts";
-import { readOnIfUnconfigured } from "../served-log.ts";
+import { readOnIfAnyUnknown } from "../served-log.ts";
 import { isShownToMembers } from "../tenants/broker-settings.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { findTopicNameError } from "../topics/topic-names.ts";
@@ -43,52 +48,81 @@ const MIN_ISR_SETTINGS: ReadonlyMap<string, SettingName> = new Map([
   ["__share_group_state", "share.coordinator.state.topic.min.isr"],
 ]);
 
-export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, DescribeConfigsResponse> {
+/** What the entries of one response share. */
+interface Listing {
+  readonly request: DescribeConfigsRequest;
+  readonly context: RequestContext;
+  readonly image: ImageView;
+  readonly defaults: TopicDefaults;
+  readonly topicLists: TopicConfigLists<DescribeConfigsResourceResult>;
+}
+
+export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, Lazy<DescribeConfigsResponse>> {
   readonly api = describeConfigsApi;
   readonly minVersion = 1;
   readonly maxVersion = 4;
 
-  async handle(request: DescribeConfigsRequest, context: RequestContext): Promise<DescribeConfigsResponse> {
-    await readOnIfUnconfigured(this.services.metadata, request.resources);
-    return newDescribeConfigsResponse({ results: request.resources.map((resource) => this.#describe(resource, request, context)) });
+  async handle(request: DescribeConfigsRequest, context: RequestContext): Promise<Lazy<DescribeConfigsResponse>> {
+    const { config, metadata } = this.services;
+    await readOnIfAnyUnknown(this.services, context, request.resources, ({ resourceType, resourceName }) =>
+      resourceType === ConfigResourceType.TOPIC ? resourceName : undefined,
+    );
+    const listing: Listing = {
+      request,
+      context,
+      image: metadata.image,
+      defaults: describeTopicDefaults(config),
+      topicLists: new TopicConfigLists(),
+    };
+    return { ...newDescribeConfigsResponse(), results: lazyList(request.resources, (resource) => this.#describe(resource, listing)) };
   }
 
-  #describe(resource: DescribeConfigsResource, request: DescribeConfigsRequest, context: RequestContext): DescribeConfigsResult {
+  #describe(resource: DescribeConfigsResource, listing: Listing): Lazy<DescribeConfigsResult> {
     const { resourceType, resourceName } = resource;
-    const configs = this.#listVisible(resource, context);
-    if (!Array.isArray(configs)) return newDescribeConfigsResult({ resourceType, resourceName, ...errorFieldsOf(configs) });
-    const wanted = resource.configurationKeys;
-    const keys = wanted === null || wanted.length === 0 ? undefined : new Set(wanted);
-    const selected = keys === undefined ? configs : configs.filter((config) => keys.has(config.name));
-    return newDescribeConfigsResult({
-      resourceType,
-      resourceName,
-      errorMessage: "",
-      configs: selected.map((one) => describe(one, request)),
-    });
+    const configs =
+      resourceType === ConfigResourceType.TOPIC ? this.#describeTopic(resource, listing) : this.#describeOther(resource, listing);
+    if ("code" in configs) return newDescribeConfigsResult({ resourceType, resourceName, ...errorFieldsOf(configs) });
+    return { errorCode: ErrorCodes.NONE, errorMessage: "", resourceType, resourceName, configs };
   }
 
-  #listVisible(resource: DescribeConfigsResource, context: RequestContext): ConfigFields[] | ApiError {
+  #describeTopic(
+    resource: DescribeConfigsResource,
+    { request, context, image, defaults, topicLists }: Listing,
+  ): Lazy<DescribeConfigsResult>["configs"] | ApiError {
+    const refusal = findConfigRefusal(this.services, context, PERMISSIONS[32], resource);
+    if (refusal !== undefined) return refusal;
+    const nameError = findTopicNameError(resource.resourceName);
+    if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
+    const topic = image.getTopic(resource.resourceName);
+    if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: "" };
+    const own = this.#capMinIsr(topic, image);
+    return topicLists.get(own, resource.configurationKeys, () => select(describeTopicConfigs(defaults, own), resource, request));
+  }
+
+  #describeOther(resource: DescribeConfigsResource, listing: Listing): DescribeConfigsResourceResult[] | ApiError {
+    const configs = this.#listVisible(resource, listing);
+    return Array.isArray(configs) ? select(configs, resource, listing.request) : configs;
+  }
+
+  #listVisible(resource: DescribeConfigsResource, { context, image }: Listing): ConfigFields[] | ApiError {
     const isMember = this.services.authorizer.findTenant(context.connection)?.isClosed === false;
     if (!isMember || resource.resourceType !== ConfigResourceType.BROKER)
-      return findConfigRefusal(this.services, context, PERMISSIONS[32], resource) ?? this.#list(resource);
-    const configs = this.#listBroker(resource.resourceName);
+      return findConfigRefusal(this.services, context, PERMISSIONS[32], resource) ?? this.#list(resource, image);
+    const configs = this.#listBroker(resource.resourceName, image);
     return Array.isArray(configs) ? configs.filter(isShownToMembers) : configs;
   }
 
-  #list({ resourceType, resourceName }: DescribeConfigsResource): ConfigFields[] | ApiError {
-    const { config, metadata } = this.services;
+  #list({ resourceType, resourceName }: DescribeConfigsResource, image: ImageView): ConfigFields[] | ApiError {
+    const { config } = this.services;
     switch (resourceType) {
-      case ConfigResourceType.TOPIC:
-        return this.#listTopic(resourceName);
       case ConfigResourceType.BROKER:
-        return this.#listBroker(resourceName);
+        return this.#listBroker(resourceName, image);
       case ConfigResourceType.GROUP:
         if (resourceName === "") return invalidRequest("Group name must not be empty");
-        return describeGroupConfigs(config, metadata.image.getConfigs(resourceType, resourceName));
+        return describeGroupConfigs(config, image.getConfigs(resourceType, resourceName));
       case ConfigResourceType.CLIENT_METRICS:
         if (resourceName === "") return invalidRequest("Client metrics subscription name must not be empty");
-        return describeClientMetricsConfigs(metadata.image.getConfigs(resourceType, resourceName));
+        return describeClientMetricsConfigs(image.getConfigs(resourceType, resourceName));
       case ConfigResourceType.BROKER_LOGGER:
         return describeLoggers(this.services, resourceName);
       default:
@@ -96,36 +130,33 @@ export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, 
     }
   }
 
-  #listTopic(name: string): ConfigFields[] | ApiError {
-    const { metadata, config } = this.services;
-    const nameError = findTopicNameError(name);
-    if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
-    const topic = metadata.image.getTopic(name);
-    if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: "" };
-    return describeTopicConfigs(config, this.#capMinIsr(topic));
-  }
-
   /**
    * The brokers give `__transaction_state` and `__share_group_state` their `min.insync.replicas`, also in a cluster that is smaller than that. It is reported as at most the number of replicas,
    * or Kafka's tools would call every such cluster unhealthy. Another value was set by a client, and is reported as it is.
    */
-  #capMinIsr(topic: TopicView): ReadonlyMap<string, string> {
-    const { metadata, config } = this.services;
+  #capMinIsr(topic: TopicView, image: ImageView): ReadonlyMap<string, string> {
+    const { config } = this.services;
     const stored = topic.configs.get(MIN_ISR);
     const setting = MIN_ISR_SETTINGS.get(topic.name);
     if (setting === undefined || stored !== config.get(setting)) return topic.configs;
-    const listed = new Replicas(metadata.image, this.services.admin).describe(topic, 0).replicaNodes.length;
+    const listed = new Replicas(image, this.services.admin).describe(topic, 0).replicaNodes.length;
     return new Map(topic.configs).set(MIN_ISR, String(Math.min(getTopicValue(topic.configs, MIN_ISR, config), Math.max(1, listed))));
   }
 
-  #listBroker(name: string): ConfigFields[] | ApiError {
-    const { config, metadata } = this.services;
-    const set = fromStoredNames(metadata.image.getConfigs(ConfigResourceType.BROKER, name));
+  #listBroker(name: string, image: ImageView): ConfigFields[] | ApiError {
+    const { config } = this.services;
+    const set = fromStoredNames(image.getConfigs(ConfigResourceType.BROKER, name));
     if (name === "") return describeClusterConfigs(config, set);
     if (!/^-?\d+$/.test(name)) return invalidRequest(`Broker id must be an integer, but it is: ${name}`);
     if (Number(name) === config.nodeId) return describeBrokerConfigs(config, set).map((fields) => withRootLevel(this.services, fields));
     return invalidRequest(`Unexpected broker id, expected ${config.nodeId} or empty string, but received ${name}`);
   }
+}
+
+function select(configs: readonly ConfigFields[], { configurationKeys: wanted }: DescribeConfigsResource, request: DescribeConfigsRequest) {
+  const keys = wanted === null || wanted.length === 0 ? undefined : new Set(wanted);
+  const selected = keys === undefined ? configs : configs.filter((config) => keys.has(config.name));
+  return selected.map((one) => describe(one, request));
 }
 
 function describe(fields: ConfigFields, request: DescribeConfigsRequest) {

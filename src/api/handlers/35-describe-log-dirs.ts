@@ -5,55 +5,53 @@
  */
 
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { countTo, type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
+  type DescribeLogDirsPartition,
   type DescribeLogDirsRequest,
   type DescribeLogDirsResponse,
-  type DescribeLogDirsTopic,
   describeLogDirsApi,
-  newDescribeLogDirsPartition,
   newDescribeLogDirsResponse,
   newDescribeLogDirsResult,
-  newDescribeLogDirsTopic,
 } from "../../protocol/messages/describe-log-dirs.ts";
 import type { ApiError } from "../answers.ts";
-import { BaseHandler } from "../handler.ts";
+import { BaseHandler, type RequestContext } from "../handler.ts";
+import { unlessEmpty, visitAll } from "../listings/split-work.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-export class DescribeLogDirsHandler extends BaseHandler<DescribeLogDirsRequest, DescribeLogDirsResponse> {
+export class DescribeLogDirsHandler extends BaseHandler<DescribeLogDirsRequest, Lazy<DescribeLogDirsResponse>> {
   readonly api = describeLogDirsApi;
   readonly minVersion = 1;
   readonly maxVersion = 5;
 
-  handle(request: DescribeLogDirsRequest): DescribeLogDirsResponse {
-    const { config, metadata } = this.services;
-    const wanted =
-      request.topics === null ? undefined : new Map(request.topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
-    const topics: DescribeLogDirsTopic[] = [];
-    const replicas = new Replicas(metadata.image, this.services.admin);
-    for (const topic of metadata.image.topics()) {
-      if (wanted !== undefined && !wanted.has(topic.name)) continue;
-      const described = this.#describe(replicas, topic, wanted?.get(topic.name));
-      if (described.partitions.length > 0) topics.push(described);
-    }
-    return newDescribeLogDirsResponse({ results: [newDescribeLogDirsResult({ logDir: config.objectStore.logDir, topics })] });
+  async handle(request: DescribeLogDirsRequest, context: RequestContext): Promise<Lazy<DescribeLogDirsResponse>> {
+    const { clock, config, metadata } = this.services;
+    const wanted = new Map<string, readonly number[]>();
+    await visitAll(clock, context, request.topics ?? [], ({ topic, partitions }) => wanted.set(topic, partitions));
+    const { image } = metadata;
+    const replicas = new Replicas(image, this.services.admin);
+    const topics = lazyList(image.topics(), (topic) => {
+      const { name } = topic;
+      if (request.topics !== null && !wanted.has(name)) return undefined;
+      const indexes = request.topics === null ? undefined : new Set(wanted.get(name));
+      const describe = (partition: number) => (indexes?.has(partition) === false ? undefined : this.#describe(replicas, topic, partition));
+      return unlessEmpty(clock, context, countTo(topic.partitionCount), describe, (partitions) => ({ name, partitions }));
+    });
+    const results = lazyList([config.objectStore.logDir], (logDir) => ({ ...newDescribeLogDirsResult({ logDir }), topics }));
+    return { ...newDescribeLogDirsResponse(), results };
   }
 
   override refuse(_request: DescribeLogDirsRequest, { code }: ApiError): DescribeLogDirsResponse {
     return newDescribeLogDirsResponse({ errorCode: code });
   }
 
-  #describe(replicas: Replicas, topic: TopicView, wanted: ReadonlySet<number> | undefined): DescribeLogDirsTopic {
+  #describe(replicas: Replicas, topic: TopicView, partition: number): DescribeLogDirsPartition | undefined {
     const { config, ranges } = this.services;
-    const { name, topicId, partitionCount } = topic;
-    const described = newDescribeLogDirsTopic({ name });
-    for (let partition = 0; partition < partitionCount; partition++) {
-      if (wanted?.has(partition) === false) continue;
-      const { leaderId, isrNodes } = replicas.describe(topic, partition);
-      if (!isrNodes.includes(config.nodeId)) continue;
-      let sizeBytes = 0;
-      if (leaderId === config.nodeId) for (const range of ranges.getRanges({ topicId, partition })) sizeBytes += range.sizeBytes;
-      described.partitions.push(newDescribeLogDirsPartition({ partitionIndex: partition, partitionSize: BigInt(sizeBytes) }));
-    }
-    return described;
+    const { leaderId, isrNodes } = replicas.describe(topic, partition);
+    if (!isrNodes.includes(config.nodeId)) return undefined;
+    let sizeBytes = 0;
+    if (leaderId === config.nodeId)
+      for (const range of ranges.getRanges({ topicId: topic.topicId, partition })) sizeBytes += range.sizeBytes;
+    return { partitionIndex: partition, partitionSize: BigInt(sizeBytes), offsetLag: 0n, isFutureKey: false };
   }
 }

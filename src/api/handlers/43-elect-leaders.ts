@@ -4,6 +4,7 @@
  */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { indexedList, type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type ElectLeadersRequest,
   type ElectLeadersResponse,
@@ -17,44 +18,43 @@ import { Replicas } from "../topics/replicas.ts";
 const PREFERRED = 0;
 const UNCLEAN = 1;
 
-export class ElectLeadersHandler extends BaseHandler<ElectLeadersRequest, ElectLeadersResponse> {
+export class ElectLeadersHandler extends BaseHandler<ElectLeadersRequest, Lazy<ElectLeadersResponse>> {
   readonly api = electLeadersApi;
   readonly minVersion = 0;
   readonly maxVersion = 2;
 
-  handle({ electionType, topicPartitions }: ElectLeadersRequest): ElectLeadersResponse {
+  handle({ electionType, topicPartitions }: ElectLeadersRequest): Lazy<ElectLeadersResponse> {
     const { image } = this.services.metadata;
     const replicas = new Replicas(image, this.services.admin);
     const isKnownType = electionType === PREFERRED || electionType === UNCLEAN;
     const unknownType = { code: ErrorCodes.INVALID_REQUEST, message: `Unknown election type ${electionType}` };
     const elect = (topic: string, partition: number): ApiError =>
       isKnownType ? electLeader(image, replicas, topic, partition, electionType) : unknownType;
-    const wanted = topicPartitions ?? (isKnownType ? listAll(image) : []);
-    const replicaElectionResults = wanted.map(({ topic, partitions }) => {
-      const results = partitions.map((partitionId) => ({ partitionId, error: elect(topic, partitionId) }));
-      // Asked about everything, Kafka leaves out the partitions that are as they should be.
-      const told = topicPartitions === null ? results.filter(({ error }) => error.code !== ErrorCodes.ELECTION_NOT_NEEDED) : results;
-      const partitionResult = told.map(({ partitionId, error }) => ({ partitionId, ...errorFieldsOf(error) }));
+    const describe = (topic: string, count: number, indexes?: readonly number[]) => {
+      const partitionResult = indexedList(count, (at) => {
+        const partitionId = indexes?.[at] ?? at;
+        const error = elect(topic, partitionId);
+        // Asked about everything, Kafka leaves out the partitions that are as they should be.
+        if (indexes === undefined && error.code === ErrorCodes.ELECTION_NOT_NEEDED) return undefined;
+        return { partitionId, errorCode: error.code, errorMessage: error.message };
+      });
       return { topic, partitionResult };
-    });
-    return newElectLeadersResponse({ errorCode: isKnownType ? ErrorCodes.NONE : unknownType.code, replicaElectionResults });
+    };
+    const replicaElectionResults =
+      topicPartitions === null
+        ? lazyList(isKnownType ? image.topics() : [], ({ name, partitionCount }) => describe(name, partitionCount))
+        : lazyList(topicPartitions, ({ topic, partitions }) => describe(topic, partitions.length, partitions));
+    return { ...newElectLeadersResponse({ errorCode: isKnownType ? ErrorCodes.NONE : unknownType.code }), replicaElectionResults };
   }
 
-  override refuse({ topicPartitions }: ElectLeadersRequest, error: ApiError, { apiVersion }: RequestContext): ElectLeadersResponse {
-    const replicaElectionResults = (topicPartitions ?? []).map(({ topic, partitions }) => ({
+  override refuse({ topicPartitions }: ElectLeadersRequest, error: ApiError, { apiVersion }: RequestContext): Lazy<ElectLeadersResponse> {
+    const replicaElectionResults = lazyList(topicPartitions ?? [], ({ topic, partitions }) => ({
       topic,
-      partitionResult: partitions.map((partitionId) => ({ partitionId, ...errorFieldsOf(error) })),
+      partitionResult: lazyList(partitions, (partitionId) => ({ partitionId, ...errorFieldsOf(error) })),
     }));
     // The first version has no place for it.
-    return newElectLeadersResponse({ errorCode: apiVersion === 0 ? ErrorCodes.NONE : error.code, replicaElectionResults });
+    return { ...newElectLeadersResponse({ errorCode: apiVersion === 0 ? ErrorCodes.NONE : error.code }), replicaElectionResults };
   }
-}
-
-function listAll(image: ImageView): { readonly topic: string; readonly partitions: readonly number[] }[] {
-  return Array.from(image.topics(), ({ name, partitionCount }) => ({
-    topic: name,
-    partitions: Array.from({ length: partitionCount }, (_, partition) => partition),
-  }));
 }
 
 function electLeader(image: ImageView, replicas: Replicas, topicName: string, partition: number, electionType: number): ApiError {

@@ -3,6 +3,7 @@
 import type { OngoingMove } from "../../cluster/cluster-admin.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { getAssignment } from "../../metadata/replica-assignments.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type ListPartitionReassignmentsRequest,
   type ListPartitionReassignmentsResponse,
@@ -11,31 +12,40 @@ import {
   type OngoingPartitionReassignment,
 } from "../../protocol/messages/list-partition-reassignments.ts";
 import { type ApiError, clampDeadline } from "../answers.ts";
-import { BaseHandler } from "../handler.ts";
+import { BaseHandler, type RequestContext } from "../handler.ts";
+import { unlessEmpty, visitAll } from "../listings/split-work.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-export class ListPartitionReassignmentsHandler extends BaseHandler<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse> {
+export class ListPartitionReassignmentsHandler extends BaseHandler<
+  ListPartitionReassignmentsRequest,
+  Lazy<ListPartitionReassignmentsResponse>
+> {
   readonly api = listPartitionReassignmentsApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;
 
-  async handle({ topics: wanted, timeoutMs }: ListPartitionReassignmentsRequest): Promise<ListPartitionReassignmentsResponse> {
-    const { metadata, admin } = this.services;
+  async handle(
+    { topics: wanted, timeoutMs }: ListPartitionReassignmentsRequest,
+    context: RequestContext,
+  ): Promise<Lazy<ListPartitionReassignmentsResponse>> {
+    const { clock, metadata, admin } = this.services;
     const moves = wanted?.length === 0 ? [] : await admin.listMoves(clampDeadline(timeoutMs));
-    const wantedPartitions =
-      wanted === null ? undefined : new Map(wanted.map(({ name, partitionIndexes }) => [name, new Set(partitionIndexes)]));
+    const wantedPartitions = new Map<string, readonly number[]>();
+    await visitAll(clock, context, wanted ?? [], ({ name, partitionIndexes }) => wantedPartitions.set(name, partitionIndexes));
+    const byTopic = new Map<string, OngoingMove[]>();
+    await visitAll(clock, context, moves, (move) => byTopic.getOrInsert(move.topicId, []).push(move));
     const { image } = metadata;
     const replicas = new Replicas(image, admin);
-    const topics = [...Map.groupBy(moves, ({ topicId }) => topicId)].flatMap(([topicId, ofTopic]) => {
+    const topics = lazyList(byTopic, ([topicId, ofTopic]) => {
       const topic = image.getTopicById(topicId);
-      if (topic === undefined) return [];
+      if (topic === undefined) return undefined;
       const { name } = topic;
-      const told =
-        wantedPartitions === undefined ? ofTopic : ofTopic.filter(({ partition }) => wantedPartitions.get(name)?.has(partition) === true);
-      const partitions = told.map((move) => describeMove(image, replicas, topic, move));
-      return partitions.length === 0 ? [] : [{ name, partitions }];
+      const indexes = wanted === null ? undefined : new Set(wantedPartitions.get(name));
+      const describe = (move: OngoingMove) =>
+        indexes?.has(move.partition) === false ? undefined : describeMove(image, replicas, topic, move);
+      return unlessEmpty(clock, context, ofTopic.values(), describe, (partitions) => ({ name, partitions }));
     });
-    return newListPartitionReassignmentsResponse({ errorMessage: null, topics });
+    return { ...newListPartitionReassignmentsResponse({ errorMessage: null }), topics };
   }
 
   override refuse(_request: ListPartitionReassignmentsRequest, { code, message }: ApiError): ListPartitionReassignmentsResponse {

@@ -1,5 +1,6 @@
 /** DescribeClientQuotas (key 48), versions 0-1 (KIP-546): the quotas whose users, client ids or addresses match a filter. Checks and words are those of ClientQuotasImage. */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type ComponentData,
   type DescribeClientQuotasRequest,
@@ -18,21 +19,22 @@ const MatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
 type Match = { readonly name: string | null } | "any";
 type Filter = ReadonlyMap<QuotaEntityType, Match>;
 
-export class DescribeClientQuotasHandler extends BaseHandler<DescribeClientQuotasRequest, DescribeClientQuotasResponse> {
+export class DescribeClientQuotasHandler extends BaseHandler<DescribeClientQuotasRequest, Lazy<DescribeClientQuotasResponse>> {
   readonly api = describeClientQuotasApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
 
-  handle({ components, strict }: DescribeClientQuotasRequest): DescribeClientQuotasResponse {
+  handle({ components, strict }: DescribeClientQuotasRequest): Lazy<DescribeClientQuotasResponse> {
     const filter = parseFilter(components);
     if (!(filter instanceof Map)) return this.refuse(undefined, filter);
-    const entries = readQuotas(this.services.metadata.image)
-      .filter(({ entity }) => matches(entity, filter, strict))
-      .map(({ entity, values }) => ({
+    const entries = lazyList(readQuotas(this.services.metadata.image), ({ entity, values }) => {
+      if (!matches(entity, filter, strict)) return undefined;
+      return {
         entity: Array.from(entity, ([entityType, entityName]) => ({ entityType, entityName })),
         values: Array.from(values, ([key, value]) => ({ key, value })),
-      }));
-    return newDescribeClientQuotasResponse({ errorMessage: "", entries: [...entries] });
+      };
+    });
+    return { ...newDescribeClientQuotasResponse({ errorMessage: "" }), entries };
   }
 
   override refuse(_request: unknown, { code: errorCode, message: errorMessage }: ApiError): DescribeClientQuotasResponse {

@@ -3,7 +3,10 @@
  *
  * Behaviour: mechanisms and iterations of the named users, or of all; never a salt or a key. Errors are in Kafka's words.
  */
+
+import { sortInSteps } from "../../base/work/steps.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type DescribeUserScramCredentialsRequest,
   type DescribeUserScramCredentialsResponse,
@@ -14,26 +17,31 @@ import {
 import { SCRAM_MECHANISMS, scramTypeOf } from "../../security/scram.ts";
 import { type ApiError, errorFieldsOf } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { runSplit, visitAll } from "../listings/split-work.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
-import { findRepeated } from "../topics/topic-names.ts";
 
 export class DescribeUserScramCredentialsHandler extends BaseHandler<
   DescribeUserScramCredentialsRequest,
-  DescribeUserScramCredentialsResponse
+  Lazy<DescribeUserScramCredentialsResponse>
 > {
   readonly api = describeUserScramCredentialsApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;
 
-  async handle({ users }: DescribeUserScramCredentialsRequest, context: RequestContext): Promise<DescribeUserScramCredentialsResponse> {
-    const { credentials, metadata } = this.services;
+  async handle(
+    { users }: DescribeUserScramCredentialsRequest,
+    context: RequestContext,
+  ): Promise<Lazy<DescribeUserScramCredentialsResponse>> {
+    const { clock, credentials, metadata } = this.services;
     const scope = new AccessScope(this.services, context, PERMISSIONS[50]);
     await metadata.readOn();
-    const named =
-      users === null || users.length === 0 ? credentials.users().filter((user) => scope.hasUser(user)) : users.map(({ name }) => name);
-    const repeated = findRepeated(named);
-    const results = [...new Set(named)].map((user) => {
+    const { image } = metadata;
+    const [named, repeated] = [new Set<string>(), new Set<string>()];
+    const isAll = users === null || users.length === 0;
+    if (isAll) await visitAll(clock, context, credentials.unsortedUsers(image), (user) => scope.hasUser(user) && named.add(user));
+    else await visitAll(clock, context, users, ({ name }) => (named.has(name) ? repeated : named).add(name));
+    const results = lazyList(isAll ? await runSplit(clock, context, sortInSteps([...named])) : named, (user) => {
       const refusal = scope.findUserRefusal(user);
       if (refusal !== undefined) return newDescribeUserScramCredentialsResult({ user, ...errorFieldsOf(refusal) });
       if (repeated.has(user)) {
@@ -41,14 +49,14 @@ export class DescribeUserScramCredentialsHandler extends BaseHandler<
         return newDescribeUserScramCredentialsResult({ user, errorCode: ErrorCodes.DUPLICATE_RESOURCE, errorMessage });
       }
       const credentialInfos = SCRAM_MECHANISMS.flatMap((mechanism) => {
-        const iterations = credentials.find(user, mechanism)?.iterations;
+        const iterations = credentials.find(user, mechanism, image)?.iterations;
         return iterations === undefined ? [] : [{ mechanism: scramTypeOf(mechanism), iterations }];
       });
       if (credentialInfos.length > 0) return newDescribeUserScramCredentialsResult({ user, errorMessage: null, credentialInfos });
       const errorMessage = `Attempt to describe a user credential that does not exist: ${user}`;
       return newDescribeUserScramCredentialsResult({ user, errorCode: ErrorCodes.RESOURCE_NOT_FOUND, errorMessage });
     });
-    return newDescribeUserScramCredentialsResponse({ errorMessage: null, results });
+    return { ...newDescribeUserScramCredentialsResponse({ errorMessage: null }), results };
   }
 
   override refuse({ users }: DescribeUserScramCredentialsRequest, error: ApiError): DescribeUserScramCredentialsResponse {

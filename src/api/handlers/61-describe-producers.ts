@@ -5,9 +5,12 @@
  * began at. A name that no topic can have is INVALID_TOPIC_EXCEPTION. Waits for nothing but the partition's opening.
  */
 
+import { whenDone } from "../../base/work/steps.ts";
+import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { getLastSequence, type ProducerEntry } from "../../partition/producer-state.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
+import { indexedList, type Lazy, lazyList, type Made } from "../../protocol/lists/lazy-list.ts";
 import {
   type DescribeProducersRequest,
   type DescribeProducersResponse,
@@ -20,41 +23,48 @@ import {
 import { errorFieldsOf } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
-import { findServedLog } from "../served-log.ts";
+import { findLogToRead, type NotServed } from "../served-log.ts";
 import { findTopicNameError } from "../topics/topic-names.ts";
 
-export class DescribeProducersHandler extends BaseHandler<DescribeProducersRequest, DescribeProducersResponse> {
+export class DescribeProducersHandler extends BaseHandler<DescribeProducersRequest, Lazy<DescribeProducersResponse>> {
   readonly api = describeProducersApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;
 
-  async handle(request: DescribeProducersRequest, context: RequestContext): Promise<DescribeProducersResponse> {
-    const response = newDescribeProducersResponse();
-    for (const { name, partitionIndexes } of request.topics) {
-      const partitions: PartitionResponse[] = [];
-      for (const partitionIndex of partitionIndexes) partitions.push(await this.#describe(name, partitionIndex, context));
-      response.topics.push({ name, partitions });
-    }
-    return response;
+  handle(request: DescribeProducersRequest, context: RequestContext): Lazy<DescribeProducersResponse> {
+    const { image } = this.services.metadata;
+    const topics = lazyList(request.topics, ({ name, partitionIndexes }) => ({
+      name,
+      partitions: lazyList(partitionIndexes, this.#describerOf(name, image, context)),
+    }));
+    return { ...newDescribeProducersResponse(), topics };
   }
 
-  async #describe(topicName: string, partitionIndex: number, context: RequestContext): Promise<PartitionResponse> {
+  #describerOf(topicName: string, image: ImageView, context: RequestContext): (partitionIndex: number) => Made<Lazy<PartitionResponse>> {
     const problem = findTopicNameError(topicName);
     if (problem !== undefined) {
-      return newPartitionResponse({ partitionIndex, errorCode: ErrorCodes.INVALID_TOPIC_EXCEPTION, errorMessage: problem });
+      return (partitionIndex) =>
+        newPartitionResponse({ partitionIndex, errorCode: ErrorCodes.INVALID_TOPIC_EXCEPTION, errorMessage: problem });
     }
     const right = PERMISSIONS[61].topic;
     if (!isAllowed(this.services, context, right, topicName))
-      return newPartitionResponse({ partitionIndex, ...errorFieldsOf(refusalOf(right)) });
-    const topic = this.services.metadata.image.getTopic(topicName);
-    const found = await findServedLog(this.services, topic, partitionIndex);
-    if (!(found instanceof PartitionLog)) {
-      // As Kafka: a topic that is not there has a message, a partition of one that is there has none.
-      const errorMessage = topic === undefined ? (errorInfo(found.errorCode)?.message ?? null) : null;
-      return newPartitionResponse({ partitionIndex, errorCode: found.errorCode, errorMessage });
-    }
-    return newPartitionResponse({ partitionIndex, activeProducers: Array.from(found.listProducers(), describeProducer) });
+      return (partitionIndex) => newPartitionResponse({ partitionIndex, ...errorFieldsOf(refusalOf(right)) });
+    const topic = image.getTopic(topicName);
+    return (partitionIndex) =>
+      whenDone(findLogToRead(this.services, topic, partitionIndex), (found) => describePartition(topic, partitionIndex, found));
   }
+}
+
+function describePartition(topic: TopicView | undefined, partitionIndex: number, found: PartitionLog | NotServed): Lazy<PartitionResponse> {
+  if (!(found instanceof PartitionLog)) {
+    // As Kafka: a topic that is not there has a message, a partition of one that is there has none.
+    const errorMessage = topic === undefined ? (errorInfo(found.errorCode)?.message ?? null) : null;
+    return newPartitionResponse({ partitionIndex, errorCode: found.errorCode, errorMessage });
+  }
+  // Producers come and go between turns, so the list is taken now.
+  const producers = [...found.listProducers()];
+  const activeProducers = indexedList(producers.length, (index) => describeProducer(producers[index]!));
+  return { partitionIndex, errorCode: ErrorCodes.NONE, errorMessage: null, activeProducers };
 }
 
 function describeProducer(entry: ProducerEntry): ProducerState {

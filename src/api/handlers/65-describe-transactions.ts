@@ -5,6 +5,7 @@
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type DescribeTransactionsRequest,
   type DescribeTransactionsResponse,
@@ -18,16 +19,14 @@ import { transactionErrorCode } from "../../transaction/transaction-errors.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
-export class DescribeTransactionsHandler extends BaseHandler<DescribeTransactionsRequest, DescribeTransactionsResponse> {
+export class DescribeTransactionsHandler extends BaseHandler<DescribeTransactionsRequest, Lazy<DescribeTransactionsResponse>> {
   readonly api = describeTransactionsApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;
 
-  async handle(request: DescribeTransactionsRequest, context: RequestContext): Promise<DescribeTransactionsResponse> {
-    const transactionStates = await Promise.all(
-      request.transactionalIds.map((transactionalId) => this.#describe(transactionalId, context)),
-    );
-    return newDescribeTransactionsResponse({ transactionStates });
+  handle(request: DescribeTransactionsRequest, context: RequestContext): Lazy<DescribeTransactionsResponse> {
+    const transactionStates = lazyList(request.transactionalIds, (transactionalId) => this.#describe(transactionalId, context));
+    return { ...newDescribeTransactionsResponse(), transactionStates };
   }
 
   async #describe(transactionalId: string, context: RequestContext): Promise<TransactionState> {

@@ -7,6 +7,7 @@
  * Expressions are RE2's (`base/linear-pattern.ts`), as Kafka's are; one whose program would be huge is INVALID_REGULAR_EXPRESSION.
  */
 
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type ListTransactionsRequest,
   type ListTransactionsResponse,
@@ -18,12 +19,12 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { toProducerId } from "../transaction-answers.ts";
 
-export class ListTransactionsHandler extends BaseHandler<ListTransactionsRequest, ListTransactionsResponse> {
+export class ListTransactionsHandler extends BaseHandler<ListTransactionsRequest, Lazy<ListTransactionsResponse>> {
   readonly api = listTransactionsApi;
   readonly minVersion = 0;
   readonly maxVersion = 2;
 
-  handle(request: ListTransactionsRequest, context: RequestContext): ListTransactionsResponse {
+  handle(request: ListTransactionsRequest, context: RequestContext): Lazy<ListTransactionsResponse> {
     const listed = this.services.transactions.list({
       producerIds: new Set(request.producerIdFilters.map(toProducerId)),
       stateNames: request.stateFilters,
@@ -32,16 +33,10 @@ export class ListTransactionsHandler extends BaseHandler<ListTransactionsRequest
       prefix: context.connection.namePrefix,
     });
     if (typeof listed === "string") return newListTransactionsResponse({ errorCode: transactionErrorCode(listed) });
-    const shown = listed.transactions.filter(({ transactionalId }) =>
-      isAllowed(this.services, context, PERMISSIONS[66].transaction, transactionalId, true),
-    );
-    return newListTransactionsResponse({
-      unknownStateFilters: [...listed.unknownStateNames],
-      transactionStates: shown.map(({ transactionalId, producerId, state }) => ({
-        transactionalId,
-        producerId: BigInt(producerId),
-        transactionState: state,
-      })),
+    const transactionStates = lazyList(listed.transactions, ({ transactionalId, producerId, state }) => {
+      if (!isAllowed(this.services, context, PERMISSIONS[66].transaction, transactionalId, true)) return undefined;
+      return { transactionalId, producerId: BigInt(producerId), transactionState: state };
     });
+    return { ...newListTransactionsResponse({ unknownStateFilters: [...listed.unknownStateNames] }), transactionStates };
   }
 }

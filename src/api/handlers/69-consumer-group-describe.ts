@@ -8,6 +8,7 @@
 import type { ConsumerMemberDescription } from "../../group/consumer/consumer-group-types.ts";
 import { isRefusal } from "../../group/members/member-types.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type ConsumerGroupDescribeRequest,
   type ConsumerGroupDescribeResponse,
@@ -25,15 +26,15 @@ import { isAllowed, PERMISSIONS } from "../permissions.ts";
 const CLASSIC_MEMBER = 0;
 const CONSUMER_MEMBER = 1;
 
-export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse> {
+export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescribeRequest, Lazy<ConsumerGroupDescribeResponse>> {
   readonly api = consumerGroupDescribeApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
 
-  async handle(request: ConsumerGroupDescribeRequest, context: RequestContext): Promise<ConsumerGroupDescribeResponse> {
-    const groups = await Promise.all(request.groupIds.map((groupId) => this.#describe(groupId, context)));
-    if (request.includeAuthorizedOperations) addGroupOperations(this.services, context, groups);
-    return newConsumerGroupDescribeResponse({ groups });
+  handle(request: ConsumerGroupDescribeRequest, context: RequestContext): Lazy<ConsumerGroupDescribeResponse> {
+    const described = lazyList(request.groupIds, (groupId) => this.#describe(groupId, context));
+    const groups = request.includeAuthorizedOperations ? addGroupOperations(this.services, context, described) : described;
+    return { ...newConsumerGroupDescribeResponse(), groups };
   }
 
   async #describe(groupId: string, context: RequestContext): Promise<DescribedGroup> {

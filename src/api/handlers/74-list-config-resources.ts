@@ -3,8 +3,10 @@
  * their own. Version 0 asks for the latter alone.
  */
 
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type ListConfigResourcesRequest,
   type ListConfigResourcesResponse,
@@ -16,30 +18,29 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 
 const ALL_TYPES: readonly number[] = Object.values(ConfigResourceType);
 
-export class ListConfigResourcesHandler extends BaseHandler<ListConfigResourcesRequest, ListConfigResourcesResponse> {
+export class ListConfigResourcesHandler extends BaseHandler<ListConfigResourcesRequest, Lazy<ListConfigResourcesResponse>> {
   readonly api = listConfigResourcesApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
 
-  handle({ resourceTypes }: ListConfigResourcesRequest, { apiVersion }: RequestContext): ListConfigResourcesResponse {
+  handle({ resourceTypes }: ListConfigResourcesRequest, { apiVersion }: RequestContext): Lazy<ListConfigResourcesResponse> {
     if (resourceTypes.some((type) => !ALL_TYPES.includes(type))) {
       return newListConfigResourcesResponse({ errorCode: ErrorCodes.UNSUPPORTED_VERSION });
     }
     const asked =
       apiVersion === 0 ? [ConfigResourceType.CLIENT_METRICS] : resourceTypes.length === 0 ? ALL_TYPES : [...new Set(resourceTypes)];
-    return newListConfigResourcesResponse({
-      configResources: asked.flatMap((resourceType) =>
-        [...this.#list(resourceType)].map((resourceName) => ({ resourceName, resourceType })),
-      ),
-    });
+    const { image } = this.services.metadata;
+    const resources = asked
+      .values()
+      .flatMap((resourceType) => this.#list(image, resourceType).map((resourceName) => ({ resourceName, resourceType })));
+    return { ...newListConfigResourcesResponse(), configResources: lazyList(resources, (resource) => resource) };
   }
 
   override refuse(_request: ListConfigResourcesRequest, { code }: ApiError): ListConfigResourcesResponse {
     return newListConfigResourcesResponse({ errorCode: code });
   }
 
-  *#list(resourceType: number): Generator<string> {
-    const { image } = this.services.metadata;
+  *#list(image: ImageView, resourceType: number): Generator<string> {
     switch (resourceType) {
       case ConfigResourceType.TOPIC:
         for (const topic of image.topics()) yield topic.name;

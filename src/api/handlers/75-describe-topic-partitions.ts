@@ -3,8 +3,10 @@
  * response, the rest by cursor. Replicas are those of `replicas.ts`. All are in sync, so there are no further eligible leaders.
  */
 
+import { sortInSteps } from "../../base/work/steps.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { indexedList, type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type DescribeTopicPartitionsRequest,
   type DescribeTopicPartitionsResponse,
@@ -12,62 +14,72 @@ import {
   type DescribeTopicPartitionsResponseTopic,
   describeTopicPartitionsApi,
   newDescribeTopicPartitionsResponse,
-  newDescribeTopicPartitionsResponsePartition,
   newDescribeTopicPartitionsResponseTopic,
 } from "../../protocol/messages/describe-topic-partitions.ts";
 import { AclResource } from "../../security/authorizer.ts";
 import { listAuthorized } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { runSplit, visitAll } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { findTopicNameError, isInternalTopicName } from "../topics/topic-names.ts";
 
-export class DescribeTopicPartitionsHandler extends BaseHandler<DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse> {
+/** The partitions of one topic that fit into the response, from `first` to below `end`. */
+interface PagePart {
+  readonly name: string;
+  readonly topic: TopicView | undefined;
+  readonly first: number;
+  readonly end: number;
+}
+
+export class DescribeTopicPartitionsHandler extends BaseHandler<DescribeTopicPartitionsRequest, Lazy<DescribeTopicPartitionsResponse>> {
   readonly api = describeTopicPartitionsApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;
 
-  handle(request: DescribeTopicPartitionsRequest, context: RequestContext): DescribeTopicPartitionsResponse {
-    const { metadata, config } = this.services;
+  async handle(request: DescribeTopicPartitionsRequest, context: RequestContext): Promise<Lazy<DescribeTopicPartitionsResponse>> {
+    const { clock, metadata, config } = this.services;
     const { image } = metadata;
     const { cursor } = request;
     const isAll = request.topics.length === 0;
     const from = cursor?.topicName ?? "";
-    const asked = isAll ? Array.from(image.topics(), (topic) => topic.name) : request.topics.map((topic) => topic.name);
-    const names = [...new Set(asked)].filter((name) => name >= from).sort();
-    if (cursor !== null && ((!isAll && !names.includes(from)) || cursor.partitionIndex < 0)) return refuseAll(request);
+    const names = new Set<string>();
+    await visitAll<{ readonly name: string }>(
+      clock,
+      context,
+      isAll ? image.topics() : request.topics,
+      ({ name }) => name >= from && names.add(name),
+    );
+    if (cursor !== null && ((!isAll && !names.has(from)) || cursor.partitionIndex < 0)) return refuseAll(request);
     const response = newDescribeTopicPartitionsResponse();
-    const refused: DescribeTopicPartitionsResponseTopic[] = [];
-    const mayDescribe = (name: string): boolean => {
-      const isRight = isAllowed(this.services, context, PERMISSIONS[75].topic, name, isAll);
-      if (!isRight && !isAll) refused.push(newDescribeTopicPartitionsResponseTopic({ errorCode: PERMISSIONS[75].topic.refusal, name }));
-      return isRight;
-    };
-    const operationsOn = (name: string): number => listAuthorized(this.services, context, AclResource.TOPIC, name);
-    const replicas = new Replicas(image, this.services.admin);
-    const maxLimit = config.getNumber("max.request.partition.size.limit");
-    let left = Math.max(Math.min(maxLimit, request.responsePartitionLimit), 1);
-    for (const name of names.filter(mayDescribe)) {
+    const right = PERMISSIONS[75].topic;
+    const [page, refused]: [PagePart[], string[]] = [[], []];
+    let left = Math.max(Math.min(config.getNumber("max.request.partition.size.limit"), request.responsePartitionLimit), 1);
+    await visitAll(clock, context, await runSplit(clock, context, sortInSteps([...names])), (name) => {
+      if (isAll && response.nextCursor !== null) return;
+      const mayDescribe = isAllowed(this.services, context, right, name, isAll);
+      if (!mayDescribe && !isAll) refused.push(name);
+      if (!mayDescribe || response.nextCursor !== null) return;
       const first = cursor !== null && name === from ? cursor.partitionIndex : 0;
       if (left === 0) {
         response.nextCursor = { topicName: name, partitionIndex: first };
-        break;
+        return;
       }
       const topic = image.getTopic(name);
-      if (topic === undefined) {
-        if (!isAll) response.topics.push(describeUnknown(name, operationsOn(name)));
-        continue;
-      }
-      const end = Math.min(topic.partitionCount, first + left);
-      response.topics.push({ ...describeTopic(replicas, topic, first, end), topicAuthorizedOperations: operationsOn(name) });
+      const end = Math.min(topic?.partitionCount ?? 0, first + left);
+      page.push({ name, topic, first, end });
       left -= Math.max(0, end - first);
-      if (end < topic.partitionCount) {
-        response.nextCursor = { topicName: name, partitionIndex: end };
-        break;
-      }
-    }
-    response.topics.push(...refused);
-    return response;
+      if (topic !== undefined && end < topic.partitionCount) response.nextCursor = { topicName: name, partitionIndex: end };
+    });
+    const replicas = new Replicas(image, this.services.admin);
+    const topics = lazyList([...page, ...refused], (part): Lazy<DescribeTopicPartitionsResponseTopic> => {
+      if (typeof part === "string") return newDescribeTopicPartitionsResponseTopic({ errorCode: right.refusal, name: part });
+      const { name, topic, first, end } = part;
+      const topicAuthorizedOperations = listAuthorized(this.services, context, AclResource.TOPIC, name);
+      if (topic === undefined) return describeUnknown(name, topicAuthorizedOperations);
+      return { ...describeTopic(replicas, topic, first, end), topicAuthorizedOperations };
+    });
+    return { ...response, topics };
   }
 }
 
@@ -84,23 +96,14 @@ function describeUnknown(name: string, topicAuthorizedOperations: number) {
 }
 
 function describeTopic(replicas: Replicas, topic: TopicView, first: number, end: number) {
-  const partitions: DescribeTopicPartitionsResponsePartition[] = [];
-  for (let partitionIndex = first; partitionIndex < end; partitionIndex++) {
+  const partitions = indexedList(end - first, (at): DescribeTopicPartitionsResponsePartition => {
+    const partitionIndex = first + at;
     const described = replicas.describe(topic, partitionIndex);
-    partitions.push(
-      newDescribeTopicPartitionsResponsePartition({
-        ...described,
-        errorCode: described.leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE,
-        partitionIndex,
-        eligibleLeaderReplicas: [],
-        lastKnownElr: [],
-      }),
-    );
-  }
-  return newDescribeTopicPartitionsResponseTopic({
-    name: topic.name,
-    topicId: topic.topicId,
-    isInternal: topic.isInternal,
-    partitions,
+    const errorCode = described.leaderId < 0 ? ErrorCodes.LEADER_NOT_AVAILABLE : ErrorCodes.NONE;
+    return { ...described, errorCode, partitionIndex, eligibleLeaderReplicas: [], lastKnownElr: [] };
   });
+  return {
+    ...newDescribeTopicPartitionsResponseTopic({ name: topic.name, topicId: topic.topicId, isInternal: topic.isInternal }),
+    partitions,
+  };
 }

@@ -8,6 +8,7 @@ import { isRefusal } from "../../group/members/member-types.ts";
 import type { ShareMember } from "../../group/share/share-group-types.ts";
 import { getShareLevel } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type DescribedGroup,
   type Member,
@@ -22,15 +23,15 @@ import { describeAssignment, describeRefusal, describeUnserved } from "../group-
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
-export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeRequest, ShareGroupDescribeResponse> {
+export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeRequest, Lazy<ShareGroupDescribeResponse>> {
   readonly api = shareGroupDescribeApi;
   readonly minVersion = 1;
   readonly maxVersion = 1;
 
-  async handle(request: ShareGroupDescribeRequest, context: RequestContext): Promise<ShareGroupDescribeResponse> {
-    const groups = await Promise.all(request.groupIds.map((groupId) => this.#describe(groupId, context)));
-    if (request.includeAuthorizedOperations) addGroupOperations(this.services, context, groups);
-    return newShareGroupDescribeResponse({ groups });
+  handle(request: ShareGroupDescribeRequest, context: RequestContext): Lazy<ShareGroupDescribeResponse> {
+    const described = lazyList(request.groupIds, (groupId) => this.#describe(groupId, context));
+    const groups = request.includeAuthorizedOperations ? addGroupOperations(this.services, context, described) : described;
+    return { ...newShareGroupDescribeResponse(), groups };
   }
 
   async #describe(groupId: string, context: RequestContext): Promise<DescribedGroup> {

@@ -9,6 +9,7 @@ import type { DescribedStreamsMember } from "../../group/streams/shard-streams-g
 import { type HeldTasks, splitTaskId, type TaskId, type Tasks, toTaskLists } from "../../group/streams/tasks.ts";
 import { listNamedTopics, type TopicInfo, type Topology } from "../../group/streams/topology.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type Assignment,
   type DescribedGroup,
@@ -29,14 +30,14 @@ import { describeError, findStreamsUnserved } from "../streams-answers.ts";
 const DESCRIPTION_NOT_STORED = 1;
 const DESCRIPTION_AVAILABLE = 3;
 
-export class StreamsGroupDescribeHandler extends BaseHandler<StreamsGroupDescribeRequest, StreamsGroupDescribeResponse> {
+export class StreamsGroupDescribeHandler extends BaseHandler<StreamsGroupDescribeRequest, Lazy<StreamsGroupDescribeResponse>> {
   readonly api = streamsGroupDescribeApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
 
-  async handle(request: StreamsGroupDescribeRequest, context: RequestContext): Promise<StreamsGroupDescribeResponse> {
-    const groups = await Promise.all(request.groupIds.map((groupId) => this.#describe(groupId, request, context)));
-    return newStreamsGroupDescribeResponse({ groups });
+  handle(request: StreamsGroupDescribeRequest, context: RequestContext): Lazy<StreamsGroupDescribeResponse> {
+    const groups = lazyList(request.groupIds, (groupId) => this.#describe(groupId, request, context));
+    return { ...newStreamsGroupDescribeResponse(), groups };
   }
 
   async #describe(groupId: string, request: StreamsGroupDescribeRequest, context: RequestContext): Promise<DescribedGroup> {

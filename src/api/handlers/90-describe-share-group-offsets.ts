@@ -9,6 +9,7 @@ import { isRefusal } from "../../group/members/member-types.ts";
 import type { ShareOffset } from "../../group/share/state-calls.ts";
 import { getShareLevel } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type DescribeShareGroupOffsetsRequest,
   type DescribeShareGroupOffsetsResponse,
@@ -33,15 +34,16 @@ interface WantedTopic {
   readonly partitions: readonly number[];
 }
 
-export class DescribeShareGroupOffsetsHandler extends BaseHandler<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse> {
+export class DescribeShareGroupOffsetsHandler extends BaseHandler<
+  DescribeShareGroupOffsetsRequest,
+  Lazy<DescribeShareGroupOffsetsResponse>
+> {
   readonly api = describeShareGroupOffsetsApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
 
-  async handle(request: DescribeShareGroupOffsetsRequest, context: RequestContext): Promise<DescribeShareGroupOffsetsResponse> {
-    return newDescribeShareGroupOffsetsResponse({
-      groups: await Promise.all(request.groups.map((group) => this.#describe(group, context))),
-    });
+  handle(request: DescribeShareGroupOffsetsRequest, context: RequestContext): Lazy<DescribeShareGroupOffsetsResponse> {
+    return { ...newDescribeShareGroupOffsetsResponse(), groups: lazyList(request.groups, (group) => this.#describe(group, context)) };
   }
 
   async #describe({ groupId, topics }: GroupRequest, context: RequestContext): Promise<GroupAnswer> {

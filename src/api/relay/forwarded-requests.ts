@@ -2,6 +2,9 @@
  * Forwards leader requests without records, such as ListOffsets, from a zone proxy (relay). Each leader gets its own partitions, and the
  * responses are joined.
  */
+
+import { type Steps, visitInSteps, whenDone } from "../../base/work/steps.ts";
+import { writeInSteps } from "../../protocol/lists/write-lists.ts";
 import type { ListOffsetsRequest } from "../../protocol/messages/list-offsets.ts";
 import type { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from "../../protocol/messages/write-txn-markers.ts";
 import { Reader } from "../../protocol/reader.ts";
@@ -10,6 +13,8 @@ import type { Relay } from "../../zones/relay.ts";
 import { clampDeadline } from "../answers.ts";
 import * as elsewhere from "../fencing/ask-elsewhere.ts";
 import { type ApiHandler, factsOf, type RequestContext, type SerialHandler } from "../handler.ts";
+import { toPlainResponse } from "../listings/encoded-response.ts";
+import { readSplit, runSplit } from "../listings/split-work.ts";
 import type { ApiServices } from "../services.ts";
 import { laneEnded } from "./relay-troubles.ts";
 
@@ -17,10 +22,10 @@ type Keep = (topicName: string, partition: number) => boolean;
 
 interface Shape<Request, Response> {
   /** The request with only the partitions that are kept. */
-  select(request: Request, keep: Keep): Request;
-  join(answers: readonly Response[]): Response;
+  select(request: Request, keep: Keep): Steps<Request>;
+  join(answers: readonly Response[]): Steps<Response>;
   /** As from a broker that is not the leader. */
-  refuse(request: Request): Response;
+  refuse(request: Request): object;
 }
 
 /** Requests and answers name the same things differently. */
@@ -36,44 +41,49 @@ interface WithTopics {
   readonly topics: readonly object[];
 }
 
-function selectTopics<Parent extends WithTopics>(parent: Parent, names: FieldNames, keep: Keep): Parent {
-  const topics = (parent.topics as Entry[]).flatMap((topic) => {
+function* selectTopics<Parent extends WithTopics>(parent: Parent, names: FieldNames, keep: Keep): Steps<Parent> {
+  const topics: Entry[] = [];
+  yield* visitInSteps(parent.topics as Entry[], (topic) => {
     const indexOf = (partition: Entry | number): number =>
       typeof partition === "number" ? partition : (partition[names.index!] as number);
     const kept = (topic[names.partitions] as (Entry | number)[]).filter((one) => keep(topic[names.name] as string, indexOf(one)));
-    return kept.length === 0 ? [] : [{ ...topic, [names.partitions]: kept }];
+    if (kept.length > 0) topics.push({ ...topic, [names.partitions]: kept });
   });
   return { ...parent, topics };
 }
 
-function joinTopics<Parent extends WithTopics>(parents: readonly Parent[], nameField: string): Parent {
-  const all = parents.flatMap(({ topics }) => topics as Entry[]);
-  const topics = [...Map.groupBy(all, (topic) => topic[nameField]).values()].map((same) => ({
-    ...same[0],
-    partitions: same.flatMap(({ partitions }) => partitions),
-  }));
-  return { ...parents[0]!, topics };
+function* joinTopics<Parent extends WithTopics>(parents: readonly Parent[], nameField: string): Steps<Parent> {
+  const byName = new Map<unknown, { readonly partitions: unknown[] }>();
+  for (const { topics } of parents) {
+    yield* visitInSteps(topics as Entry[], (topic) => {
+      const joined = byName.getOrInsertComputed(topic[nameField], () => ({ ...topic, partitions: [] }));
+      for (const partition of topic.partitions as unknown[]) joined.partitions.push(partition);
+    });
+  }
+  return { ...parents[0]!, topics: [...byName.values()] };
 }
 
 function ofTopics<Request extends WithTopics, Response extends WithTopics>(
   names: FieldNames,
-  refuse: (request: Request) => Response,
+  refuse: (request: Request) => object,
 ): Shape<Request, Response> {
   return { select: (request, keep) => selectTopics(request, names, keep), join: (answers) => joinTopics(answers, names.name), refuse };
 }
 
 const MARKERS: Shape<WriteTxnMarkersRequest, WriteTxnMarkersResponse> = {
-  select: ({ markers }, keep) => ({
-    markers: markers.map((marker) => selectTopics(marker, { name: "name", partitions: "partitionIndexes" }, keep)),
-  }),
-  join: (answers) => ({
-    markers: answers[0]!.markers.map((_, at) =>
-      joinTopics(
-        answers.map(({ markers }) => markers[at]!),
-        "name",
-      ),
-    ),
-  }),
+  *select(request, keep) {
+    const markers: WriteTxnMarkersRequest["markers"] = [];
+    for (const marker of request.markers) markers.push(yield* selectTopics(marker, { name: "name", partitions: "partitionIndexes" }, keep));
+    return { markers };
+  },
+  *join(answers) {
+    const markers: WriteTxnMarkersResponse["markers"] = [];
+    for (const at of answers[0]!.markers.keys()) {
+      const same = answers.map((answer) => answer.markers[at]!);
+      markers.push(yield* joinTopics(same, "name"));
+    }
+    return { markers };
+  },
   refuse: elsewhere.writeTxnMarkers,
 };
 
@@ -95,20 +105,20 @@ export function isForwarded(handler: ApiHandler): handler is SerialHandler<unkno
 
 /** `own`: as it is served, with its permissions and confirmations. The owner applies its own to what it is sent. */
 export function forwardRequests<Request, Response>(
-  { metadata }: Pick<ApiServices, "metadata">,
+  { clock, metadata }: Pick<ApiServices, "clock" | "metadata">,
   relay: Relay,
   own: SerialHandler<Request, Response>,
 ): SerialHandler<Request, Response> {
   const shape: Shape<Request, Response> = SHAPES[own.api.name]!;
-  const ask = async (owner: number, part: Request, context: RequestContext): Promise<Response> => {
+  const ask = async (owner: number, part: Request, context: RequestContext): Promise<unknown> => {
     const { apiVersion } = context;
+    const body = await runSplit(clock, context, writeInSteps(new Writer(), own.api.writeRequest, part, apiVersion));
     const lane = relay.isDraining ? undefined : relay.channels.getLane(context, owner);
-    const writer = new Writer();
-    own.api.writeRequest(writer, part, apiVersion);
     const leftMs = clampDeadline((part as Partial<ListOffsetsRequest>).timeoutMs || USUAL_TIMEOUT_MS);
-    const outcome = (await lane?.ask({ apiKey: own.api.key, apiVersion, leftMs, head: NO_HEAD, body: writer.toBytes() })) ?? "not-sent";
+    const outcome = (await lane?.ask({ apiKey: own.api.key, apiVersion, leftMs, head: NO_HEAD, body })) ?? "not-sent";
     if (outcome === "unknown") throw laneEnded(owner, lane?.endReason);
-    return outcome === "not-sent" ? shape.refuse(part) : own.api.readResponse(new Reader(outcome), apiVersion);
+    if (outcome === "not-sent") return shape.refuse(part);
+    return readSplit(clock, context, new Reader(outcome), own.api.readResponse, own.api.readResponseInSteps);
   };
   const findOwner = (name: string, partition: number): number | undefined => {
     const topic = metadata.image.getTopic(name);
@@ -118,14 +128,38 @@ export function forwardRequests<Request, Response>(
     ...factsOf(own),
     ...(own.noteArrival && { noteArrival: own.noteArrival.bind(own) }),
     handle(request, context) {
-      const owners = new Set<number | undefined>();
-      if (relay.routes.isInUse) shape.select(request, (name, partition) => !owners.add(findOwner(name, partition)));
-      if (owners.values().every((owner) => owner === undefined)) return own.handle(request, context);
-      const parts = [...owners].map((owner) => ({ owner, part: shape.select(request, (name, index) => findOwner(name, index) === owner) }));
-      const answers = parts.map(({ owner, part }) =>
-        owner === undefined ? own.handle(part, context) : relay.track(ask(owner, part, context)),
-      );
-      return Promise.all(answers).then((all) => shape.join(all as Response[]));
+      if (!relay.routes.isInUse) return own.handle(request, context);
+      return whenDone(runSplit(clock, context, splitByOwner(shape, request, findOwner)), (parts) => {
+        if (parts === undefined) return own.handle(request, context);
+        const answers = Array.from(parts, async ([owner, part]) => {
+          const answer = await (owner === undefined ? own.handle(part, context) : relay.track(ask(owner, part, context)));
+          return toPlainResponse(clock, own.api, answer, context);
+        });
+        return Promise.all(answers).then((all) => runSplit(clock, context, shape.join(all)));
+      });
     },
   };
+}
+
+/** The owner `undefined` is this broker. The result is undefined if nothing is forwarded. */
+function* splitByOwner<Request>(
+  { select }: Pick<Shape<Request, unknown>, "select">,
+  request: Request,
+  findOwner: (name: string, partition: number) => number | undefined,
+): Steps<Map<number | undefined, Request> | undefined> {
+  // Each owner is looked up once. A partition that moves between two turns is then still in exactly one part.
+  const found: (number | undefined)[] = [];
+  const owners = new Set<number | undefined>();
+  yield* select(request, (name, partition) => {
+    found.push(findOwner(name, partition));
+    owners.add(found.at(-1));
+    return false;
+  });
+  if (owners.values().every((owner) => owner === undefined)) return undefined;
+  const parts = new Map<number | undefined, Request>();
+  for (const owner of owners) {
+    let next = 0;
+    parts.set(owner, yield* select(request, () => found[next++] === owner));
+  }
+  return parts;
 }

@@ -2,6 +2,8 @@
  * Serves, at the leader, the requests that a zone proxy (relay) forwards. Each goes to the ordinary handler, with the client's principal,
  * groups and address. So ACLs, sequences, transactions and fencing are checked here. Only quotas are counted at the proxy.
  */
+
+import { whenDone } from "../../base/work/steps.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { fetchApi } from "../../protocol/messages/fetch.ts";
 import { type ProduceRequest, type ProduceResponse, produceApi } from "../../protocol/messages/produce.ts";
@@ -18,6 +20,8 @@ import {
   type RequestContext,
   type SerialHandler,
 } from "../handler.ts";
+import { encodeResponse, isListing } from "../listings/encoded-response.ts";
+import { readSplit } from "../listings/split-work.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { decodeProduceHead, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
@@ -71,8 +75,14 @@ export class LaneServer implements LaneHandler {
     if (handler === undefined) throw new DamagedBytes(`API key ${apiKey} is not relayed`);
     this.#hurry = new AbortController();
     const context = { ...this.#makeContext(handler.api.name, apiVersion, body), hurry: this.#hurry.signal };
-    const response = handler.handle(handler.api.readRequest(new Reader(body), apiVersion), context);
-    return { admitted: undefined, answer: Promise.resolve(response).then((answer) => encode(handler, answer, apiVersion)) };
+    const { api } = handler;
+    const { clock } = this.#parts.services;
+    const message = readSplit(clock, context, new Reader(body), api.readRequest, api.readRequestInSteps);
+    const answer = Promise.resolve(whenDone(message, (decoded) => handler.handle(decoded, context))).then((response) => {
+      if (!isListing(response)) return encode(handler, response, apiVersion);
+      return whenDone(encodeResponse(clock, api, response, context), (encoded): Uint8Array => encoded.toBytes());
+    });
+    return { admitted: undefined, answer };
   }
 
   #makeContext(apiName: string, apiVersion: number, body: Uint8Array, mayOvertake = false): RequestContext {

@@ -7,9 +7,17 @@
 import { CONSUMER_PROTOCOL_TYPE } from "../../group/classic/subscription.ts";
 import { listNamedTopics, type Topology } from "../../group/streams/topology.ts";
 import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
-import { filterAssignment, filterSubscription, readAssignment, readSubscription } from "../../protocol/consumer-protocol.ts";
+import {
+  filterAssignment,
+  filterSubscription,
+  readAssignment,
+  readSubscription,
+  renameAssignment,
+  renameSubscription,
+} from "../../protocol/consumer-protocol.ts";
 import type { JoinGroupRequest } from "../../protocol/messages/join-group.ts";
 import type { SyncGroupRequest } from "../../protocol/messages/sync-group.ts";
+import { toShortName } from "../../protocol/tenants/name-prefix.ts";
 import { isSharedWith } from "../../security/tenants/shared-topics.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
@@ -44,6 +52,20 @@ export function hideForeignTopics(
 ): (kind: keyof typeof FILTERS, bytes: Uint8Array) => Uint8Array {
   const isKnown = protocolType === CONSUMER_PROTOCOL_TYPE ? findTopicFilter(services, context) : undefined;
   return isKnown === undefined ? (_kind, bytes) => bytes : (kind, bytes) => FILTERS[kind](bytes, isKnown);
+}
+
+const RENAMERS = { subscription: renameSubscription, assignment: renameAssignment };
+
+/** The bytes as the client sees them in DescribeGroups: without foreign topics, and with the names that its connection uses. */
+export function showEmbeddedTopics(
+  services: ApiServices,
+  context: RequestContext,
+  protocolType: string,
+): ReturnType<typeof hideForeignTopics> {
+  const hide = hideForeignTopics(services, context, protocolType);
+  const { namePrefix = "" } = context.connection;
+  if (namePrefix === "" || protocolType !== CONSUMER_PROTOCOL_TYPE) return hide;
+  return (kind, bytes) => RENAMERS[kind](hide(kind, bytes), (name) => toShortName(namePrefix, name));
 }
 
 /** An ordinary user may have given a streams group its topology. Its statuses and endpoints then name topics that the member has not sent. */

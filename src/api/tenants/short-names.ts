@@ -2,7 +2,8 @@
  * Adds and removes a tenant's name prefix where the codecs cannot, because another field says whether a string is a name: in configs, ACLs,
  * delegation tokens and classic group metadata. `scripts/protocol/name-fields.ts` lists these fields.
  *
- * These handlers stand before all others. So permissions, the audit log and relays see stored names only.
+ * These handlers stand before all others. So permissions, the audit log and relays see stored names only. The response of DescribeGroups
+ * may be encoded before it comes here, so its handler renames it with `embedded-topics.ts`.
  */
 
 import { FORK_SOURCE, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
@@ -10,15 +11,15 @@ import { CONSUMER_PROTOCOL_TYPE } from "../../group/classic/subscription.ts";
 import type { ApiDefinition } from "../../protocol/api-definition.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { renameAssignment, renameSubscription } from "../../protocol/consumer-protocol.ts";
+import { editEntries, type Lazy } from "../../protocol/lists/lazy-list.ts";
 import { alterConfigsApi } from "../../protocol/messages/alter-configs.ts";
 import { createAclsApi } from "../../protocol/messages/create-acls.ts";
 import { createDelegationTokenApi } from "../../protocol/messages/create-delegation-token.ts";
 import { createTopicsApi } from "../../protocol/messages/create-topics.ts";
 import { deleteAclsApi } from "../../protocol/messages/delete-acls.ts";
-import { type DescribeAclsRequest, describeAclsApi } from "../../protocol/messages/describe-acls.ts";
+import { type DescribeAclsRequest, type DescribeAclsResource, describeAclsApi } from "../../protocol/messages/describe-acls.ts";
 import { describeConfigsApi } from "../../protocol/messages/describe-configs.ts";
 import { describeDelegationTokenApi } from "../../protocol/messages/describe-delegation-token.ts";
-import { describeGroupsApi } from "../../protocol/messages/describe-groups.ts";
 import { incrementalAlterConfigsApi } from "../../protocol/messages/incremental-alter-configs.ts";
 import { joinGroupApi } from "../../protocol/messages/join-group.ts";
 import { listConfigResourcesApi } from "../../protocol/messages/list-config-resources.ts";
@@ -66,6 +67,9 @@ function fields<Request, Response>(
   });
 }
 
+/** For an API whose handler declares lazy lists. Their entries are renamed when they are made. */
+const listing = <Request, Response>(api: ApiDefinition<Request, Response>) => api as ApiDefinition<Request, Lazy<Response>>;
+
 const RENAMINGS = new Map([
   fields(createTopicsApi, {
     request({ topics }, toStored) {
@@ -73,9 +77,11 @@ const RENAMINGS = new Map([
         if (config.name === FORK_SOURCE || config.name === UNDELETE_SOURCE) config.value &&= toStored(config.value);
     },
   }),
-  fields(describeConfigsApi, {
+  fields(listing(describeConfigsApi), {
     request: ({ resources }, toStored) => renameConfigured(resources, toStored),
-    response: ({ results }, toShort) => renameConfigured(results, toShort),
+    response(response, toShort) {
+      response.results = editEntries(response.results, (result) => renameConfigured([result], toShort));
+    },
   }),
   fields(alterConfigsApi, {
     request: ({ resources }, toStored) => renameConfigured(resources, toStored),
@@ -85,7 +91,11 @@ const RENAMINGS = new Map([
     request: ({ resources }, toStored) => renameConfigured(resources, toStored),
     response: ({ responses }, toShort) => renameConfigured(responses, toShort),
   }),
-  fields(listConfigResourcesApi, { response: ({ configResources }, toShort) => renameConfigured(configResources, toShort) }),
+  fields(listing(listConfigResourcesApi), {
+    response(response, toShort) {
+      response.configResources = editEntries(response.configResources, (resource) => renameConfigured([resource], toShort));
+    },
+  }),
 
   fields(createAclsApi, {
     request({ creations }, toStored) {
@@ -96,10 +106,13 @@ const RENAMINGS = new Map([
       }
     },
   }),
-  fields(describeAclsApi, {
+  fields(listing(describeAclsApi), {
     request: storeFilter,
-    response({ resources }, toShort, prefix) {
-      for (const resource of resources) shortenAcls(resource, resource.acls, toShort, prefix);
+    response(response, toShort, prefix) {
+      response.resources = editEntries<Lazy<DescribeAclsResource>>(response.resources, (resource) => {
+        shortenPattern(resource, toShort, prefix);
+        resource.acls = editEntries(resource.acls, (acl) => shortenPrincipal(acl, toShort));
+      });
     },
   }),
   fields(deleteAclsApi, {
@@ -107,7 +120,10 @@ const RENAMINGS = new Map([
       for (const filter of filters) storeFilter(filter, toStored);
     },
     response({ filterResults }, toShort, prefix) {
-      for (const acl of filterResults.flatMap(({ matchingAcls }) => matchingAcls)) shortenAcls(acl, [acl], toShort, prefix);
+      for (const acl of filterResults.flatMap(({ matchingAcls }) => matchingAcls)) {
+        shortenPattern(acl, toShort, prefix);
+        shortenPrincipal(acl, toShort);
+      }
     },
   }),
 
@@ -146,14 +162,6 @@ const RENAMINGS = new Map([
     const response = await handle();
     if (response.protocolType === CONSUMER_PROTOCOL_TYPE) response.assignment = renameAssignment(response.assignment, toShort);
     return response;
-  }),
-  fields(describeGroupsApi, {
-    response({ groups }, toShort) {
-      for (const member of groups.flatMap(({ protocolType, members }) => (protocolType === CONSUMER_PROTOCOL_TYPE ? members : []))) {
-        member.memberMetadata = renameSubscription(member.memberMetadata, toShort);
-        member.memberAssignment = renameAssignment(member.memberAssignment, toShort);
-      }
-    },
   }),
 ]);
 
@@ -207,13 +215,16 @@ function storeFilter(filter: DescribeAclsRequest, toStored: Rename): void {
   filter.principalFilter &&= renamePrincipal(filter.principalFilter, toStored);
 }
 
-function shortenAcls(resource: AclPattern, acls: readonly { principal: string }[], toShort: Rename, prefix: string): void {
+function shortenPattern(resource: AclPattern, toShort: Rename, prefix: string): void {
   const wide = widenFromTenant(resource, prefix);
   Object.assign(
     resource,
     wide === resource ? { resourceName: renameResource(resource.resourceType, resource.resourceName, toShort) } : wide,
   );
-  for (const acl of acls) acl.principal = renamePrincipal(acl.principal, toShort);
+}
+
+function shortenPrincipal(acl: { principal: string }, toShort: Rename): void {
+  acl.principal = renamePrincipal(acl.principal, toShort);
 }
 
 function renameUsers(users: readonly { principalName: string }[], rename: Rename): void {

@@ -47,15 +47,15 @@ function listErrorCodes(value: unknown): number[] {
 }
 
 describe("the table of answer rules", () => {
-  const { handlers } = new ApiHarness();
+  const { handlers, services } = new ApiHarness();
 
   test("names every API that is served, and an API without an entry is a bug", () => {
     expect(Object.keys(ANSWER_RULES).sort()).toEqual([...handlers.values()].map(({ api }) => api.name).sort());
-    expect(() => fenceHandlers(undefined, [{ api: { name: "Unheard" } } as ApiHandler])).toThrow("Unheard has no entry");
+    expect(() => fenceHandlers(services, [{ api: { name: "Unheard" } } as ApiHandler])).toThrow("Unheard has no entry");
   });
 
   test("leaves the handlers of a broker with a file as they are", () => {
-    for (const handler of handlers.values()) expect(fenceHandlers(undefined, [handler])[0]).toBe(handler);
+    for (const handler of handlers.values()) expect(fenceHandlers(services, [handler])[0]).toBe(handler);
   });
 
   for (const { api: definition, minVersion, maxVersion } of handlers.values()) {

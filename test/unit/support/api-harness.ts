@@ -1,6 +1,7 @@
 /** Handlers over fakes: a broker of one without sockets. */
 
 import type { ApiHandler, ConnectionView, RequestContext } from "../../../src/api/handler.ts";
+import { encodeResponse, isListing, toPlainResponse } from "../../../src/api/listings/encoded-response.ts";
 import { createApiHandlers } from "../../../src/api/served-apis.ts";
 import type { ApiServices, Fencing } from "../../../src/api/services.ts";
 import { POISON_BYTE } from "../../../src/base/buffer-pool.ts";
@@ -241,16 +242,22 @@ export class ApiHarnessOver<Held extends Storage> {
     return handler;
   }
 
-  /** The answer as the handler gives it. */
+  /** The answer as the handler gives it, with arrays for its lazy lists. */
   async call<Request, Response>(
-    { key }: ApiDefinition<Request, Response>,
+    api: ApiDefinition<Request, Response>,
     apiVersion: number,
     request: Request,
   ): Promise<Response | undefined> {
-    const handler = this.handler(key);
     const context = this.context(apiVersion);
-    const answer = handler.kind === "serial" ? handler.handle(request, context) : handler.begin(request, context).answer;
-    return (await answer) as Response | undefined;
+    const answer = await this.#handle(api.key, request, context);
+    return isListing(answer)
+      ? toPlainResponse<Response>(this.clock, this.handler(api.key).api, answer, context)
+      : (answer as Response | undefined);
+  }
+
+  #handle(key: number, request: unknown, context: RequestContext): unknown {
+    const handler = this.handler(key);
+    return handler.kind === "serial" ? handler.handle(request, context) : handler.begin(request, context).answer;
   }
 
   /** As `call`, with request and answer through the wire: what a client of that version would see. No record references. A frame that
@@ -261,11 +268,13 @@ export class ApiHarnessOver<Held extends Storage> {
     api.writeRequest(sent, request, apiVersion);
     const frame = sent.toBytes();
     const { namePrefix = "" } = this.connection;
-    const answer = await this.call(api, apiVersion, api.readRequest(Object.assign(new Reader(frame), { namePrefix }), apiVersion));
+    const context = this.context(apiVersion);
+    const answer = await this.#handle(api.key, api.readRequest(Object.assign(new Reader(frame), { namePrefix }), apiVersion), context);
     if (answer === undefined) throw new Error(`${api.name} has no answer`);
     if (handler.isFrameFreeAfterAnswer === true) frame.fill(POISON_BYTE);
     const received = Object.assign(new Writer(), { namePrefix });
-    api.writeResponse(received, answer, apiVersion);
+    if (isListing(answer)) received.writeRaw((await encodeResponse(this.clock, api, answer, context)).toBytes());
+    else api.writeResponse(received, answer as Response, apiVersion);
     const reader = new Reader(received.toBytes());
     const decoded = api.readResponse(reader, apiVersion);
     reader.expectEnd();

@@ -1,0 +1,103 @@
+/**
+ * Makes and encodes a response with lazy or long lists, in turns. The dispatcher does that last. A wrapper that must act after the entries
+ * are made does it earlier, and returns the result as its response.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { AnyApiDefinition, ApiDefinition } from "../../protocol/api-definition.ts";
+import { isLazy } from "../../protocol/lists/lazy-list.ts";
+import { ENTRIES_AT_ONCE, type WrittenMessage, writeLists } from "../../protocol/lists/write-lists.ts";
+import { Reader } from "../../protocol/reader.ts";
+import { Writer } from "../../protocol/writer.ts";
+import type { RequestContext } from "../handler.ts";
+import type { LargeResponses } from "./large-responses.ts";
+import { readSplit, runSplit } from "./split-work.ts";
+
+/** The body of a response, with the names that its connection uses. */
+export class EncodedResponse implements WrittenMessage {
+  readonly pieces: WrittenMessage["pieces"];
+  readonly errors: WrittenMessage["errors"];
+
+  constructor({ pieces, errors }: WrittenMessage) {
+    this.pieces = pieces;
+    this.errors = errors;
+  }
+
+  toBytes(): Buffer {
+    return Buffer.concat(this.pieces);
+  }
+}
+
+/** A new writer costs more than a small response does. */
+let spareWriter: Writer | undefined;
+const MAX_SPARE_BYTES = 256 * 1024;
+
+/** Not for responses with records. */
+export function encodeResponse(
+  clock: Clock,
+  api: AnyApiDefinition,
+  response: object,
+  context: RequestContext,
+  large?: LargeResponses,
+): EncodedResponse | Promise<EncodedResponse> {
+  if (response instanceof EncodedResponse) return response;
+  const writer = spareWriter ?? new Writer();
+  spareWriter = undefined;
+  const writeTop = (top: object): void => {
+    writer.clear();
+    writer.namePrefix = context.connection.namePrefix ?? "";
+    writer.entriesLeft = ENTRIES_AT_ONCE;
+    api.writeResponse(writer, top, context.apiVersion);
+  };
+  const finish = (written: WrittenMessage): EncodedResponse => {
+    const throttleTimeMs = countSplitTime(context);
+    if (throttleTimeMs > ((response as { throttleTimeMs?: number }).throttleTimeMs ?? Number.POSITIVE_INFINITY)) {
+      // The field has a fixed size, and stands before the lists.
+      writeTop({ ...response, throttleTimeMs });
+      written.pieces[0]!.set(writer.cutFrom(0).subarray(0, writer.deferred?.[0]?.at));
+    }
+    writer.clear();
+    if (writer.capacityBytes <= MAX_SPARE_BYTES) spareWriter = writer;
+    return new EncodedResponse(written);
+  };
+  writeTop(response);
+  const place = large?.open();
+  const steps = writeLists(writer, response, context.apiVersion, place);
+  const written = runSplit(clock, context, steps);
+  if (!(written instanceof Promise)) return finish(written);
+  return written.then(
+    (message) => {
+      place?.leave();
+      return finish(message);
+    },
+    (error: unknown) => {
+      place?.leave();
+      countSplitTime(context);
+      throw error;
+    },
+  );
+}
+
+/** Whether a handler's response has to pass `encodeResponse` or `toPlainResponse` before its lists can be read. */
+export function isListing(response: unknown): response is object {
+  return response instanceof EncodedResponse || isLazy(response as object);
+}
+
+/** What a handler has returned, with arrays and stored names. */
+export async function toPlainResponse<Response>(
+  clock: Clock,
+  api: ApiDefinition<unknown, Response>,
+  response: unknown,
+  context: RequestContext,
+): Promise<Response> {
+  if (!isListing(response)) return response as Response;
+  const reader = new Reader((await encodeResponse(clock, api, response, context)).toBytes());
+  reader.namePrefix = context.connection.namePrefix ?? "";
+  return readSplit(clock, context, reader, api.readResponse, api.readResponseInSteps);
+}
+
+/** Returns the throttle time. */
+function countSplitTime(context: RequestContext): number {
+  const { splitMs = 0 } = context;
+  context.splitMs = 0;
+  return splitMs === 0 ? 0 : (context.quotas?.countRequestTime(context, splitMs) ?? 0);
+}

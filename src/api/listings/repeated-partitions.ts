@@ -1,0 +1,27 @@
+/** Finds the partitions that a ListOffsets request names more than once. */
+import { ELEMENTS_IN_STEP, type Steps, visitInSteps } from "../../base/work/steps.ts";
+import type { ListOffsetsTopic } from "../../protocol/messages/list-offsets.ts";
+
+/** To look at a partition costs much less than to make an entry. */
+const PARTITIONS_IN_STEP = 8 * ELEMENTS_IN_STEP;
+
+/** By topic name. A topic without such partitions is absent. */
+export function* findRepeatedPartitions(topics: readonly ListOffsetsTopic[]): Steps<ReadonlyMap<string, ReadonlySet<number>>> {
+  const byName = new Map<string, ListOffsetsTopic[]>();
+  yield* visitInSteps(topics, (topic) => byName.getOrInsert(topic.name, []).push(topic));
+  const repeated = new Map<string, Set<number>>();
+  /** For each partition index, the last topic that had it. One map serves all topics. */
+  const lastNames = new Map<number, string>();
+  let count = 0;
+  for (const same of byName.values()) {
+    for (const { name, partitions } of same) {
+      if (++count % PARTITIONS_IN_STEP === 0) yield;
+      for (const { partitionIndex } of partitions) {
+        if (lastNames.get(partitionIndex) === name) repeated.getOrInsert(name, new Set()).add(partitionIndex);
+        else lastNames.set(partitionIndex, name);
+        if (++count % PARTITIONS_IN_STEP === 0) yield;
+      }
+    }
+  }
+  return repeated;
+}

@@ -1,0 +1,67 @@
+/** Runs the long parts of a request in turns. They end when the connection closes, and their time counts for `request_percentage`. */
+import type { Clock } from "../../base/clock.ts";
+import { runSteps, type Steps, visitInSteps } from "../../base/work/steps.ts";
+import { type LazyList, lazyList, type Made, SHORT_LENGTH } from "../../protocol/lists/lazy-list.ts";
+import { READ_IN_STEPS_FROM_BYTES } from "../../protocol/lists/read-lists.ts";
+import type { Reader } from "../../protocol/reader.ts";
+import type { RequestContext } from "../handler.ts";
+
+export function runSplit<Result>(clock: Clock, context: RequestContext, steps: Steps<Result>): Result | Promise<Result> {
+  const onTime = (usedMs: number): void => {
+    context.splitMs = (context.splitMs ?? 0) + usedMs;
+  };
+  return runSteps(clock, context.apiName, steps, { signal: context.connection.closed, onTime });
+}
+
+/** For a handler that must look at all elements before it can declare its list. */
+export function visitAll<Element>(
+  clock: Clock,
+  context: RequestContext,
+  elements: Iterable<Element>,
+  visit: (element: Element) => unknown,
+): void | Promise<void> {
+  return runSplit(clock, context, visitInSteps(elements, visit));
+}
+
+/** For an entry that is left out if its own list is empty, such as a resource none of whose ACLs match. `wrap` makes that entry. */
+export function unlessEmpty<Element, Inner, Outer>(
+  clock: Clock,
+  context: RequestContext,
+  source: IterableIterator<Element>,
+  make: (element: Element) => Inner | undefined,
+  wrap: (list: Inner[] | LazyList<Inner>) => Outer,
+): Made<Outer> {
+  const first: Inner[] = [];
+  /** Returns false at the end of the source. */
+  const makeSome = (): boolean => {
+    for (let count = 0; count < SHORT_LENGTH; count++) {
+      const next = source.next();
+      if (next.done === true) return false;
+      const entry = make(next.value);
+      if (entry !== undefined) first.push(entry);
+    }
+    return true;
+  };
+  if (!makeSome()) return first.length === 0 ? undefined : wrap(first);
+  function* makeAll(): Generator<Inner | undefined> {
+    yield* first;
+    for (const element of source) yield make(element);
+  }
+  function* findFirst(): Steps<Outer | undefined> {
+    while (first.length === 0 && makeSome()) yield;
+    return first.length === 0 ? undefined : wrap(lazyList(makeAll(), (entry) => entry));
+  }
+  return runSplit(clock, context, findFirst());
+}
+
+/** Decodes a request or a response in the request's version, with the two forms of its codec. */
+export function readSplit<Message>(
+  clock: Clock,
+  context: RequestContext,
+  reader: Reader,
+  read: (reader: Reader, version: number) => Message,
+  readInSteps: ((reader: Reader, version: number) => Steps<Message>) | undefined,
+): Message | Promise<Message> {
+  if (readInSteps === undefined || reader.remaining < READ_IN_STEPS_FROM_BYTES) return read(reader, context.apiVersion);
+  return runSplit(clock, context, readInSteps(reader, context.apiVersion));
+}

@@ -1,0 +1,91 @@
+/**
+ * Work that is mostly short and sometimes long, written once as a generator. Short work ends synchronously, without a promise. Long work
+ * goes on in `Turns`.
+ */
+import type { Clock } from "../clock.ts";
+import { Turns } from "../turns.ts";
+
+/** A bare `yield` ends a step, after which others may run. The work waits for a promise that it yields, and fails if that rejects. */
+export type Steps<Result> = Generator<Promise<unknown> | undefined, Result, undefined>;
+
+/** Lets the promises that the work has begun advance, so that their time counts for this turn. */
+export const MICROTASK: Promise<unknown> = Promise.resolve();
+
+/** A step has about so many elements of a list. */
+export const ELEMENTS_IN_STEP = 16;
+
+/** Work of so few steps never pauses, however busy the event loop is. */
+const UNSPLIT_STEPS = 8;
+
+export interface StepOptions {
+  /** Once it has aborted, the next pause rejects with its reason. */
+  readonly signal?: AbortSignal;
+  /** Receives the time of each run of steps between two waits. */
+  readonly onTime?: (usedMs: number) => void;
+}
+
+/** `work` is as in `noteWork`. */
+export function runSteps<Result>(clock: Clock, work: string, steps: Steps<Result>, options: StepOptions = {}): Result | Promise<Result> {
+  const startedMs = clock.monotonicMs();
+  let step = steps.next();
+  let count = 0;
+  while (step.done !== true && step.value === undefined && count++ < UNSPLIT_STEPS) step = steps.next();
+  options.onTime?.(clock.monotonicMs() - startedMs);
+  return step.done === true ? step.value : runRest(clock, work, steps, options, step, count);
+}
+
+async function runRest<Result>(
+  clock: Clock,
+  work: string,
+  steps: Steps<Result>,
+  { signal, onTime }: StepOptions,
+  first: ReturnType<Steps<Result>["next"]>,
+  doneCount: number,
+): Promise<Result> {
+  const turns = new Turns(clock, work);
+  let sinceMs = clock.monotonicMs();
+  let step = first;
+  for (let count = doneCount; step.done !== true; step = steps.next()) {
+    if (step.value === MICROTASK) await MICROTASK;
+    else if (step.value !== undefined || (count++ >= UNSPLIT_STEPS && turns.isOver)) {
+      onTime?.(clock.monotonicMs() - sinceMs);
+      await (step.value ?? turns.next());
+      if (step.value === undefined) signal?.throwIfAborted();
+      sinceMs = clock.monotonicMs();
+    }
+  }
+  onTime?.(clock.monotonicMs() - sinceMs);
+  return step.value;
+}
+
+/** Goes on synchronously if the value is there already. */
+export function whenDone<Value, Result>(
+  value: Value | Promise<Value>,
+  use: (value: Value) => Result | Promise<Result>,
+): Result | Promise<Result> {
+  return value instanceof Promise ? value.then(use) : use(value);
+}
+
+export function* visitInSteps<Element>(elements: Iterable<Element>, visit: (element: Element) => unknown): Steps<void> {
+  let count = 0;
+  for (const element of elements) {
+    visit(element);
+    if (++count % ELEMENTS_IN_STEP === 0) yield;
+  }
+}
+
+/** So many names are sorted or merged in one step. */
+const SORTED_IN_STEP = 128;
+
+/** A merge sort with the order of `toSorted()`. */
+export function* sortInSteps(names: readonly string[]): Steps<string[]> {
+  if (names.length <= SORTED_IN_STEP) return names.toSorted();
+  const left = yield* sortInSteps(names.slice(0, names.length >> 1));
+  const right = yield* sortInSteps(names.slice(names.length >> 1));
+  const merged: string[] = [];
+  for (let leftAt = 0, rightAt = 0; merged.length < names.length; ) {
+    const isLeft = rightAt === right.length || (leftAt < left.length && left[leftAt]! <= right[rightAt]!);
+    if (merged.push(isLeft ? left[leftAt++]! : right[rightAt++]!) % SORTED_IN_STEP === 0) yield;
+  }
+  return merged;
+}

@@ -1,0 +1,74 @@
+/** Lists of a response whose entries are made only while it is encoded (`write-lists.ts`), so that they never exist all at once. */
+
+/** A message whose lists of structs may be lazy. An array holds only plain entries, so the top level shows whether a message is lazy. */
+export type Lazy<Message> = {
+  [Field in keyof Message]: Field extends "unknownTaggedFields" ? Message[Field] : Message[Field] | LazyForms<Message[Field]>;
+};
+type LazyForms<Value> = Value extends (infer Entry extends object)[] ? LazyList<Lazy<Entry>> | RepeatedList<Entry> : never;
+
+/** Undefined: the list has no entry for this element. */
+export type Made<Entry> = Entry | undefined | Promise<Entry | undefined>;
+
+/** It is read once. Other work runs between two calls of `make`. Entries that are promises overlap, and keep their order. */
+export class LazyList<Entry> {
+  readonly source: Iterable<unknown>;
+  readonly make: (element: never) => Made<Entry>;
+
+  constructor(source: Iterable<unknown>, make: (element: never) => Made<Entry>) {
+    this.source = source;
+    this.make = make;
+  }
+}
+
+/** Leave elements out in `make`. A source that filters would pass over any number of them in one step. */
+export function lazyList<Element, Entry>(source: Iterable<Element>, make: (element: Element) => Made<Entry>): LazyList<Entry> {
+  return new LazyList(source, make);
+}
+
+/** Up to this length an array costs less than a lazy list. */
+export const SHORT_LENGTH = 32;
+
+/** A list with the entries for the indexes below `length`, such as the partitions of a topic. A short one is made at once. */
+export function indexedList<Entry>(length: number, make: (index: number) => Entry | undefined): Entry[] | LazyList<Entry> {
+  if (length > SHORT_LENGTH) return lazyList(countTo(length), make);
+  const entries: Entry[] = [];
+  for (let index = 0; index < length; index++) {
+    const entry = make(index);
+    if (entry !== undefined) entries.push(entry);
+  }
+  return entries;
+}
+
+export function* countTo(length: number): Generator<number> {
+  for (let index = 0; index < length; index++) yield index;
+}
+
+/** A short list without error codes that many entries of one response have in common. It is encoded once. */
+export class RepeatedList<Entry> {
+  readonly entries: readonly Entry[];
+  /** Set by the writer. */
+  bytes: Uint8Array | undefined;
+
+  constructor(entries: readonly Entry[]) {
+    this.entries = entries;
+  }
+}
+
+export function isLazy(message: object): boolean {
+  for (const field in message) if ((message as Record<string, unknown>)[field] instanceof LazyList) return true;
+  return false;
+}
+
+/** The same list, in which `edit` changes each entry in place when it is made. */
+export function editEntries<Entry>(list: Entry[] | LazyList<Entry> | RepeatedList<Entry>, edit: (entry: Entry) => void): LazyList<Entry> {
+  const apply = (entry: Entry | undefined): Entry | undefined => {
+    if (entry !== undefined) edit(entry);
+    return entry;
+  };
+  if (list instanceof RepeatedList) return lazyList(list.entries, (entry) => apply({ ...entry }));
+  if (Array.isArray(list)) return lazyList(list, apply);
+  return new LazyList(list.source, (element) => {
+    const made = list.make(element);
+    return made instanceof Promise ? made.then(apply) : apply(made);
+  });
+}

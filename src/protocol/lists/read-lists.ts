@@ -1,0 +1,21 @@
+/** Reads the lists of a large message in steps. The generated `readXInSteps` functions call these. */
+import { ELEMENTS_IN_STEP, type Steps } from "../../base/work/steps.ts";
+import type { Reader } from "../reader.ts";
+
+/** A smaller message is read at once. It has at most a few thousand elements. */
+export const READ_IN_STEPS_FROM_BYTES = 32 * 1024;
+
+type Read<Result> = (reader: Reader, version: number) => Result;
+
+export function* readFlatList<Entry>(reader: Reader, version: number, length: number, read: Read<Entry>): Steps<Entry[]> {
+  const entries: Entry[] = [];
+  while (entries.length < length) if (entries.push(read(reader, version)) % ELEMENTS_IN_STEP === 0) yield;
+  return entries;
+}
+
+/** For entries that have lists themselves. */
+export function* readNestedList<Entry>(reader: Reader, version: number, length: number, read: Read<Steps<Entry>>): Steps<Entry[]> {
+  const entries: Entry[] = [];
+  while (entries.length < length) if (entries.push(yield* read(reader, version)) % ELEMENTS_IN_STEP === 0) yield;
+  return entries;
+}

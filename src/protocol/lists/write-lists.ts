@@ -1,0 +1,203 @@
+/**
+ * Completes a message whose codec has left out its lazy and long lists (`Writer.deferList`). The bytes are those of the plain codec.
+ *
+ * The bytes behind such a list are set aside. Its entries are made and written one by one, and may leave out lists of their own. Then the
+ * list's length is filled in, and the bytes that were set aside follow. The writer is emptied into a new piece whenever it has 64 KiB.
+ */
+import { ELEMENTS_IN_STEP, MICROTASK, type Steps } from "../../base/work/steps.ts";
+import { type DeferredList, Writer, type WrittenError } from "../writer.ts";
+import { LazyList, type Made } from "./lazy-list.ts";
+
+/** The codec of a message, or of one entry, writes so many entries of arrays at once. Further arrays are deferred. */
+export const ENTRIES_AT_ONCE = 2048;
+const PIECE_BYTES = 64 * 1024;
+/** So many entries of one list may be begun and not yet written, for example while they wait for the bucket. */
+export const MAX_PENDING_ENTRIES = 256;
+/** Further errors are only counted, so that their entries are not kept. */
+export const MAX_KEPT_ERRORS = 256;
+
+export interface WrittenMessage {
+  readonly pieces: Uint8Array[];
+  readonly errors: readonly WrittenError[] | undefined;
+}
+
+interface PendingEntry {
+  entry: object | undefined;
+  /** Undefined once the entry is made. It stays if that has failed. */
+  making: Promise<void> | undefined;
+}
+
+interface OpenList {
+  readonly deferred: DeferredList;
+  /** The message and the entries around the list, from the outside in. */
+  readonly within: readonly object[];
+  /** The bytes up to the next deferred list of the same entry, or up to that entry's end. */
+  readonly tail: Uint8Array;
+  readonly pending: PendingEntry[];
+  /** Undefined at its end. */
+  source: Iterator<unknown> | undefined;
+  /** Where the length belongs. The piece is -1 until the list begins. */
+  lengthPiece: number;
+  lengthAt: number;
+  length: number;
+}
+
+/** Limits the memory of several messages. */
+export interface PieceGate {
+  /** Called after each piece. The next piece waits for the promise. */
+  enter(pieceCount: number): Promise<void> | undefined;
+  /** Called before an entry is waited for. */
+  leave(): void;
+}
+
+/** `writer` has what the codec has written of `message`. */
+export function writeLists(writer: Writer, message: object, version: number, gate?: PieceGate): Steps<WrittenMessage> {
+  return new ListWriter(writer, version).write(message, gate);
+}
+
+/** Writes a message behind what `writer` has, and returns all of it in one array. */
+export function* writeInSteps<Message>(
+  writer: Writer,
+  write: (writer: Writer, message: Message, version: number) => void,
+  message: Message,
+  version: number,
+): Steps<Uint8Array> {
+  writer.entriesLeft = ENTRIES_AT_ONCE;
+  write(writer, message, version);
+  if (writer.deferred === undefined) return writer.toBytes();
+  return Buffer.concat((yield* writeLists(writer, message as object, version)).pieces);
+}
+
+const lengthWriter = new Writer();
+
+class ListWriter {
+  readonly #writer: Writer;
+  readonly #version: number;
+  readonly #pieces: Uint8Array[] = [];
+  /** The last one is being written. */
+  readonly #lists: OpenList[] = [];
+  #errors: WrittenError[] | undefined;
+  /** The errors beyond MAX_KEPT_ERRORS, by code. */
+  #counted: Map<number, WrittenError & { repeats: number }> | undefined;
+  #elementsInStep = 0;
+
+  constructor(writer: Writer, version: number) {
+    this.#writer = writer;
+    this.#version = version;
+  }
+
+  *write(message: object, gate: PieceGate | undefined): Steps<WrittenMessage> {
+    this.#takeOver([message]);
+    while (this.#lists.length > 0) {
+      const wait = this.#advance(this.#lists[this.#lists.length - 1]!);
+      if (wait !== undefined && wait !== MICROTASK) gate?.leave();
+      if (wait !== undefined) yield wait;
+      if (this.#writer.sizeBytes >= PIECE_BYTES) {
+        this.#pieces.push(this.#writer.cutFrom(0));
+        yield gate?.enter(this.#pieces.length);
+      } else if (this.#elementsInStep >= ELEMENTS_IN_STEP) {
+        this.#elementsInStep = 0;
+        yield;
+      }
+    }
+    this.#pieces.push(this.#writer.cutFrom(0));
+    if (this.#counted !== undefined) this.#errors?.push(...this.#counted.values());
+    return { pieces: this.#pieces, errors: this.#errors };
+  }
+
+  /** Writes or begins one entry, or ends the list. Returns what to wait for. */
+  #advance(list: OpenList): Promise<unknown> | undefined {
+    if (list.lengthPiece < 0) this.#begin(list);
+    const { pending, source } = list;
+    if (pending.length > 0 && pending[0]!.making === undefined) this.#writeEntry(list, pending.shift()!.entry);
+    else if (source !== undefined && pending.length < MAX_PENDING_ENTRIES) return this.#makeNext(list, source);
+    else if (pending.length > 0) return pending[0]!.making;
+    else this.#end(list);
+    return undefined;
+  }
+
+  #makeNext(list: OpenList, source: Iterator<unknown>): Promise<unknown> | undefined {
+    const next = source.next();
+    if (next.done === true) {
+      list.source = undefined;
+      return undefined;
+    }
+    const { entries } = list.deferred;
+    const made = (entries instanceof LazyList ? entries.make(next.value as never) : next.value) as Made<object>;
+    if (made instanceof Promise) {
+      this.#elementsInStep++;
+      return list.pending.push(watch(made)) > 1 ? MICROTASK : undefined;
+    }
+    if (list.pending.length > 0) list.pending.push({ entry: made, making: undefined });
+    else this.#writeEntry(list, made);
+    return undefined;
+  }
+
+  #writeEntry(list: OpenList, entry: object | undefined): void {
+    this.#elementsInStep++;
+    if (entry === undefined) return;
+    const writer = this.#writer;
+    writer.entriesLeft = ENTRIES_AT_ONCE;
+    list.deferred.write(writer, entry as never, this.#version);
+    list.length++;
+    this.#elementsInStep += ENTRIES_AT_ONCE - writer.entriesLeft;
+    if (writer.deferred !== undefined || writer.errors !== undefined) this.#takeOver([...list.within, entry]);
+  }
+
+  /** Takes the errors and the deferred lists of the last part of `within`, which has just been written. */
+  #takeOver(within: readonly object[]): void {
+    const writer = this.#writer;
+    if (writer.errors !== undefined) for (const error of writer.errors) this.#noteError(error, within);
+    for (let deferred = writer.deferred?.pop(); deferred !== undefined; deferred = writer.deferred?.pop()) {
+      const { entries, holder, at } = deferred;
+      this.#lists.push({
+        deferred,
+        within: holder === within.at(-1) ? within : [...within, holder],
+        tail: writer.cutFrom(at),
+        pending: [],
+        source: (entries instanceof LazyList ? entries.source : entries)[Symbol.iterator](),
+        lengthPiece: -1,
+        lengthAt: 0,
+        length: 0,
+      });
+    }
+    writer.errors = undefined;
+    writer.deferred = undefined;
+  }
+
+  #noteError({ code, part }: WrittenError, within: readonly object[]): void {
+    this.#errors ??= [];
+    if (this.#errors.length < MAX_KEPT_ERRORS) this.#errors.push({ code, part, within });
+    else {
+      this.#counted ??= new Map();
+      this.#counted.getOrInsertComputed(code, () => ({ code, part, within, repeats: -1 })).repeats++;
+    }
+  }
+
+  #begin(list: OpenList): void {
+    list.lengthPiece = this.#pieces.length;
+    list.lengthAt = this.#writer.sizeBytes;
+  }
+
+  /** The length is inserted, because the size of a varint depends on it. The places of all open lists are before it, and stay right. */
+  #end({ deferred, lengthPiece, lengthAt, length, tail }: OpenList): void {
+    this.#lists.pop();
+    lengthWriter.writeListLength(length, deferred.isCompact);
+    const bytes = lengthWriter.cutFrom(0);
+    const piece = this.#pieces[lengthPiece];
+    if (piece === undefined) this.#writer.insert(lengthAt, bytes);
+    else this.#pieces.splice(lengthPiece, 1, piece.subarray(0, lengthAt), bytes, piece.subarray(lengthAt));
+    this.#writer.writeRaw(tail);
+  }
+}
+
+function watch(made: Promise<object | undefined>): PendingEntry {
+  const pending: PendingEntry = { entry: undefined, making: undefined };
+  pending.making = made.then((entry) => {
+    pending.entry = entry;
+    pending.making = undefined;
+  });
+  // A failure is passed on when the entry is the next to be written.
+  pending.making.catch(() => {});
+  return pending;
+}
