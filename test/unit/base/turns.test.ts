@@ -3,6 +3,8 @@ import type { Clock } from "../../../src/base/clock.ts";
 import { forEachAtOnce } from "../../../src/base/collections/lists.ts";
 import { findTurnBytes, Turns } from "../../../src/base/turns.ts";
 
+import { ManualClock } from "../support/manual-clock.ts";
+
 const STEP_MS = 1 / 8;
 
 test("a turn is short on an idle event loop, grows with the others' time, and has a limit", async () => {
@@ -43,4 +45,26 @@ test("the lanes of one work share a turn", async () => {
 
 test("a turn moves few bytes on a quiet event loop, and more on a busy one", () => {
   expect([0, 0.3, 1, 2, 60_000].map((othersMs) => findTurnBytes(othersMs) / 1024)).toEqual([256, 256, 512, 1024, 1024]);
+});
+
+test("works of one name take one turn in rotation, and a work of another name does not wait for them", async () => {
+  const clock = new ManualClock();
+  let ran: string[] = [];
+  const work = async (name: string, id: string) => {
+    for (const turns = new Turns(clock, name); ; ) {
+      await turns.next();
+      ran.push(id);
+      while (!turns.isOver) clock.standStill(STEP_MS);
+    }
+  };
+  for (const id of ["a", "b", "c"]) void work("a listing", id);
+  void work("merging", "m");
+  const seen = [];
+  for (let turn = 0; turn < 4; turn++) {
+    const beganMs = clock.monotonicMs();
+    ran = [];
+    await clock.endTurn();
+    seen.push(`${ran.join("")} ${clock.monotonicMs() - beganMs}`);
+  }
+  expect(seen).toEqual(["am 0.5", "bm 0.5", "cm 0.5", "am 0.5"]);
 });
