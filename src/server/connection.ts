@@ -35,6 +35,9 @@ import { Throttle } from "./throttle.ts";
 /** Unsent private bytes above which a connection is not read. */
 const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
 
+/** All connections share it, because a stack trace for each would be much of the cost of closing one. */
+const CLOSED = new Error("the connection was closed");
+
 /** Why the socket is not read; bits. */
 const PAUSE_PARKED = 1;
 const PAUSE_PRESSURE = 2;
@@ -83,6 +86,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private readonly line: RequestLine;
   private readonly output: OutputQueue;
   private readonly closing = new AbortController();
+  readonly closed = this.closing.signal;
   /** Chunks not cut yet, the first from `cutter.position` on. More than one only when the transport delivers after `pause`. */
   private readonly chunks: Uint8Array[] = [];
   private chunkLease: MemoryLease | undefined;
@@ -177,10 +181,6 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.servedSinceMs = this.shared.clock.monotonicMs();
     this.setPause(PAUSE_STARTING, false);
     this.cut();
-  }
-
-  get closed(): AbortSignal {
-    return this.closing.signal;
   }
 
   /** The client's certificate is known. */
@@ -467,10 +467,11 @@ export class Connection implements ConnectionEvents, ConnectionView {
     }
   }
 
-  /** Answers of one event-loop turn leave in one write. */
+  /** Answers of one event-loop turn leave in one write. If no other answer can follow, that write need not wait for the end of the turn. */
   private send(output: Output): void {
     this.output.push(output.pieces);
-    this.flushLater();
+    if (this.line.length > 0 || this.chunks.length > 0 || this.isFlushScheduled) this.flushLater();
+    else this.flush();
   }
 
   private flushLater(): void {
@@ -586,7 +587,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.releaseHeld();
     this.gate.connections.delete(this);
     this.shared.forget(this);
-    this.closing.abort(new Error("the connection was closed"));
+    this.closing.abort(CLOSED);
   }
 }
 

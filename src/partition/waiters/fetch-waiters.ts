@@ -3,12 +3,15 @@
  * timer of its own, no polling. A release wakes only the waiters of the partitions that it touched, and those only when enough bytes came.
  *
  * Waking says "look again", not "there is enough": the handler repeats its read and may wait again.
+ *
+ * Waits that end together continue a few at a time. Those with news have a queue of their own, so they never wait behind expired ones.
  */
 
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { TaskQueue } from "../../base/work/task-queue.ts";
 import type { PartitionLog } from "../partition-log.ts";
-import type { FetchWaiter, WaiterPlace } from "./fetch-waiter.ts";
+import { type FetchWaiter, WaiterList, type WaiterPlace } from "./fetch-waiter.ts";
 
 /** Deadlines are met up to this much late, so that one timer serves many. */
 const TICK_MS = 5;
@@ -17,35 +20,29 @@ const TICK_MS = 5;
 export type Awaitable = Pick<PartitionLog, "waiters">;
 
 class Waiter implements FetchWaiter {
-  readonly logs: readonly Awaitable[];
-  /** In the order of `logs`. */
-  readonly places: readonly WaiterPlace[];
-  readonly deadlineTick: number;
   readonly isReadCommitted: boolean;
+  /** Those of its logs, of its deadline and of its abort signal. */
+  readonly #lists: readonly WaiterList[];
+  readonly #places: readonly WaiterPlace[];
+  readonly #woken: TaskQueue<Waiter>;
   #missingBytes: number;
-  readonly #owner: FetchWaiters;
-  readonly #resolve: () => void;
-  /** Those that wait with the same abort signal. */
-  readonly ofSignal: Set<Waiter>;
-  isDone = false;
+  #isWoken = false;
+  /** Undefined: the wait has ended. */
+  #resume: (() => void) | undefined;
 
-  constructor(
-    owner: FetchWaiters,
-    logs: readonly Awaitable[],
-    missingBytes: number,
-    deadlineTick: number,
-    isReadCommitted: boolean,
-    ofSignal: Set<Waiter>,
-    resolve: () => void,
-  ) {
-    this.ofSignal = ofSignal;
-    this.#owner = owner;
+  constructor(lists: readonly WaiterList[], woken: TaskQueue<Waiter>, missingBytes: number, isReadCommitted: boolean, resume: () => void) {
     this.isReadCommitted = isReadCommitted;
-    this.logs = logs;
-    this.places = logs.map((log) => log.waiters.add(this));
+    this.#lists = lists;
+    const places = new Array<WaiterPlace>(lists.length);
+    for (let at = 0; at < lists.length; at++) places[at] = lists[at]!.add(this);
+    this.#places = places;
+    this.#woken = woken;
     this.#missingBytes = missingBytes;
-    this.deadlineTick = deadlineTick;
-    this.#resolve = resolve;
+    this.#resume = resume;
+  }
+
+  get hasEnded(): boolean {
+    return this.#resume === undefined;
   }
 
   addBytes(sizeBytes: number): void {
@@ -54,20 +51,30 @@ class Waiter implements FetchWaiter {
   }
 
   wake(): void {
-    if (this.isDone) return;
-    this.isDone = true;
-    this.#owner.forget(this);
-    this.#resolve();
+    if (this.#isWoken) return;
+    this.#isWoken = true;
+    this.#woken.add(this);
+  }
+
+  end(): void {
+    const resume = this.#resume;
+    assert(resume !== undefined, "a wait ends once");
+    this.#resume = undefined;
+    for (let at = 0; at < this.#lists.length; at++) this.#lists[at]!.remove(this.#places[at]!);
+    resume();
   }
 }
 
 export class FetchWaiters {
   readonly #clock: Clock;
-  readonly #buckets = new Map<number, Set<Waiter>>();
+  readonly #woken: TaskQueue<Waiter>;
+  /** A waiter in this queue is still in the lists of its logs. If records arrive, it is in both queues, and the faster one ends it. */
+  readonly #expired: TaskQueue<Waiter>;
+  readonly #buckets = new Map<number, WaiterList<Waiter>>();
   /** Ticks that have a bucket, as a binary heap, the nearest first. */
   readonly #ticks: number[] = [];
   /** A connection's fetches share a signal. It keeps one listener, because adding and removing one costs more than the rest of a wait. */
-  readonly #bySignal = new WeakMap<AbortSignal, Set<Waiter>>();
+  readonly #bySignal = new WeakMap<AbortSignal, WaiterList>();
   #timer: TimerHandle | undefined;
   #timerTick = Number.POSITIVE_INFINITY;
   #count = 0;
@@ -75,6 +82,13 @@ export class FetchWaiters {
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    const end = (waiter: Waiter): void => {
+      if (waiter.hasEnded) return;
+      this.#count -= 1;
+      waiter.end();
+    };
+    this.#woken = new TaskQueue(clock, "fetches with new records", end);
+    this.#expired = new TaskQueue(clock, "expired fetches", end);
   }
 
   /** Fetches waiting now. */
@@ -90,7 +104,7 @@ export class FetchWaiters {
   /** Ends all waits, and those to come at once: a drain is not held up by consumers that have nothing to read. */
   drain(): void {
     this.#isDraining = true;
-    for (const bucket of this.#buckets.values()) for (const waiter of bucket) waiter.wake();
+    for (const bucket of this.#buckets.values()) bucket.forEach(wake);
   }
 
   /**
@@ -99,43 +113,31 @@ export class FetchWaiters {
    */
   wait(logs: readonly Awaitable[], missingBytes: number, maxWaitMs: number, signal: AbortSignal, isReadCommitted = false): Promise<void> {
     if (signal.aborted || this.#isDraining) return Promise.resolve();
-    const tick = Math.ceil((this.#clock.monotonicMs() + maxWaitMs) / TICK_MS);
-    return new Promise((resolve) => {
-      const ofSignal = this.#bySignal.get(signal) ?? this.#listenTo(signal);
-      const waiter = new Waiter(this, logs, missingBytes, tick, isReadCommitted, ofSignal, resolve);
-      ofSignal.add(waiter);
-      this.#count += 1;
-      this.#addDeadline(waiter);
-    });
+    const lists = new Array<WaiterList>(logs.length + 2);
+    for (let at = 0; at < logs.length; at++) lists[at] = logs[at]!.waiters;
+    lists[logs.length] = this.#getBucket(Math.ceil((this.#clock.monotonicMs() + maxWaitMs) / TICK_MS));
+    lists[logs.length + 1] = this.#bySignal.get(signal) ?? this.#listenTo(signal);
+    this.#count += 1;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    new Waiter(lists, this.#woken, missingBytes, isReadCommitted, resolve);
+    return promise;
   }
 
-  #listenTo(signal: AbortSignal): Set<Waiter> {
-    const waiters = new Set<Waiter>();
-    const wakeAll = (): void => {
-      for (const waiter of waiters) waiter.wake();
-    };
-    signal.addEventListener("abort", wakeAll, { once: true });
+  #listenTo(signal: AbortSignal): WaiterList {
+    const waiters = new WaiterList();
+    signal.addEventListener("abort", () => waiters.forEach(wake), { once: true });
     this.#bySignal.set(signal, waiters);
     return waiters;
   }
 
-  forget(waiter: Waiter): void {
-    waiter.ofSignal.delete(waiter);
-    const { logs, places } = waiter;
-    for (let at = 0; at < logs.length; at++) logs[at]!.waiters.remove(places[at]!);
-    this.#count -= 1;
-    this.#buckets.get(waiter.deadlineTick)?.delete(waiter);
-  }
-
-  #addDeadline(waiter: Waiter): void {
-    const bucket = this.#buckets.get(waiter.deadlineTick);
-    if (bucket !== undefined) {
-      bucket.add(waiter);
-      return;
-    }
-    this.#buckets.set(waiter.deadlineTick, new Set([waiter]));
-    pushTick(this.#ticks, waiter.deadlineTick);
-    if (waiter.deadlineTick < this.#timerTick) this.#armTimer();
+  #getBucket(tick: number): WaiterList<Waiter> {
+    let bucket = this.#buckets.get(tick);
+    if (bucket !== undefined) return bucket;
+    bucket = new WaiterList();
+    this.#buckets.set(tick, bucket);
+    pushTick(this.#ticks, tick);
+    if (tick < this.#timerTick) this.#armTimer();
+    return bucket;
   }
 
   #armTimer(): void {
@@ -155,7 +157,7 @@ export class FetchWaiters {
       popTick(this.#ticks);
       const bucket = this.#buckets.get(tick);
       this.#buckets.delete(tick);
-      for (const waiter of bucket ?? []) waiter.wake();
+      bucket?.forEach((waiter) => void this.#expired.add(waiter));
     }
     // Buckets whose waiters all left early cost no further timer.
     for (let tick = this.#ticks[0]; tick !== undefined && this.#buckets.get(tick)?.size === 0; tick = this.#ticks[0]) {
@@ -164,6 +166,10 @@ export class FetchWaiters {
     }
     this.#armTimer();
   }
+}
+
+function wake(waiter: FetchWaiter): void {
+  waiter.wake();
 }
 
 function pushTick(heap: number[], tick: number): void {

@@ -84,3 +84,20 @@ describe("waiting fetches", () => {
     expect(Math.max(...late)).toBeLessThanOrEqual(5);
   });
 });
+
+test("waits that expire together end over many turns, and one that gets records meanwhile overtakes them", async () => {
+  const clock = new ManualClock();
+  const waiters = new FetchWaiters(clock);
+  const [quiet, busy] = [makeLog(0), makeLog(1)];
+  for (let index = 0; index < 1000; index++) void waiters.wait([quiet], 1, 500, NEVER).then(() => clock.standStill(0.05));
+  const last = watch(waiters.wait([busy], 1, 500, NEVER));
+  await clock.advance(500);
+  await new Promise(setImmediate);
+  expect(last.isDone).toBe(false);
+  busy.waiters.forEach((waiter) => void waiter.addBytes(1));
+  await settle();
+  expect(last.isDone).toBe(true);
+  expect(waiters.size).toBeWithin(980, 1000);
+  await clock.settle();
+  expect({ waiting: waiters.size, listed: quiet.waiters.size + busy.waiters.size }).toEqual({ waiting: 0, listed: 0 });
+});

@@ -1,0 +1,59 @@
+/**
+ * Runs many small tasks in their order, spread over turns of the event loop. If one record wakes 500 fetches, a Produce that arrives
+ * meanwhile waits for a few of them and not for all.
+ *
+ * The caller bounds the queue: a connection has at most one task in it. A task that throws is a bug, and ends the process.
+ */
+import type { Clock } from "../clock.ts";
+import { Turns } from "../turns.ts";
+
+/** The clock is read after so many tasks. */
+const TASKS_AT_ONCE = 4;
+
+export class TaskQueue<Task> {
+  readonly #clock: Clock;
+  readonly #work: string;
+  readonly #run: (task: Task) => void;
+  #tasks: Task[] = [];
+  #isRunning = false;
+
+  /** `work` is as in `noteWork`. */
+  constructor(clock: Clock, work: string, run: (task: Task) => void) {
+    this.#clock = clock;
+    this.#work = work;
+    this.#run = run;
+  }
+
+  /** The task never runs within this call. If the queue is empty, it runs when the current event has been handled. */
+  add(task: Task): void {
+    this.#tasks.push(task);
+    if (!this.#isRunning) void this.#runAll(undefined);
+  }
+
+  /** Like `add`, but an empty queue waits for the end of the turn. It is for tasks that each come with an event of their own. */
+  addForLater(task: Task): void {
+    this.#tasks.push(task);
+    if (!this.#isRunning) void this.#runAll(new Promise((resolve) => this.#clock.defer(resolve)));
+  }
+
+  async #runAll(start: Promise<void> | undefined): Promise<void> {
+    this.#isRunning = true;
+    await start;
+    const turns = new Turns(this.#clock, this.#work);
+    let count = 0;
+    while (this.#tasks.length > 0) {
+      const tasks = this.#tasks;
+      this.#tasks = [];
+      for (const task of tasks) {
+        if (count > 0 && count % TASKS_AT_ONCE === 0) {
+          // Most tasks resolve a promise. Its continuations run here, so that their time counts for this turn.
+          await undefined;
+          if (turns.isOver) await turns.next();
+        }
+        count++;
+        this.#run(task);
+      }
+    }
+    this.#isRunning = false;
+  }
+}
