@@ -145,7 +145,10 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "request.timeout.ms": used("How long a request may wait inside the broker."),
   "socket.request.max.bytes": used("A larger request closes the connection. Bounds the largest record batch."),
   "telemetry.max.bytes": used("Maximum size of one push of client metrics, compressed or not. See `client.metrics.enable`."),
-  "socket.listen.backlog.size": used("Connections that wait to be accepted."),
+  "socket.listen.backlog.size": usedWithDefault(
+    "4096",
+    "Connections that wait to be accepted. The kernel limits it to net.core.somaxconn. Below 1024, all new connections are accepted at once, and their TLS handshakes delay other clients.",
+  ),
   "sasl.enabled.mechanisms": used(
     "The mechanisms of SASL listeners: PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI (Kerberos). For one listener, use `listener.name.NAME.sasl.enabled.mechanisms`.",
   ),

@@ -25,6 +25,7 @@ import type {
 } from "../base/transport.ts";
 import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
+import { AcceptPace, canPaceAccepting } from "./accept-pace.ts";
 import { buildSourceFilter } from "./bans/source-filter.ts";
 import { attachFilter, closeDescriptor, countDrops, detachFilter, duplicateDescriptor, setBacklog } from "./libc.ts";
 import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
@@ -170,6 +171,7 @@ class BunListener implements TransportListener {
   readonly #events: AcceptEvents;
   readonly #transport: BunTransport;
   #active: TCPSocketListener<SocketState | undefined> | undefined;
+  readonly #pace: AcceptPace | undefined;
   #tls: TlsSettings | undefined;
   /** Holds the listening socket while accepting is paused; -1 otherwise. */
   #heldDescriptor = -1;
@@ -189,6 +191,7 @@ class BunListener implements TransportListener {
     this.port = this.#active.port;
     const descriptor = descriptorOf(this.#active);
     if (descriptor >= 0) setBacklog(descriptor, options.backlog);
+    if (canPaceAccepting(options.backlog)) this.#pace = new AcceptPace(transport.clock, options.tls !== undefined);
   }
 
   #open(): TCPSocketListener<SocketState | undefined> {
@@ -213,6 +216,17 @@ class BunListener implements TransportListener {
   }
 
   #opened(socket: ServerSocket): void {
+    this.#accept(socket);
+    if (this.#active !== undefined && !this.#isClosed) this.#pace?.noteAccepted(descriptorOf(this.#active));
+  }
+
+  /** The descriptor of the listening socket. */
+  #getDescriptor(): number {
+    this.#pace?.restore();
+    return this.#active === undefined ? this.#heldDescriptor : descriptorOf(this.#active);
+  }
+
+  #accept(socket: ServerSocket): void {
     const shortage = this.#transport.findShortage(descriptorOf(socket));
     if (shortage !== undefined && !this.#isShort) {
       this.#isShort = true;
@@ -275,7 +289,7 @@ class BunListener implements TransportListener {
     this.#tls = tls;
     // Who waits in the backlog of a held listener meets the new certificate when accepting goes on.
     if (this.#active === undefined || this.#isClosed) return;
-    const descriptor = duplicateDescriptor(descriptorOf(this.#active));
+    const descriptor = duplicateDescriptor(this.#getDescriptor());
     try {
       if (descriptor < 0) throw new Error("no file descriptor is free");
       const renewed = this.#adopt(descriptor);
@@ -302,7 +316,7 @@ class BunListener implements TransportListener {
   }
 
   ignore(hosts: readonly string[]): number | undefined {
-    const descriptor = this.#active === undefined ? this.#heldDescriptor : descriptorOf(this.#active);
+    const descriptor = this.#getDescriptor();
     if (this.#isClosed || descriptor < 0) return 0;
     const drops = countDrops(descriptor);
     const ignored = (drops - (this.#dropsBefore ?? drops)) >>> 0;
@@ -314,7 +328,7 @@ class BunListener implements TransportListener {
   /** False when it cannot be: without a duplicate the listening socket would be lost, so accepting goes on. */
   #stopAccepting(): boolean {
     if (this.#active === undefined || this.#isClosed) return true;
-    this.#heldDescriptor = duplicateDescriptor(descriptorOf(this.#active));
+    this.#heldDescriptor = duplicateDescriptor(this.#getDescriptor());
     if (this.#heldDescriptor < 0) return false;
     this.#active.stop();
     this.#active = undefined;
@@ -330,12 +344,15 @@ class BunListener implements TransportListener {
 
   /** Goes on with a listening socket that is open already. */
   #adopt(descriptor: number): TCPSocketListener<SocketState | undefined> {
-    return this.#bind({ hostname: this.#options.host === "" ? "::" : this.#options.host, port: this.port, fd: descriptor });
+    const adopted = this.#bind({ hostname: this.#options.host === "" ? "::" : this.#options.host, port: this.port, fd: descriptor });
+    setBacklog(descriptor, this.#options.backlog);
+    return adopted;
   }
 
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#pace?.close();
     this.#active?.stop();
     if (this.#heldDescriptor >= 0) closeDescriptor(this.#heldDescriptor);
     this.#heldDescriptor = -1;

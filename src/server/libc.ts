@@ -2,7 +2,8 @@
 import { dlopen, FFIType, ptr } from "bun:ffi";
 
 const { symbols } = dlopen("libc.so.6", {
-  dup: { args: [FFIType.i32], returns: FFIType.i32 },
+  fcntl: { args: [FFIType.i32, FFIType.i32, FFIType.i32], returns: FFIType.i32 },
+  dup3: { args: [FFIType.i32, FFIType.i32, FFIType.i32], returns: FFIType.i32 },
   close: { args: [FFIType.i32], returns: FFIType.i32 },
   setsockopt: { args: [FFIType.i32, FFIType.i32, FFIType.i32, FFIType.ptr, FFIType.u32], returns: FFIType.i32 },
   getsockopt: { args: [FFIType.i32, FFIType.i32, FFIType.i32, FFIType.ptr, FFIType.ptr], returns: FFIType.i32 },
@@ -11,8 +12,15 @@ const { symbols } = dlopen("libc.so.6", {
   getppid: { args: [], returns: FFIType.i32 },
 });
 
-/** A second descriptor of the same open socket; -1 on failure. */
-export const duplicateDescriptor = (descriptor: number): number => symbols.dup(descriptor);
+const F_DUPFD_CLOEXEC = 1030;
+
+/** A second descriptor of the same open socket, which no child process inherits; -1 on failure. */
+export const duplicateDescriptor = (descriptor: number): number => symbols.fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
+
+const O_CLOEXEC = 0o2000000;
+
+/** Makes `descriptor` refer to what `source` refers to, in one step. */
+export const replaceDescriptor = (descriptor: number, source: number): boolean => symbols.dup3(source, descriptor, O_CLOEXEC) >= 0;
 
 export const closeDescriptor = (descriptor: number): void => void symbols.close(descriptor);
 

@@ -1,0 +1,77 @@
+/**
+ * Limits how many connections a listener accepts in one turn of the event loop. The others wait in the kernel's backlog, where they cost
+ * nothing and no deadline of theirs has begun. That also spreads the TLS handshakes and the logins that follow (decision 0059).
+ *
+ * The runtime accepts until accept(2) fails. So for the rest of the turn, the listener's descriptor refers to /dev/null. A duplicate keeps
+ * the socket open and in the runtime's epoll set. Stopping the listener instead would discard the keys of its TLS session tickets.
+ */
+import { openSync } from "node:fs";
+import { assert } from "../base/assert.ts";
+import type { Clock } from "../base/clock.ts";
+import { tryReadFile } from "../base/system/try-read-file.ts";
+import { closeDescriptor, duplicateDescriptor, replaceDescriptor } from "./libc.ts";
+
+/** A connection with TLS costs about 1 ms. A listener takes one in each turn, and one more for each such time that its last turn lasted. */
+const TURN_MS_FOR_ONE_MORE = 4;
+/** The runtime performs no more handshakes in one turn. */
+const MAX_HANDSHAKES = 5;
+/** So many connections without TLS cost as much as one with it. */
+const PLAIN_PER_HANDSHAKE = 8;
+/** A shorter backlog would overflow while connections wait, and a client repeats a dropped attempt only after a second or more. */
+const MIN_BACKLOG = 1024;
+
+/** Whether connections can wait in a backlog of this size. The kernel shortens it to net.core.somaxconn. */
+export function canPaceAccepting(backlog: number): boolean {
+  return Math.min(backlog, Number(tryReadFile("/proc/sys/net/core/somaxconn") ?? backlog)) >= MIN_BACKLOG;
+}
+
+export class AcceptPace {
+  readonly #clock: Clock;
+  readonly #perHandshake: number;
+  readonly #nothing = openSync("/dev/null", "r");
+  /** Accepted in this turn. */
+  #count = 0;
+  #limit = 0;
+  /** When the last turn with a new connection accepted its first one. */
+  #beganMs = 0;
+  #hidden: { readonly descriptor: number; readonly duplicate: number } | undefined;
+
+  constructor(clock: Clock, isTls: boolean) {
+    this.#clock = clock;
+    this.#perHandshake = isTls ? 1 : PLAIN_PER_HANDSHAKE;
+  }
+
+  /** The listener with this descriptor has accepted a connection. */
+  noteAccepted(descriptor: number): void {
+    if (this.#count++ === 0) this.#beginTurn();
+    if (this.#count < this.#limit || this.#hidden !== undefined) return;
+    const duplicate = duplicateDescriptor(descriptor);
+    if (duplicate < 0) return;
+    if (replaceDescriptor(descriptor, this.#nothing)) this.#hidden = { descriptor, duplicate };
+    else closeDescriptor(duplicate);
+  }
+
+  /** Gives the descriptor its socket again. It must be called before the descriptor is used or the listener is stopped. */
+  restore(): void {
+    if (this.#hidden === undefined) return;
+    const { descriptor, duplicate } = this.#hidden;
+    this.#hidden = undefined;
+    assert(replaceDescriptor(descriptor, duplicate), "an open descriptor can always be replaced by another open one");
+    closeDescriptor(duplicate);
+  }
+
+  close(): void {
+    this.restore();
+    closeDescriptor(this.#nothing);
+  }
+
+  #beginTurn(): void {
+    const nowMs = this.#clock.monotonicMs();
+    this.#limit = this.#perHandshake * Math.min(1 + Math.floor((nowMs - this.#beganMs) / TURN_MS_FOR_ONE_MORE), MAX_HANDSHAKES);
+    this.#beganMs = nowMs;
+    this.#clock.defer(() => {
+      this.#count = 0;
+      this.restore();
+    });
+  }
+}

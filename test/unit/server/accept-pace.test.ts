@@ -1,0 +1,57 @@
+/** Real sockets, and a clock whose turns end only when the test says so. */
+import { expect, test } from "bun:test";
+import { BunTransport } from "../../../src/server/bun-transport.ts";
+import { ManualClock } from "../support/manual-clock.ts";
+
+const SILENT = { data: () => {}, drained: () => {}, ended: () => {} };
+
+async function connectMany(backlog: number) {
+  const clock = new ManualClock();
+  const transport = new BunTransport((error) => expect.unreachable(String(error)), undefined, clock);
+  let accepted = 0;
+  const accept = () => {
+    accepted++;
+    return SILENT;
+  };
+  const listen = (port: number) => transport.listen({ host: "127.0.0.1", port, backlog }, { accept, paused: () => {}, resumed: () => {} });
+  const listener = listen(0);
+  const clients = await Promise.all(Array.from({ length: 60 }, () => transport.connect("127.0.0.1", listener.port, SILENT)));
+  /** All clients are in the backlog, so the runtime accepts what it can when it next polls. */
+  const countAccepted = async () => {
+    for (let poll = 0; poll < 3; poll++) await new Promise(setImmediate);
+    return accepted;
+  };
+  const close = () => {
+    listener.close();
+    for (const client of clients) client.terminate();
+  };
+  return { clock, listener, listen, countAccepted, [Symbol.dispose]: close };
+}
+
+test("a listener accepts few connections in a turn, more after a long turn, and all in the end", async () => {
+  using crowd = await connectMany(4096);
+  const counts = [];
+  for (const turnMs of [0, 4, 1000, 0]) {
+    counts.push(await crowd.countAccepted());
+    crowd.clock.standStill(turnMs);
+    await crowd.clock.endTurn();
+  }
+  expect(counts).toEqual([8, 16, 32, 60]);
+});
+
+test("a listener that has had its share of a turn can be held, resumed and closed", async () => {
+  using crowd = await connectMany(4096);
+  await crowd.countAccepted();
+  crowd.listener.hold!(true);
+  await crowd.clock.endTurn();
+  expect(await crowd.countAccepted()).toBe(8);
+  crowd.listener.hold!(false);
+  expect(await crowd.countAccepted()).toBe(16);
+  crowd.listener.close();
+  expect(() => crowd.listen(crowd.listener.port).close()).not.toThrow();
+});
+
+test("no connection is left waiting in a short backlog", async () => {
+  using crowd = await connectMany(100);
+  expect(await crowd.countAccepted()).toBe(60);
+});
