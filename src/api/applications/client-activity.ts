@@ -84,18 +84,18 @@ export class ClientActivity {
     const application = this.#findApplication(request.isBare === true ? this.#client.clientId : request.clientId, nowMs);
     if (application === undefined) return;
     application.countRequest(nowMs);
-    switch (handler.api) {
-      case produceApi:
+    switch (handler.api.name) {
+      case produceApi.name:
         this.#noteProduce(application, request, response as ProduceResponse | undefined, openCount, nowMs);
         break;
-      case fetchApi:
+      case fetchApi.name:
         if (response !== undefined) this.#noteFetch(application, message as FetchRequest, response as FetchResponse);
         break;
-      case shareFetchApi:
+      case shareFetchApi.name:
         for (const { topicId, partitions } of (response as ShareFetchResponse | undefined)?.responses ?? [])
           countFetched(application, topicId, partitions);
         break;
-      case initProducerIdApi:
+      case initProducerIdApi.name:
         this.#noteClaim(message as InitProducerIdRequest, response as InitProducerIdResponse, nowMs);
         break;
       default:

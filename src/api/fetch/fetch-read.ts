@@ -133,6 +133,17 @@ export function readTargets(
   return read.reads.some(mayNeedWait) ? openAndRead(services, targets, read, options) : readLogs(services, read, options);
 }
 
+/** Like `readTargets`. Undefined: it would have to wait. */
+export function tryReadTargets(services: ApiServices, targets: readonly FetchTarget[], options: FetchReadOptions): FetchRead | undefined {
+  const read = startRead(services, targets, options);
+  if (read.reads.some(mayNeedWait)) return undefined;
+  const isCold = (one: TargetRead): boolean =>
+    isReadable(one) && checkPosition(one, options.isReadCommitted) && !tryReadOne(services, read, one, options);
+  if (!read.reads.some(isCold)) return noteUrgency(read);
+  releaseRead(read);
+  return undefined;
+}
+
 async function openAndRead(
   services: ApiServices,
   targets: readonly FetchTarget[],

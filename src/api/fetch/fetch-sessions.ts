@@ -50,6 +50,8 @@ export interface FetchSessionRequest {
 export const NO_SESSION = 0;
 /** A session younger than this is not evicted for a larger one; one unused for longer is evicted for any. */
 export const MIN_EVICTION_AGE_MS = 120_000;
+/** A session that has shrunk is noticed after this time at the latest. */
+const REFUSAL_MS = 1_000;
 
 /** For `mayRepeat`: by the low bits of a partition's number, its place in the list. What earlier requests have left there does no harm. */
 const lastPlaces = new Int32Array(4096);
@@ -65,6 +67,8 @@ export class FetchSessions {
   /** Least recently used first. */
   readonly #sessions = new Map<number, FetchSession>();
   #evictions = 0;
+  /** What the last search for a session to evict has found. Each consumer without a session asks for one with every request. */
+  #refusal = { untilMs: 0, upToSize: 0 };
 
   constructor(clock: Clock, random: Random, maxSessions: number) {
     this.#clock = clock;
@@ -138,22 +142,32 @@ export class FetchSessions {
     }
   }
 
-  /** The longest unused when it is stale, else the smallest that is old enough and smaller than the newcomer. */
+  /** Whether `create` would found a session with so many partitions now. */
+  hasRoom(size: number): boolean {
+    return this.#sessions.size < this.#maxSessions || this.#findVictim(size, this.#clock.monotonicMs()) !== undefined;
+  }
+
   #tryEvict(newSize: number, nowMs: number): boolean {
-    const oldest = this.#sessions.values().next().value;
-    if (oldest === undefined) return false;
-    let victim: FetchSession | undefined;
-    if (nowMs - oldest.lastUsedMs > MIN_EVICTION_AGE_MS) victim = oldest;
-    else {
-      for (const session of this.#sessions.values()) {
-        if (nowMs - session.createdMs <= MIN_EVICTION_AGE_MS) continue;
-        if (victim === undefined || session.partitions.size < victim.partitions.size) victim = session;
-      }
-      if (victim === undefined || newSize <= victim.partitions.size) return false;
-    }
+    const victim = this.#findVictim(newSize, nowMs);
+    if (victim === undefined) return false;
     this.#end(victim);
     this.#evictions += 1;
     return true;
+  }
+
+  /** The longest unused when it is stale, else the smallest that is old enough and smaller than the newcomer. */
+  #findVictim(newSize: number, nowMs: number): FetchSession | undefined {
+    if (nowMs < this.#refusal.untilMs && newSize <= this.#refusal.upToSize) return undefined;
+    const oldest = this.#sessions.values().next().value;
+    if (oldest === undefined || nowMs - oldest.lastUsedMs > MIN_EVICTION_AGE_MS) return oldest;
+    let smallest: FetchSession | undefined;
+    let untilMs = Math.min(nowMs + REFUSAL_MS, oldest.lastUsedMs + MIN_EVICTION_AGE_MS);
+    for (const session of this.#sessions.values()) {
+      if (nowMs - session.createdMs <= MIN_EVICTION_AGE_MS) untilMs = Math.min(untilMs, session.createdMs + MIN_EVICTION_AGE_MS);
+      else if (smallest === undefined || session.partitions.size < smallest.partitions.size) smallest = session;
+    }
+    this.#refusal = { untilMs, upToSize: smallest?.partitions.size ?? Number.POSITIVE_INFINITY };
+    return newSize > this.#refusal.upToSize ? smallest : undefined;
   }
 
   /**
@@ -169,7 +183,7 @@ export class FetchSessions {
  * False if no partition is named twice. It makes no key for each partition, because clients without sessions name all of theirs in every
  * request. Such clients list the partitions of a topic together.
  */
-function mayRepeat(targets: readonly FetchTarget[]): boolean {
+export function mayRepeat(targets: readonly FetchTarget[]): boolean {
   const topics = new Set<string>();
   let topicStart = 0;
   for (let at = 0; at < targets.length; at++) {

@@ -26,6 +26,8 @@ import type { SessionPartitions } from "./session-partitions.ts";
 export interface FetchWaitOptions extends FetchReadOptions {
   readonly minBytes: number;
   readonly maxWaitMs: number;
+  /** The part of `maxWaitMs` that has passed already. */
+  readonly waitedMs?: number;
   /** Ends the wait, but not a read that has begun. It must abort when `signal` does. */
   readonly hurry: AbortSignal;
 }
@@ -39,7 +41,7 @@ export async function readWhenEnough(
   const { clock, waiters, fencing } = services;
   const { context, isReadCommitted, maxWaitMs, hurry } = options;
   const minBytes = Math.min(options.minBytes, options.maxBytes);
-  const deadlineMs = clock.monotonicMs() + maxWaitMs;
+  const deadlineMs = clock.monotonicMs() + maxWaitMs - (options.waitedMs ?? 0);
   let targets = "session" in wanted ? [] : wanted;
   /** The last look of a fetch without a session. */
   let former: FetchRead | undefined;

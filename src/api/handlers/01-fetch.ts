@@ -7,6 +7,8 @@
  *
  * Unlike in Kafka, a FindCoordinator on the same connection ends the long poll (`server/request-line.ts`).
  *
+ * Equal requests without a session share one encoded response (`repeated-fetches.ts`).
+ *
  * Stored batches without records are left out (`fetch-gaps.ts`). In the coordinators' topics an offset below the log start is in range.
  *
  * zstd batches go to every version, as from Kafka 4.4: a client that cannot read a codec says so itself (case U2).
@@ -26,31 +28,22 @@
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
-  type AbortedTransaction,
   type FetchRequest,
   type FetchResponse,
-  fetchApi,
-  newAbortedTransaction,
-  newFetchableTopicResponse,
+  type fetchApi,
   newFetchResponse,
-  newPartitionData,
   type PartitionData,
 } from "../../protocol/messages/fetch.ts";
+import { CLOSING_EPOCH, OPENING_EPOCH } from "../../protocol/session-epoch.ts";
 import { streamKey } from "../../storage/types.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
-import { listNodeEndpoints, toOffset } from "../answers.ts";
-import { attachCause } from "../applications/error-causes.ts";
-import {
-  type AbortedStart,
-  type FetchRead,
-  type FetchReadOptions,
-  type FetchTarget,
-  isSameTopic,
-  releaseRead,
-  type TargetRead,
-} from "../fetch/fetch-read.ts";
+import { listNodeEndpoints } from "../answers.ts";
+import { describePartition, groupByTopic } from "../fetch/fetch-answer.ts";
+import { type FetchRead, type FetchReadOptions, type FetchTarget, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
 import { FetchSessions, NO_SESSION, type OpenFetch } from "../fetch/fetch-sessions.ts";
+import { countTargets, listForgotten, listTargets } from "../fetch/fetch-targets.ts";
 import { type FetchWaitOptions, readWhenEnough } from "../fetch/fetch-wait.ts";
+import { RepeatedFetches } from "../fetch/repeated-fetches.ts";
 import type { PartitionResult } from "../fetch/session-partitions.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { findLeaderFor, findRelayFor, findWayBack } from "../relay/client-routes.ts";
@@ -59,28 +52,18 @@ import { RelayedFetch } from "../relay/relayed-fetch.ts";
 import type { ApiServices } from "../services.ts";
 import { measureRead, RecordCounts } from "../topics/record-counts.ts";
 
-const NO_RECORDS = new Uint8Array(0);
 const REPLICAS_FROM_VERSION = 11;
-/** The partitions of all responses share the parts of this one, so a part is replaced and never changed. */
-const BLANK = newPartitionData();
-const NONE_ABORTED: AbortedTransaction[] = [];
 const UNKNOWN_ENDS = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 };
 
-/** As Kafka, which refuses these before it looks into a log. */
-const EARLY_CODES: readonly number[] = [
-  ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION,
-  ErrorCodes.UNKNOWN_TOPIC_ID,
-  ErrorCodes.TOPIC_AUTHORIZATION_FAILED,
-];
-
 export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
-  readonly api = fetchApi;
+  readonly api: typeof fetchApi;
   readonly minVersion = 4;
   readonly maxVersion = 18;
   /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
   readonly #counts: RecordCounts;
   readonly #sessions: FetchSessions;
+  readonly #repeated: RepeatedFetches;
   readonly #relayed: RelayedFetch | undefined;
   readonly #ignored: IgnoredReplicas;
   readonly #maxBytes: number;
@@ -95,18 +78,42 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
     this.#ignored = new IgnoredReplicas(clock);
     this.#maxBytes = config.getNumber("fetch.max.bytes");
     this.#bytesOut = metrics.counter("weir_fetched_bytes_total", "Bytes of record batches returned to fetches.");
+    this.#repeated = new RepeatedFetches({ services, counts: this.#counts, bytesOut: this.#bytesOut, serve: this.#serve.bind(this) });
+    this.api = this.#repeated.api;
     metrics.observedGauge("weir_fetch_sessions", "Incremental fetch sessions held.", () => this.#sessions.size);
     metrics.observedGauge("weir_waiting_fetches", "Fetches that wait for records.", () => waiters.size);
   }
 
-  async handle(request: FetchRequest, context: RequestContext): Promise<FetchResponse | undefined> {
+  handle(request: FetchRequest, context: RequestContext): FetchResponse | Promise<FetchResponse | undefined> {
+    const repeated = this.#repeated.requests.find(request);
+    if (repeated === undefined || !this.#mayShare(request, context)) return this.#serve(request, context, listTargets(request), 0);
+    const room = this.services.quotas.getFetchRoom(context);
+    if (room.throttleMs > 0) return newFetchResponse({ throttleTimeMs: room.throttleMs });
+    return this.#repeated.serve(repeated, context, Math.min(request.maxBytes, this.#maxBytes, room.maxBytes));
+  }
+
+  /** False if the response depends on a session, on the client's zone, or on its share of a full network. */
+  #mayShare(request: FetchRequest, context: RequestContext): boolean {
+    const { relay, storage } = this.services;
+    const { sessionId, sessionEpoch } = request;
+    if (sessionId !== NO_SESSION || relay?.routes.wasInUse === true) return false;
+    if (storage.admission.catchUp.findLimit(context.connection) !== undefined) return false;
+    return sessionEpoch === CLOSING_EPOCH || (sessionEpoch === OPENING_EPOCH && !this.#sessions.hasRoom(countTargets(request)));
+  }
+
+  async #serve(
+    request: FetchRequest,
+    context: RequestContext,
+    targets: FetchTarget[],
+    waitedMs: number,
+  ): Promise<FetchResponse | undefined> {
     const usesTopicIds = context.apiVersion >= 13;
     const fetch = this.#sessions.open({
       principal: context.connection.principal,
       sessionId: request.sessionId,
       sessionEpoch: context.apiVersion >= 7 ? request.sessionEpoch : -1,
       usesTopicIds,
-      targets: listTargets(request),
+      targets,
       forgotten: listForgotten(request),
     });
     if (!("targets" in fetch || "session" in fetch)) return newFetchResponse({ errorCode: sessionErrorCode(fetch.kind) });
@@ -128,6 +135,7 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
       minBytes: request.minBytes,
       maxBytes,
       maxWaitMs: request.maxWaitMs,
+      waitedMs,
       signal: closed,
       hurry: context.hurry ?? closed,
       findReplica: this.#chooseReplicas(request, context),
@@ -202,7 +210,7 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
     } else response.sessionId = NO_SESSION;
     const told = selected === undefined ? read.reads : read.reads.filter((_, index) => selected[index]);
     const partitions = told.map((one) => describePartition(one, context.apiVersion, isReadCommitted));
-    this.#fill(response, told, partitions);
+    response.responses = groupByTopic(told, partitions);
     if (context.apiVersion >= 16) this.#addLeaders(response, told, partitions, context);
     this.#bytesOut.add(read.bytes);
     for (const { log, slice, topic } of read.reads) {
@@ -210,18 +218,6 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
       if (slice !== undefined && log !== undefined) this.#counts.countFetched(context, topic, log, measureRead(slice));
     }
     return response;
-  }
-
-  /** Neighbours of one topic share an entry, in the order asked for. */
-  #fill(response: FetchResponse, reads: readonly TargetRead[], partitions: readonly PartitionData[]): void {
-    let start = 0;
-    for (let end = 1; end <= reads.length; end++) {
-      const { target } = reads[start]!;
-      if (end < reads.length && isSameTopic(reads[end]!.target, target)) continue;
-      const { topicName: topic, topicId } = target;
-      response.responses.push(newFetchableTopicResponse({ topic, topicId, partitions: partitions.slice(start, end) }));
-      start = end;
-    }
   }
 
   /** KIP-951: who leads now, for partitions that this broker does not serve or not under that epoch. */
@@ -256,83 +252,6 @@ function listBehind({ reads }: FetchRead): PartitionLog[] | undefined {
 function sessionErrorCode(kind: "unknown-session" | "wrong-epoch" | "topic-id-mismatch"): number {
   if (kind === "unknown-session") return ErrorCodes.FETCH_SESSION_ID_NOT_FOUND;
   return kind === "wrong-epoch" ? ErrorCodes.INVALID_FETCH_SESSION_EPOCH : ErrorCodes.FETCH_SESSION_TOPIC_ID_ERROR;
-}
-
-function listTargets(request: FetchRequest): FetchTarget[] {
-  const targets: FetchTarget[] = [];
-  for (const topic of request.topics) {
-    for (const partition of topic.partitions) {
-      targets.push({
-        topicName: topic.topic,
-        topicId: topic.topicId,
-        partition: partition.partition,
-        fetchOffset: toOffset(partition.fetchOffset),
-        maxBytes: partition.partitionMaxBytes,
-        // As Kafka: in a Fetch every negative epoch is none.
-        currentLeaderEpoch: Math.max(-1, partition.currentLeaderEpoch),
-        lastFetchedEpoch: partition.lastFetchedEpoch,
-      });
-    }
-  }
-  return targets;
-}
-
-function listForgotten(request: FetchRequest): { topicName: string; topicId: string; partition: number }[] {
-  if (request.forgottenTopicsData.length === 0) return [];
-  return request.forgottenTopicsData.flatMap((topic) =>
-    topic.partitions.map((partition) => ({ topicName: topic.topic, topicId: topic.topicId, partition })),
-  );
-}
-
-/** A relay does not know the ends of a partition that has an error. */
-function describeRange({ target: { fetchOffset, partition }, log }: TargetRead): string {
-  const asked = `the consumer asked for offset ${fetchOffset} of partition ${partition}`;
-  if (log === undefined) return `${asked}, which does not have it`;
-  if (fetchOffset >= 0 && fetchOffset < log.logStartOffset)
-    return `${asked}, whose records before offset ${log.logStartOffset} are deleted`;
-  return `${asked}, which then began at offset ${log.logStartOffset} and ended at ${log.highWatermark}`;
-}
-
-function describePartition(one: TargetRead, apiVersion: number, isReadCommitted: boolean): PartitionData {
-  const { errorCode, slice, divergingEpoch } = one;
-  const ends = one.ends ?? one.log;
-  // `newPartitionData` would make five objects. A client without a session gets all its partitions in every response.
-  const data: PartitionData = {
-    partitionIndex: one.target.partition,
-    errorCode: ErrorCodes.NONE,
-    highWatermark: -1n,
-    lastStableOffset: -1n,
-    logStartOffset: -1n,
-    divergingEpoch: BLANK.divergingEpoch,
-    currentLeader: BLANK.currentLeader,
-    snapshotId: BLANK.snapshotId,
-    abortedTransactions: null,
-    preferredReadReplica: -1,
-    records: NO_RECORDS,
-  };
-  if (errorCode !== ErrorCodes.NONE || ends === undefined) {
-    // Clients of v5 and below do not know KAFKA_STORAGE_ERROR and would not retry.
-    const isUnknownToClient = errorCode === ErrorCodes.KAFKA_STORAGE_ERROR && apiVersion <= 5;
-    data.errorCode = isUnknownToClient ? ErrorCodes.NOT_LEADER_OR_FOLLOWER : errorCode;
-    if (EARLY_CODES.includes(errorCode)) data.abortedTransactions = [];
-    if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE) attachCause(data, describeRange(one));
-    return data;
-  }
-  const { highWatermark, lastStableOffset, logStartOffset } = ends;
-  data.highWatermark = BigInt(highWatermark);
-  data.lastStableOffset = lastStableOffset === highWatermark ? data.highWatermark : BigInt(lastStableOffset);
-  data.logStartOffset = BigInt(logStartOffset);
-  data.preferredReadReplica = one.replica ?? -1;
-  // As Kafka, which reads no record of a log that diverges.
-  if (isReadCommitted && divergingEpoch === undefined)
-    data.abortedTransactions = one.aborted.length === 0 ? NONE_ABORTED : one.aborted.map(describeAborted);
-  if (slice !== undefined) data.records = slice;
-  if (divergingEpoch !== undefined) data.divergingEpoch = { epoch: divergingEpoch.epoch, endOffset: BigInt(divergingEpoch.endOffset) };
-  return data;
-}
-
-function describeAborted({ producerId, firstOffset }: AbortedStart): AbortedTransaction {
-  return newAbortedTransaction({ producerId: BigInt(producerId), firstOffset: BigInt(firstOffset) });
 }
 
 function toResult(one: TargetRead): PartitionResult {

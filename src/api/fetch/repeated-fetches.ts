@@ -1,0 +1,92 @@
+/**
+ * The long poll of a Fetch that repeats (`repeated-requests.ts`). It waits like any other, and is answered with a `SharedResponse`. In any
+ * case that such a response does not cover, also after the wait, the request is served in the ordinary way.
+ */
+import { type FetchRequest, type FetchResponse, fetchApi } from "../../protocol/messages/fetch.ts";
+import type { Counter } from "../../telemetry/telemetry.ts";
+import type { RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import type { RecordCounts } from "../topics/record-counts.ts";
+import { type FetchTarget, releaseRead, tryReadTargets } from "./fetch-read.ts";
+import { mayRepeat } from "./fetch-sessions.ts";
+import { listTargets } from "./fetch-targets.ts";
+import { type RepeatedRequest, RepeatedRequests } from "./repeated-requests.ts";
+import { SharedResponse, writeResponse } from "./shared-response.ts";
+
+/** Only the newest responses with records are kept. Their consumers go on at other offsets. */
+const RESPONSES_WITH_RECORDS = 64;
+
+export type RepeatedFetch = RepeatedRequest<SharedResponse>;
+
+export interface RepeatedFetchesOptions {
+  readonly services: ApiServices;
+  readonly counts: RecordCounts;
+  readonly bytesOut: Counter;
+  /** Serves a request in the ordinary way, with the rest of its time. */
+  serve(request: FetchRequest, context: RequestContext, targets: FetchTarget[], waitedMs: number): Promise<FetchResponse | undefined>;
+}
+
+export class RepeatedFetches {
+  /** The codec of Fetch, which neither decodes nor encodes the same bytes twice. */
+  readonly api: typeof fetchApi;
+  readonly requests: RepeatedRequests<SharedResponse>;
+  readonly #options: RepeatedFetchesOptions;
+  readonly #withRecords: RepeatedFetch[] = [];
+  readonly #shared: Counter;
+
+  constructor(options: RepeatedFetchesOptions) {
+    const { clock, crc32c, metrics } = options.services;
+    this.#options = options;
+    this.requests = new RepeatedRequests(clock, crc32c);
+    this.api = { ...fetchApi, readRequest: this.requests.read, writeResponse };
+    this.#shared = metrics.counter("weir_fetch_shared_responses_total", "Fetch responses that were encoded once for equal requests.");
+  }
+
+  /** The request must neither use nor create a session. `maxBytes` is the limit for this client. */
+  async serve(repeated: RepeatedFetch, context: RequestContext, maxBytes: number): Promise<FetchResponse | undefined> {
+    const { services, counts, bytesOut } = this.#options;
+    const { clock, waiters, fencing } = services;
+    const { request } = repeated;
+    const hurry = context.hurry ?? context.connection.closed;
+    let nowMs = clock.monotonicMs();
+    const deadlineMs = nowMs + request.maxWaitMs;
+    let former: SharedResponse | undefined;
+    for (; ; nowMs = clock.monotonicMs()) {
+      const response = this.#findResponse(repeated, context, maxBytes, nowMs);
+      if (response === undefined || response.recordsBytes > maxBytes || hurry.aborted || waiters.isDraining) break;
+      const { logs, recordsBytes } = response;
+      const missingBytes = Math.min(request.minBytes, maxBytes) - recordsBytes;
+      if (missingBytes > 0 && nowMs < deadlineMs) {
+        former = response;
+        await waiters.wait(logs, missingBytes, deadlineMs - nowMs, hurry, request.isolationLevel === 1);
+        continue;
+      }
+      if (recordsBytes === 0 && fencing?.hasLease() === false) break;
+      services.storage.admission.catchUp.noteResponse(context.connection, recordsBytes, undefined);
+      bytesOut.add(recordsBytes);
+      this.#shared.add(1);
+      return response.deliver(services, counts, context);
+    }
+    if (context.connection.closed.aborted) return undefined;
+    // The targets of an earlier look know the names of their topic ids, which decides the error for a topic that was deleted meanwhile.
+    return this.#options.serve(request, context, former?.copyTargets() ?? listTargets(request), request.maxWaitMs - (deadlineMs - nowMs));
+  }
+
+  #findResponse(repeated: RepeatedFetch, context: RequestContext, maxBytes: number, nowMs: number): SharedResponse | undefined {
+    const { services } = this.#options;
+    if (repeated.kept?.isValid(services, context, nowMs) === true) return repeated.kept;
+    if (!this.requests.has(repeated)) return undefined;
+    const { request, version, namePrefix } = repeated;
+    const targets = listTargets(request);
+    const isReadCommitted = request.isolationLevel === 1;
+    const options = { context, usesTopicIds: version >= 13, isReadCommitted, maxBytes, signal: context.connection.closed };
+    const read = mayRepeat(targets) ? undefined : tryReadTargets(services, targets, options);
+    const response = read && SharedResponse.tryMake(read, options, namePrefix, nowMs);
+    if (read !== undefined) releaseRead(read);
+    repeated.kept = response;
+    if (response === undefined) this.requests.forget(repeated);
+    else if (response.recordsBytes > 0 && this.#withRecords.push(repeated) > RESPONSES_WITH_RECORDS)
+      this.requests.forget(this.#withRecords.shift()!);
+    return response;
+  }
+}

@@ -1,0 +1,122 @@
+/**
+ * One encoded response that serves all equal Fetch requests while their partitions stay as they are (decision 0059). It exists only for the
+ * plain case: every partition is led here, has no error, and is read from memory up to its end.
+ *
+ * It has its own copy of the records, so it need not be released. It keeps no part of the metadata image.
+ */
+import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { type FetchResponse, fetchApi, newFetchResponse } from "../../protocol/messages/fetch.ts";
+import { Writer } from "../../protocol/writer.ts";
+import type { RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import { type Fetched, measureRead, type RecordCounts } from "../topics/record-counts.ts";
+import { describePartition, groupByTopic } from "./fetch-answer.ts";
+import { type FetchRead, type FetchReadOptions, type FetchTarget, findTargetTopic, mayRead, type TargetRead } from "./fetch-read.ts";
+
+/** With more records, sending them costs far more than reading and encoding them. */
+const MAX_RECORDS_BYTES = 32 * 1024;
+/** Log compaction removes records without changing the ends of their log, so a response with records is used for only this long. */
+const RECORDS_VALID_MS = 100;
+/** A response begins with its throttle time, which differs from client to client. */
+const THROTTLE_BYTES = 4;
+
+/** One partition as the response describes it. */
+interface Described {
+  readonly target: FetchTarget;
+  readonly log: PartitionLog;
+  readonly highWatermark: number;
+  readonly lastStableOffset: number;
+  readonly logStartOffset: number;
+  readonly fetched: Fetched | undefined;
+}
+
+interface ResponseWithBytes extends FetchResponse {
+  /** The encoded response after its throttle time. */
+  readonly encoded?: Uint8Array;
+}
+
+/** Takes the place of the codec's `writeResponse`. */
+export function writeResponse(writer: Writer, response: ResponseWithBytes, version: number): void {
+  if (response.encoded === undefined) fetchApi.writeResponse(writer, response, version);
+  else {
+    writer.writeInt32(response.throttleTimeMs);
+    writer.writePiece(response.encoded);
+  }
+}
+
+export class SharedResponse {
+  readonly logs: readonly PartitionLog[];
+  readonly recordsBytes: number;
+  readonly #partitions: readonly Described[];
+  readonly #usesTopicIds: boolean;
+  readonly #response: FetchResponse;
+  readonly #encoded: Uint8Array;
+  readonly #validUntilMs: number;
+
+  /** Undefined: the read is not the plain case. The caller releases the read. */
+  static tryMake(read: FetchRead, options: FetchReadOptions, namePrefix: string, nowMs: number): SharedResponse | undefined {
+    const { reads } = read;
+    if (reads.length === 0 || read.bytes > MAX_RECORDS_BYTES || !reads.every(isPlain)) return undefined;
+    const partitions = reads.map((one) => describePartition(one, options.context.apiVersion, options.isReadCommitted));
+    for (const [index, { slice }] of reads.entries()) {
+      if (slice === undefined) continue;
+      const records = new Uint8Array(slice.sizeBytes);
+      if (!slice.tryCopy(0, records.length, records, 0)) return undefined;
+      partitions[index]!.records = records;
+    }
+    const response = newFetchResponse({ responses: groupByTopic(reads, partitions) });
+    const writer = Object.assign(new Writer(), { namePrefix });
+    fetchApi.writeResponse(writer, response, options.context.apiVersion);
+    return new SharedResponse(read, options.usesTopicIds, response, writer.toBytes().subarray(THROTTLE_BYTES), nowMs);
+  }
+
+  private constructor({ reads, bytes }: FetchRead, usesTopicIds: boolean, response: FetchResponse, encoded: Uint8Array, nowMs: number) {
+    this.logs = reads.map(({ log }) => log!);
+    this.recordsBytes = bytes;
+    this.#partitions = reads.map(({ target, log, slice }) => {
+      const { highWatermark, lastStableOffset, logStartOffset } = log!;
+      return { target, log: log!, highWatermark, lastStableOffset, logStartOffset, fetched: slice && measureRead(slice) };
+    });
+    this.#usesTopicIds = usesTopicIds;
+    this.#response = response;
+    this.#encoded = encoded;
+    this.#validUntilMs = bytes === 0 ? Number.POSITIVE_INFINITY : nowMs + RECORDS_VALID_MS;
+  }
+
+  copyTargets(): FetchTarget[] {
+    return this.#partitions.map(({ target }) => ({ ...target }));
+  }
+
+  /** Whether a new read for this client would give the same response. */
+  isValid(services: ApiServices, context: RequestContext, nowMs: number): boolean {
+    if (nowMs >= this.#validUntilMs) return false;
+    let checkedId = "";
+    for (const { target, log, highWatermark, lastStableOffset, logStartOffset } of this.#partitions) {
+      if (!log.isServing) return false;
+      if (log.highWatermark !== highWatermark || log.lastStableOffset !== lastStableOffset || log.logStartOffset !== logStartOffset)
+        return false;
+      if (log.topicId === checkedId) continue;
+      const topic = findTargetTopic(services.metadata.image, target, this.#usesTopicIds);
+      if (topic?.topicId !== log.topicId || isRestoring(topic) || !mayRead(services, context, topic, topic.name)) return false;
+      checkedId = log.topicId;
+    }
+    return true;
+  }
+
+  /** Counts the records for this client, and returns its response. */
+  deliver(services: ApiServices, counts: RecordCounts, context: RequestContext): ResponseWithBytes {
+    for (const { log, fetched } of this.#partitions)
+      if (fetched !== undefined) counts.countFetched(context, services.metadata.image.getTopicById(log.topicId), log, fetched);
+    const { errorCode, sessionId, responses, nodeEndpoints } = this.#response;
+    const throttleTimeMs = services.quotas.countFetched(context, this.recordsBytes);
+    return { throttleTimeMs, errorCode, sessionId, responses, nodeEndpoints, encoded: this.#encoded };
+  }
+}
+
+function isPlain({ log, errorCode, isUrgent, slice, target, seenEnd }: TargetRead): boolean {
+  // The check of a last fetched epoch depends on more than the ends of the log.
+  if (log === undefined || errorCode !== ErrorCodes.NONE || isUrgent || target.lastFetchedEpoch >= 0) return false;
+  return (slice?.nextOffset ?? target.fetchOffset) === seenEnd;
+}
