@@ -2,7 +2,7 @@
 import { groupBySize } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
-import { buildBatch, type RecordInput } from "../protocol/records.ts";
+import { buildBatch, type RecordHeader, type RecordInput } from "../protocol/records.ts";
 
 export type PlainRecord = Pick<RecordInput, "key" | "value" | "headers">;
 
@@ -10,6 +10,7 @@ export type PlainRecord = Pick<RecordInput, "key" | "value" | "headers">;
 export const BATCH_HEADROOM_BYTES = 128;
 const RECORD_HEADROOM_BYTES = 32;
 const HEADER_HEADROOM_BYTES = 10;
+const NO_HEADERS: readonly RecordHeader[] = [];
 
 /** Bytes of a record in a batch, at most. The names of its headers must be ASCII. */
 export function recordBytes({ key, value, headers }: PlainRecord): number {
@@ -39,7 +40,7 @@ export function buildPlainBatch(
   const timestamp = BigInt(nowMs);
   const { producerId = -1, producerEpoch = -1 } = producer ?? {};
   const sender = producer && { producerId: BigInt(producerId), producerEpoch, baseSequence: -1, transactional: true };
-  const inputs = records.map(({ key, value, headers = [] }) => ({ timestamp, key, value, headers }));
+  const inputs = records.map(({ key, value, headers = NO_HEADERS }) => ({ timestamp, key, value, headers }));
   const bytes = buildBatch({ records: inputs, ...sender }, crc32c);
   return {
     kind: "checked",

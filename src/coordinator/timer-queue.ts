@@ -75,16 +75,15 @@ export class TimerQueue {
 
   /** For `Timer`. */
   cancelTimer(timer: Timer): void {
-    if (!timer.isStarted) return;
-    this.#remove(timer);
-    this.#arm();
+    if (timer.isStarted) this.#remove(timer);
   }
 
   /** Nothing runs after it. */
   close(): void {
     for (const timer of this.#heap) timer.index = -1;
     this.#heap.length = 0;
-    this.#arm();
+    this.#wake?.cancel();
+    this.#wakeMs = Number.POSITIVE_INFINITY;
   }
 
   #run(): void {
@@ -105,10 +104,11 @@ export class TimerQueue {
     if (this.#isRunning) return;
     const first = this.#heap[0];
     const dueMs = first === undefined ? Number.POSITIVE_INFINITY : first.heapDueMs;
-    if (dueMs === this.#wakeMs) return;
+    // A wake that comes too early finds nothing due. That costs less than a new timer of the clock for each answered commit.
+    if (dueMs >= this.#wakeMs) return;
     this.#wake?.cancel();
     this.#wakeMs = dueMs;
-    this.#wake = first === undefined ? undefined : this.#clock.schedule(Math.max(0, dueMs - this.#clock.monotonicMs()), () => this.#run());
+    this.#wake = this.#clock.schedule(Math.max(0, dueMs - this.#clock.monotonicMs()), () => this.#run());
   }
 
   #insert(timer: Timer): void {
@@ -142,7 +142,8 @@ export class TimerQueue {
   #siftDown(from: number): void {
     for (let at = from; ; ) {
       let least = at;
-      for (const child of [2 * at + 1, 2 * at + 2]) if (child < this.#heap.length && this.#isEarlier(child, least)) least = child;
+      for (let child = 2 * at + 1; child <= 2 * at + 2; child++)
+        if (child < this.#heap.length && this.#isEarlier(child, least)) least = child;
       if (least === at) return;
       this.#swap(at, least);
       at = least;

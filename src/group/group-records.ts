@@ -122,6 +122,7 @@ export function buildBatches(
 ): CheckedBatch[] | undefined {
   const sizeOf = ({ key, value }: GroupRecord): number => key.length + (value?.length ?? 0) + RECORD_HEADROOM_BYTES;
   const maxBytes = maxBatchBytes - BATCH_HEADROOM_BYTES;
+  if (records.length > 0 && records.reduce((sum, record) => sum + sizeOf(record), 0) <= maxBytes) return [buildOne(records, nowMs, crc32c)];
   if (records.some((record) => sizeOf(record) > maxBytes)) return undefined;
   return Array.from(groupBySize(records, maxBytes, sizeOf), (together) => buildOne(together, nowMs, crc32c));
 }

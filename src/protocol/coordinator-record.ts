@@ -5,13 +5,15 @@
 import type { CoordinatorRecordDefinition } from "./api-definition.ts";
 import { DecodeError } from "./codec-error.ts";
 import { Reader } from "./reader.ts";
-import { Writer } from "./writer.ts";
+import { ScratchWriter } from "./scratch-writer.ts";
+
+const scratch = new ScratchWriter();
 
 export function encodeRecordKey<Key, Value>(definition: CoordinatorRecordDefinition<Key, Value>, key: Key): Uint8Array {
-  const writer = new Writer(64);
+  const writer = scratch.take();
   writer.writeInt16(definition.type);
   definition.writeKey(writer, key);
-  return writer.toBytes();
+  return scratch.finish();
 }
 
 export function encodeRecordValue<Key, Value>(
@@ -19,10 +21,10 @@ export function encodeRecordValue<Key, Value>(
   value: Value,
   version: number,
 ): Uint8Array {
-  const writer = new Writer();
+  const writer = scratch.take();
   writer.writeInt16(version);
   definition.writeValue(writer, value, version);
-  return writer.toBytes();
+  return scratch.finish();
 }
 
 /** The record type of a key, to find its definition by. DecodeError when there are not even two bytes. */

@@ -6,6 +6,7 @@
  */
 import type { Crc32c } from "../base/crc32c.ts";
 import { tryDecodeUtf8 } from "../base/text/text-file.ts";
+import { setInt32 } from "./big-endian.ts";
 import { DecodeError } from "./codec-error.ts";
 import { Reader } from "./reader.ts";
 import {
@@ -19,11 +20,13 @@ import {
   COMPRESSION_MASK,
   CONTROL_BIT,
   DELETE_HORIZON_BIT,
+  LENGTH_AT,
   LOG_APPEND_TIME_BIT,
   patchCrc,
   TRANSACTIONAL_BIT,
 } from "./record-batch.ts";
-import { Writer } from "./writer.ts";
+import { ScratchWriter } from "./scratch-writer.ts";
+import type { Writer } from "./writer.ts";
 
 export interface RecordHeader {
   readonly key: string;
@@ -153,35 +156,35 @@ export interface BatchOptions {
   readonly codec?: { readonly id: number; readonly compress: (payload: Uint8Array) => Uint8Array };
 }
 
+const NO_HEADERS: readonly RecordHeader[] = [];
+const scratch = new ScratchWriter();
+
 /** A whole batch, as Kafka's MemoryRecordsBuilder makes it. At least one record. */
 export function buildBatch(options: BatchOptions, crc32c: Crc32c): Uint8Array {
   const { records, codec } = options;
   const baseTimestamp = options.deleteHorizonMs ?? records[0]?.timestamp ?? -1n;
-  const payload = new Writer(1024);
   let maxTimestamp = -1n;
-  let lastOffsetDelta = 0;
-  records.forEach((record, index) => {
-    lastOffsetDelta = record.offsetDelta ?? index;
-    if (record.timestamp > maxTimestamp) maxTimestamp = record.timestamp;
-    writeRecord(payload, record, BigInt.asIntN(64, record.timestamp - baseTimestamp), lastOffsetDelta);
-  });
-  const content = codec === undefined ? payload.toBytes() : codec.compress(payload.toBytes());
-  const writer = new Writer(BATCH_HEADER_BYTES + content.length);
+  for (const { timestamp } of records) if (timestamp > maxTimestamp) maxTimestamp = timestamp;
+  const writer = scratch.take();
   writer.writeInt64(options.baseOffset ?? 0n);
-  writer.writeInt32(BATCH_HEADER_BYTES - 12 + content.length);
+  // The length is filled in at the end.
+  writer.writeInt32(0);
   writer.writeInt32(options.partitionLeaderEpoch ?? -1);
   writer.writeInt8(2);
   writer.writeUint32(0);
   writer.writeInt16(attributesOf(options));
-  writer.writeInt32(lastOffsetDelta);
+  writer.writeInt32(records.at(-1)?.offsetDelta ?? Math.max(records.length - 1, 0));
   writer.writeInt64(baseTimestamp);
   writer.writeInt64(options.logAppendTimeMs ?? maxTimestamp);
   writer.writeInt64(options.producerId ?? -1n);
   writer.writeInt16(options.producerEpoch ?? -1);
   writer.writeInt32(options.baseSequence ?? -1);
   writer.writeInt32(records.length);
-  writer.writeRaw(content);
-  const batch = writer.toBytes();
+  for (let index = 0; index < records.length; index++) writeRecord(writer, records[index]!, baseTimestamp, index);
+  let batch = scratch.finish();
+  if (codec !== undefined)
+    batch = Buffer.concat([batch.subarray(0, BATCH_HEADER_BYTES), codec.compress(batch.subarray(BATCH_HEADER_BYTES))]);
+  setInt32(batch, LENGTH_AT, batch.length - LENGTH_AT - 4);
   patchCrc(batch, 0, crc32c);
   return batch;
 }
@@ -196,22 +199,41 @@ function attributesOf(options: BatchOptions): number {
   );
 }
 
-function writeRecord(writer: Writer, record: RecordInput, timestampDelta: bigint, offsetDelta: number): void {
-  const body = new Writer(64 + (record.key?.length ?? 0) + (record.value?.length ?? 0));
-  body.writeInt8(0);
-  body.writeVarlong(timestampDelta);
-  body.writeVarint(offsetDelta);
-  writeVarBytes(body, record.key);
-  writeVarBytes(body, record.value);
-  const headers = record.headers ?? [];
-  body.writeVarint(headers.length);
+function writeRecord(writer: Writer, record: RecordInput, baseTimestamp: bigint, index: number): void {
+  const { timestamp, key, value, headers = NO_HEADERS, offsetDelta = index } = record;
+  const timestampDelta = timestamp === baseTimestamp ? 0n : BigInt.asIntN(64, timestamp - baseTimestamp);
+  let sizeBytes = 1 + varlongSize(timestampDelta) + varintSize(offsetDelta) + varBytesSize(key?.length) + varBytesSize(value?.length);
+  for (const header of headers)
+    sizeBytes += varBytesSize(header.keyBytes?.length ?? Buffer.byteLength(header.key)) + varBytesSize(header.value?.length);
+  writer.writeVarint(sizeBytes + varintSize(headers.length));
+  writer.writeInt8(0);
+  // Each step with a bigint allocates.
+  if (timestampDelta === 0n) writer.writeInt8(0);
+  else writer.writeVarlong(timestampDelta);
+  writer.writeVarint(offsetDelta);
+  writeVarBytes(writer, key);
+  writeVarBytes(writer, value);
+  writer.writeVarint(headers.length);
   for (const header of headers) {
-    writeVarBytes(body, header.keyBytes ?? Buffer.from(header.key));
-    writeVarBytes(body, header.value);
+    writeVarBytes(writer, header.keyBytes ?? Buffer.from(header.key));
+    writeVarBytes(writer, header.value);
   }
-  const bytes = body.toBytes();
-  writer.writeVarint(bytes.length);
-  writer.writeRaw(bytes);
+}
+
+/** A zigzag varint has seven bits in each byte. */
+function varintSize(value: number): number {
+  return Math.ceil((32 - Math.clz32(((value << 1) ^ (value >> 31)) | 1)) / 7);
+}
+
+function varlongSize(value: bigint): number {
+  let sizeBytes = 1;
+  for (let rest = value; rest > 63n || rest < -64n; rest >>= 7n) sizeBytes++;
+  return sizeBytes;
+}
+
+/** Undefined stands for null. */
+function varBytesSize(length: number | undefined): number {
+  return length === undefined ? 1 : varintSize(length) + length;
 }
 
 function writeVarBytes(writer: Writer, value: Uint8Array | null): void {
