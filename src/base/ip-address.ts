@@ -16,6 +16,8 @@ export interface IpNetwork {
 }
 
 const IPV4 = /^\d{1,3}(\.\d{1,3}){3}$/;
+/** Each new connection has its address looked at several times, and it mostly has this form already. */
+const CANONICAL_IPV4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)$/;
 const IPV6 = /^([0-9a-f.]*:[0-9a-f:.]*)(?:%[^%/\s]+)?$/i;
 const MAPPED_PREFIX = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff);
 const MAX_INT = 0x7fffffff;
@@ -37,6 +39,7 @@ export function tryParseAddress(text: string): Uint8Array | undefined {
 
 /** The one text of an address: `127.0.0.1`, or IPv6 in the short form of RFC 5952. Undefined: the text is no address. */
 export function canonicalAddress(text: string): string | undefined {
+  if (CANONICAL_IPV4.test(text)) return text;
   const bytes = tryParseAddress(text);
   if (bytes === undefined) return undefined;
   return bytes.length === 4 ? bytes.join(".") : tryShortenIpv6(joinGroups(bytes));

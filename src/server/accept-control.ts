@@ -14,6 +14,7 @@ import type { FullLimit } from "./tenant-connections.ts";
 
 interface ListenerState {
   connections: number;
+  limits: ListenerAcceptLimits;
   readonly meter: RateMeter;
   /** Whether it accepts nobody now: for as long as a bound is reached, or for a moment. */
   held: "no" | "full" | "fast";
@@ -43,7 +44,12 @@ export class AcceptControl {
   }
 
   addListener(name: string): void {
-    this.#listeners.set(name, { connections: 0, meter: new RateMeter(this.#options.clock.monotonicMs()), held: "no" });
+    this.#listeners.set(name, {
+      connections: 0,
+      limits: this.#limits.getListener(name),
+      meter: new RateMeter(this.#options.clock.monotonicMs()),
+      held: "no",
+    });
     this.#weigh();
   }
 
@@ -78,6 +84,7 @@ export class AcceptControl {
 
   setLimits(limits: AcceptLimits): void {
     this.#limits = limits;
+    for (const [name, listener] of this.#listeners) listener.limits = limits.getListener(name);
     this.#weigh();
   }
 
@@ -113,7 +120,7 @@ export class AcceptControl {
     const nowMs = this.#options.clock.monotonicMs();
     let soonestMs = Number.POSITIVE_INFINITY;
     for (const [name, listener] of this.#listeners) {
-      const own = this.#limits.getListener(name);
+      const own = listener.limits;
       let reason = this.#findFull(name, listener, own);
       let isBrief = false;
       if (reason === undefined) {

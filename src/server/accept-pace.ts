@@ -51,6 +51,15 @@ export class AcceptPace {
     else closeDescriptor(duplicate);
   }
 
+  /**
+   * Accepts the whole backlog in this turn, because clients give up in it. One by one, each client would get its handshake just before
+   * its own timeout. The runtime begins with the newest connection instead.
+   */
+  lift(): void {
+    if (this.#count++ === 0) this.#beginTurn();
+    this.#limit = Number.POSITIVE_INFINITY;
+  }
+
   /** Gives the descriptor its socket again. It must be called before the descriptor is used or the listener is stopped. */
   restore(): void {
     if (this.#hidden === undefined) return;

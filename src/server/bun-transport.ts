@@ -12,6 +12,7 @@ import type { Clock, TimerHandle } from "../base/clock.ts";
 import { listenOn } from "../base/listen-on.ts";
 import { descriptorOf, SocketConnection } from "../base/socket-connection.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
+import { readAbandonedMs } from "../base/system/tcp-counts.ts";
 import { toClientOptions, toServerOptions } from "../base/tls-options.ts";
 import type {
   AcceptEvents,
@@ -27,12 +28,15 @@ import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
 import { AcceptPace, canPaceAccepting } from "./accept-pace.ts";
 import { buildSourceFilter } from "./bans/source-filter.ts";
+import { ClosePace } from "./close-pace.ts";
 import { attachFilter, closeDescriptor, countDrops, detachFilter, duplicateDescriptor, setBacklog } from "./libc.ts";
 import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
 
 /** Descriptors kept free for object store requests (the runtime makes at most 256 at once), the WAL, files. */
 const RESERVED_DESCRIPTORS_MAX = 320;
 const KEEP_ALIVE_DELAY_MS = 60_000;
+/** A client that has left after so long in the backlog has run into its timeout. Its handshake would be wasted. */
+const GIVEN_UP_AFTER_MS = 5_000;
 
 interface SocketState {
   readonly events: ConnectionEvents;
@@ -171,6 +175,7 @@ class BunListener implements TransportListener {
   readonly #events: AcceptEvents;
   readonly #transport: BunTransport;
   #active: TCPSocketListener<SocketState | undefined> | undefined;
+  readonly #closes: ClosePace;
   readonly #pace: AcceptPace | undefined;
   #tls: TlsSettings | undefined;
   /** Holds the listening socket while accepting is paused; -1 otherwise. */
@@ -187,6 +192,7 @@ class BunListener implements TransportListener {
     this.#events = events;
     this.#transport = transport;
     this.#tls = options.tls;
+    this.#closes = new ClosePace(transport.clock, options.tls !== undefined);
     this.#active = this.#open();
     this.port = this.#active.port;
     const descriptor = descriptorOf(this.#active);
@@ -202,12 +208,15 @@ class BunListener implements TransportListener {
     return Bun.listen<SocketState | undefined>({
       ...place,
       data: undefined,
+      // Otherwise the runtime would close a connection as soon as its client has.
+      allowHalfOpen: true,
       ...(this.#tls === undefined ? {} : { tls: toServerOptions(this.#tls) }),
       socket: {
         open: (socket) => this.#transport.guard(() => this.#opened(socket)),
         ...(this.#tls === undefined ? {} : { handshake: this.#shaken }),
         data: (socket, chunk) => this.#transport.deliver(socket.data?.events, chunk),
         drain: (socket) => this.#transport.guard(() => socket.data?.events.drained()),
+        end: (socket) => this.#transport.guard(() => this.#closes.close(socket)),
         close: (socket) => this.#transport.guard(() => this.#closed(socket)),
         // A network error is followed by `close`; without a handler the runtime would print it.
         error: () => {},
@@ -216,6 +225,11 @@ class BunListener implements TransportListener {
   }
 
   #opened(socket: ServerSocket): void {
+    if (this.#tls !== undefined && (readAbandonedMs(descriptorOf(socket)) ?? 0) >= GIVEN_UP_AFTER_MS) {
+      socket.terminate();
+      this.#pace?.lift();
+      return;
+    }
     this.#accept(socket);
     if (this.#active !== undefined && !this.#isClosed) this.#pace?.noteAccepted(descriptorOf(this.#active));
   }

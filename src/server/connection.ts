@@ -469,9 +469,15 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   /** Answers of one event-loop turn leave in one write. If no other answer can follow, that write need not wait for the end of the turn. */
   private send(output: Output): void {
+    const isAlone = this.line.length === 0 && this.chunks.length === 0 && !this.isFlushScheduled;
+    const writtenBytes = isAlone ? this.output.tryWrite(output.pieces) : undefined;
+    if (writtenBytes !== undefined) {
+      this.noteSent(writtenBytes);
+      return;
+    }
     this.output.push(output.pieces);
-    if (this.line.length > 0 || this.chunks.length > 0 || this.isFlushScheduled) this.flushLater();
-    else this.flush();
+    if (isAlone) this.flush();
+    else this.flushLater();
   }
 
   private flushLater(): void {
@@ -489,13 +495,16 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (this.isClosed) return;
     const { outcome, writtenBytes } = this.output.flush(findTurnBytes(this.shared.clock.monotonicMs() - this.lastActivityMs));
     if (outcome === "paused") this.flushLater();
-    if (writtenBytes > 0) {
-      this.lastActivityMs = this.shared.clock.monotonicMs();
-      this.shared.metrics.sentBytes.add(writtenBytes);
-      this.meter?.noteSent(writtenBytes);
-    }
+    this.noteSent(writtenBytes);
     this.cut();
     this.endIfSent();
+  }
+
+  private noteSent(bytes: number): void {
+    if (bytes === 0) return;
+    this.lastActivityMs = this.shared.clock.monotonicMs();
+    this.shared.metrics.sentBytes.add(bytes);
+    this.meter?.noteSent(bytes);
   }
 
   private endIfSent(): void {

@@ -13,6 +13,7 @@ import { hostOf } from "../base/ip-address.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
 import type { AcceptEvents, ConnectionEvents, Transport, TransportConnection, TransportListener } from "../base/transport.ts";
 import { stackOf, Trouble } from "../base/trouble.ts";
+import { Turns } from "../base/turns.ts";
 import type { LastingCondition } from "../base/waits/lasting-condition.ts";
 import type { AcceptLimits } from "../config/accept-limits.ts";
 import type { ListenerConfig } from "../config/config.ts";
@@ -111,6 +112,7 @@ export class KafkaServer {
   private nextConnectionId = 1;
   private onEmpty: (() => void) | undefined;
   private isDraining = false;
+  #isCheckingDeadlines = false;
 
   constructor(options: KafkaServerOptions) {
     const { clock, metrics, limits } = options;
@@ -499,8 +501,19 @@ export class KafkaServer {
     const nowMs = this.options.clock.monotonicMs();
     // Requests that arrived while this process stood still have not been read yet.
     if (this.standstill.measure(nowMs) !== undefined) this.noteStandstill(nowMs);
-    else for (const connection of [...this.connections]) connection.checkDeadlines(nowMs);
+    else if (!this.#isCheckingDeadlines) this.#checkDeadlines(nowMs).catch(this.options.onBug);
     this.failures.sweep();
+  }
+
+  /** All connections are judged by the time of the sweep's beginning, so a standstill between two turns closes none. */
+  async #checkDeadlines(nowMs: number): Promise<void> {
+    this.#isCheckingDeadlines = true;
+    const turns = new Turns(this.options.clock, "the deadlines of connections");
+    for (const connection of [...this.connections]) {
+      connection.checkDeadlines(nowMs);
+      if (turns.isOver) await turns.next();
+    }
+    this.#isCheckingDeadlines = false;
   }
 
   private forget(connection: Connection): void {

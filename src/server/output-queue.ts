@@ -58,6 +58,15 @@ export class OutputQueue {
     }
   }
 
+  /** Writes a response of one small piece past the empty queue, and queues what the socket has not taken. Undefined: use `push`. */
+  tryWrite(pieces: readonly OutputPiece[]): number | undefined {
+    const piece = pieces[0];
+    if (pieces.length !== 1 || !(piece instanceof Uint8Array) || piece.length > DIRECT_WRITE_BYTES || !this.isEmpty) return undefined;
+    const taken = this.#sink.write(piece);
+    if (taken < piece.length && !this.#isDisposed) this.push([piece.subarray(taken)]);
+    return taken;
+  }
+
   /** Hands the socket what it takes, up to about `turnBytes`. So other connections are served while a fast consumer receives a long answer. */
   flush(turnBytes: number): { readonly outcome: FlushOutcome; readonly writtenBytes: number } {
     // The margin is for the headers around that many bytes of records.

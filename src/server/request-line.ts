@@ -50,6 +50,8 @@ export class RequestLine {
   #isAdvancing = false;
   /** Ends the wait of a Fetch. The connection's fetches share it until it is aborted. */
   #hurry: AbortController | undefined;
+  /** Asking the controller for it is a call into the runtime. */
+  #hurrySignal: AbortSignal | undefined;
 
   constructor(dispatcher: Dispatcher, view: ConnectionView, events: RequestLineEvents) {
     this.#dispatcher = dispatcher;
@@ -92,15 +94,18 @@ export class RequestLine {
   }
 
   #endLongPoll(): void {
-    this.#hurry?.abort();
+    // Without a reason, the runtime would make an exception with a stack trace.
+    this.#hurry?.abort("the long poll has ended");
     this.#hurry = undefined;
+    this.#hurrySignal = undefined;
   }
 
   /** For a Fetch that begins now. */
   #getHurry(): AbortSignal {
-    if (this.#turns.some(({ request }) => isFindCoordinator(request))) return AbortSignal.abort();
+    if (this.#turns.length > 1 && this.#turns.some(({ request }) => isFindCoordinator(request))) return AbortSignal.abort();
     this.#hurry ??= new AbortController();
-    return this.#hurry.signal;
+    this.#hurrySignal ??= this.#hurry.signal;
+    return this.#hurrySignal;
   }
 
   #advance(): void {

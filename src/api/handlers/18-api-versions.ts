@@ -36,6 +36,8 @@ export class ApiVersionsHandler extends BaseHandler<ApiVersionsRequest, ApiVersi
   readonly maxVersion = 5;
   /** Every handler of the table, this one too. */
   readonly #handlers: readonly ApiHandler[];
+  /** All responses share it. */
+  #apiKeys: ApiVersionsResponse["apiKeys"] | undefined;
 
   constructor(services: ApiServices, handlers: readonly ApiHandler[]) {
     super(services);
@@ -89,14 +91,14 @@ export class ApiVersionsHandler extends BaseHandler<ApiVersionsRequest, ApiVersi
 
   #list(apiVersion: number): ApiVersionsResponse {
     const { image } = this.services.metadata;
-    const apiKeys = this.#handlers
+    this.#apiKeys ??= this.#handlers
       .map((handler) => ({
         apiKey: handler.api.key,
         minVersion: handler.api.key === PRODUCE_KEY ? 0 : handler.minVersion,
         maxVersion: handler.maxVersion,
       }))
       .sort((a, b) => a.apiKey - b.apiKey);
-    const response = newApiVersionsResponse({ apiKeys, finalizedFeaturesEpoch: BigInt(image.slot) });
+    const response = newApiVersionsResponse({ apiKeys: this.#apiKeys, finalizedFeaturesEpoch: BigInt(image.slot) });
     for (const { name, min, max } of SUPPORTED_FEATURES) {
       // Clients of v3 refuse a minimum of 0 (KAFKA-17011).
       if (min > 0 || apiVersion >= 4) response.supportedFeatures.push({ name, minVersion: min, maxVersion: max });

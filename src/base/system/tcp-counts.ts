@@ -4,6 +4,8 @@ import type { TcpCounts, TcpMovement } from "../transport.ts";
 
 const IPPROTO_TCP = 6;
 const TCP_INFO = 11;
+const TCP_ESTABLISHED = 1;
+const STATE_AT = 0;
 /** Offsets in struct tcp_info. `tcpi_bytes_sent` exists from Linux 4.19 on. */
 const [SND_MSS_AT, BYTES_RECEIVED_AT, SEGS_OUT_AT, SEGS_IN_AT, BYTES_SENT_AT] = [16, 128, 136, 140, 200] as const;
 
@@ -37,6 +39,13 @@ export function readTcpMovement(descriptor: number): TcpMovement | undefined {
     agoMs: Math.min(info.getUint32(LAST_DATA_AT, true), info.getUint32(LAST_ACK_AT, true)),
     isSending: info.getUint32(UNSENT_AT, true) > 0 || info.getUint32(UNACKED_AT, true) > 1,
   };
+}
+
+/** For a connection whose peer has sent data and then closed or reset it: how long ago that data came. Undefined for any other. */
+export function readAbandonedMs(descriptor: number): number | undefined {
+  if (!readInfo(descriptor) || info.getUint8(STATE_AT) === TCP_ESTABLISHED) return undefined;
+  // A FIN counts as one byte.
+  return info.getBigUint64(BYTES_RECEIVED_AT, true) > 1n ? info.getUint32(LAST_DATA_AT, true) : undefined;
 }
 
 function readInfo(descriptor: number): boolean {

@@ -9,9 +9,10 @@ async function connectMany(backlog: number) {
   const clock = new ManualClock();
   const transport = new BunTransport((error) => expect.unreachable(String(error)), undefined, clock);
   let accepted = 0;
+  let ended = 0;
   const accept = () => {
     accepted++;
-    return SILENT;
+    return { ...SILENT, ended: () => ended++ };
   };
   const listen = (port: number) => transport.listen({ host: "127.0.0.1", port, backlog }, { accept, paused: () => {}, resumed: () => {} });
   const listener = listen(0);
@@ -25,7 +26,7 @@ async function connectMany(backlog: number) {
     listener.close();
     for (const client of clients) client.terminate();
   };
-  return { clock, listener, listen, countAccepted, [Symbol.dispose]: close };
+  return { clock, listener, listen, clients, countAccepted, countEnded: () => countAccepted().then(() => ended), [Symbol.dispose]: close };
 }
 
 test("a listener accepts few connections in a turn, more after a long turn, and all in the end", async () => {
@@ -54,4 +55,13 @@ test("a listener that has had its share of a turn can be held, resumed and close
 test("no connection is left waiting in a short backlog", async () => {
   using crowd = await connectMany(100);
   expect(await crowd.countAccepted()).toBe(60);
+});
+
+test("of many clients that leave at once, a few are closed at once and the others after that turn", async () => {
+  using crowd = await connectMany(100);
+  await crowd.countAccepted();
+  for (const client of crowd.clients) client.close();
+  expect(await crowd.countEnded()).toBe(8);
+  await crowd.clock.endTurn();
+  expect(await crowd.countEnded()).toBe(60);
 });

@@ -2,6 +2,7 @@
 import { afterAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { connect as connectTls } from "node:tls";
 import { SystemClock } from "../../../src/base/system/system-clock.ts";
 import type { ClientTls } from "../../../src/base/transport.ts";
 import { readClientTls } from "../../../src/client/settings/client-tls.ts";
@@ -197,6 +198,26 @@ test("a client that begins no handshake is closed; one that was turned away befo
   await closed.promise;
   expect(accepted.length).toBe(2);
   expect(refused).toEqual(accepted.slice(1));
+  listener.close();
+});
+
+test("a connection ends when its client has closed its side and reads no more", async () => {
+  const [full, closed] = [Promise.withResolvers<number>(), Promise.withResolvers<void>()];
+  const answer = new Uint8Array(64 << 20);
+  const listener = new BunTransport(failOnBug).listen(
+    { host: "127.0.0.1", port: 0, backlog: 1, tls: { ...identity, clientAuth: "none", minVersion: "TLSv1.2", maxVersion: "TLSv1.3" } },
+    {
+      accept: (connection) => ({ data: () => full.resolve(connection.write(answer)), drained: () => {}, ended: () => closed.resolve() }),
+      paused: () => {},
+      resumed: () => {},
+    },
+  );
+  const client = connectTls({ host: "127.0.0.1", port: listener.port, ca: authority.cert }).on("error", () => {});
+  client.write("?");
+  expect(await full.promise).toBeLessThan(answer.length);
+  client.end();
+  await closed.promise;
+  client.destroy();
   listener.close();
 });
 
