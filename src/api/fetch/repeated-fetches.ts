@@ -26,6 +26,45 @@ export interface RepeatedFetchesOptions {
   serve(request: FetchRequest, context: RequestContext, targets: FetchTarget[], waitedMs: number): Promise<FetchResponse | undefined>;
 }
 
+type Resolve = (answer: FetchResponse | undefined | Promise<FetchResponse | undefined>) => void;
+
+/** One request until it is answered. Thousands of them outlive each garbage collection, and a suspended async function is much larger. */
+class Poll {
+  readonly #owner: RepeatedFetches;
+  readonly repeated: RepeatedFetch;
+  readonly context: RequestContext;
+  readonly maxBytes: number;
+  readonly beganMs: number;
+  readonly resolve: Resolve;
+  /** What it would have got when its last wait began. */
+  awaited: SharedResponse | undefined;
+
+  constructor(
+    owner: RepeatedFetches,
+    repeated: RepeatedFetch,
+    context: RequestContext,
+    maxBytes: number,
+    beganMs: number,
+    resolve: Resolve,
+  ) {
+    this.#owner = owner;
+    this.repeated = repeated;
+    this.context = context;
+    this.maxBytes = maxBytes;
+    this.beganMs = beganMs;
+    this.resolve = resolve;
+  }
+
+  resume(): void {
+    this.awaited?.logs.follow();
+    try {
+      this.#owner.look(this);
+    } catch (error) {
+      this.resolve(Promise.reject(error));
+    }
+  }
+}
+
 export class RepeatedFetches {
   /** The codec of Fetch, which neither decodes nor encodes the same bytes twice. */
   readonly api: typeof fetchApi;
@@ -43,33 +82,42 @@ export class RepeatedFetches {
   }
 
   /** The request must neither use nor create a session. `maxBytes` is the limit for this client. */
-  async serve(repeated: RepeatedFetch, context: RequestContext, maxBytes: number): Promise<FetchResponse | undefined> {
-    const { services, counts, bytesOut } = this.#options;
-    const { clock, waiters, fencing } = services;
-    const { request } = repeated;
-    const hurry = context.hurry ?? context.connection.closed;
-    let nowMs = clock.monotonicMs();
-    const deadlineMs = nowMs + request.maxWaitMs;
-    let former: SharedResponse | undefined;
-    for (; ; nowMs = clock.monotonicMs()) {
-      const response = this.#findResponse(repeated, context, maxBytes, nowMs);
-      if (response === undefined || response.recordsBytes > maxBytes || hurry.aborted || waiters.isDraining) break;
-      const { logs, recordsBytes } = response;
-      const missingBytes = Math.min(request.minBytes, maxBytes) - recordsBytes;
-      if (missingBytes > 0 && nowMs < deadlineMs) {
-        former = response;
-        await waiters.wait(logs, missingBytes, deadlineMs - nowMs, hurry, request.isolationLevel === 1);
-        continue;
-      }
-      if (recordsBytes === 0 && fencing?.hasLease() === false) break;
-      services.storage.admission.catchUp.noteResponse(context.connection, recordsBytes, undefined);
-      bytesOut.add(recordsBytes);
-      this.#shared.add(1);
-      return response.deliver(services, counts, context);
-    }
-    if (context.connection.closed.aborted) return undefined;
+  serve(repeated: RepeatedFetch, context: RequestContext, maxBytes: number): Promise<FetchResponse | undefined> {
+    const beganMs = this.#options.services.clock.monotonicMs();
+    return new Promise((resolve) => this.look(new Poll(this, repeated, context, maxBytes, beganMs, resolve), beganMs));
+  }
+
+  /** For `Poll`. Answers it, or lets it wait. */
+  look(poll: Poll, nowMs = this.#options.services.clock.monotonicMs()): void {
+    const { repeated, context, beganMs, awaited } = poll;
+    if (this.#tryShare(poll, nowMs)) return;
     // The targets of an earlier look know the names of their topic ids, which decides the error for a topic that was deleted meanwhile.
-    return this.#options.serve(request, context, former?.copyTargets() ?? listTargets(request), request.maxWaitMs - (deadlineMs - nowMs));
+    const targets = awaited?.copyTargets() ?? listTargets(repeated.request);
+    poll.resolve(context.connection.closed.aborted ? undefined : this.#options.serve(repeated.request, context, targets, nowMs - beganMs));
+  }
+
+  #tryShare(poll: Poll, nowMs: number): boolean {
+    const { services, counts, bytesOut } = this.#options;
+    const { waiters, fencing } = services;
+    const { repeated, context, maxBytes } = poll;
+    const hurry = context.hurry ?? context.connection.closed;
+    const response = this.#findResponse(repeated, context, maxBytes, nowMs);
+    if (response === undefined || response.recordsBytes > maxBytes || hurry.aborted || waiters.isDraining) return false;
+    const { logs, recordsBytes } = response;
+    const missingBytes = Math.min(repeated.request.minBytes, maxBytes) - recordsBytes;
+    const deadlineMs = poll.beganMs + repeated.request.maxWaitMs;
+    if (missingBytes > 0 && nowMs < deadlineMs) {
+      poll.awaited = response;
+      waiters.add([logs], missingBytes, deadlineMs, hurry, logs.isReadCommitted, poll);
+      logs.follow();
+      return true;
+    }
+    if (recordsBytes === 0 && fencing?.hasLease() === false) return false;
+    services.storage.admission.catchUp.noteResponse(context.connection, recordsBytes, undefined);
+    bytesOut.add(recordsBytes);
+    this.#shared.add(1);
+    poll.resolve(response.deliver(services, counts, context));
+    return true;
   }
 
   #findResponse(repeated: RepeatedFetch, context: RequestContext, maxBytes: number, nowMs: number): SharedResponse | undefined {

@@ -6,6 +6,7 @@
  */
 import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
+import { JointLogs } from "../../partition/waiters/joint-logs.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type FetchResponse, fetchApi, newFetchResponse } from "../../protocol/messages/fetch.ts";
 import { Writer } from "../../protocol/writer.ts";
@@ -47,7 +48,7 @@ export function writeResponse(writer: Writer, response: ResponseWithBytes, versi
 }
 
 export class SharedResponse {
-  readonly logs: readonly PartitionLog[];
+  readonly logs: JointLogs;
   readonly recordsBytes: number;
   readonly #partitions: readonly Described[];
   readonly #usesTopicIds: boolean;
@@ -69,17 +70,20 @@ export class SharedResponse {
     const response = newFetchResponse({ responses: groupByTopic(reads, partitions) });
     const writer = Object.assign(new Writer(), { namePrefix });
     fetchApi.writeResponse(writer, response, options.context.apiVersion);
-    return new SharedResponse(read, options.usesTopicIds, response, writer.toBytes().subarray(THROTTLE_BYTES), nowMs);
+    return new SharedResponse(read, options, response, writer.toBytes().subarray(THROTTLE_BYTES), nowMs);
   }
 
-  private constructor({ reads, bytes }: FetchRead, usesTopicIds: boolean, response: FetchResponse, encoded: Uint8Array, nowMs: number) {
-    this.logs = reads.map(({ log }) => log!);
+  private constructor({ reads, bytes }: FetchRead, options: FetchReadOptions, response: FetchResponse, encoded: Uint8Array, nowMs: number) {
+    this.logs = new JointLogs(
+      reads.map(({ log }) => log!),
+      options.isReadCommitted,
+    );
     this.recordsBytes = bytes;
     this.#partitions = reads.map(({ target, log, slice }) => {
       const { highWatermark, lastStableOffset, logStartOffset } = log!;
       return { target, log: log!, highWatermark, lastStableOffset, logStartOffset, fetched: slice && measureRead(slice) };
     });
-    this.#usesTopicIds = usesTopicIds;
+    this.#usesTopicIds = options.usesTopicIds;
     this.#response = response;
     this.#encoded = encoded;
     this.#validUntilMs = bytes === 0 ? Number.POSITIVE_INFINITY : nowMs + RECORDS_VALID_MS;

@@ -22,6 +22,8 @@ export class OffsetCommitHandler extends BaseHandler<OffsetCommitRequest, Offset
   readonly api = offsetCommitApi;
   readonly minVersion = 2;
   readonly maxVersion = 10;
+  /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
+  readonly isFrameFreeAfterAnswer = true;
 
   async handle(request: OffsetCommitRequest, context: RequestContext): Promise<OffsetCommitResponse> {
     const { apiVersion } = context;

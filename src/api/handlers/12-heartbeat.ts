@@ -17,6 +17,8 @@ export class HeartbeatHandler extends BaseHandler<HeartbeatRequest, HeartbeatRes
   readonly api = heartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 4;
+  /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
+  readonly isFrameFreeAfterAnswer = true;
 
   async handle(request: HeartbeatRequest, context: RequestContext): Promise<HeartbeatResponse> {
     const { groupId, memberId, groupInstanceId, generationId } = request;

@@ -27,6 +27,8 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<ConsumerGroupHear
   readonly api = consumerGroupHeartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
+  /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
+  readonly isFrameFreeAfterAnswer = true;
   readonly #assignors = readConsumerAssignors(this.services.config.get("group.consumer.assignors"));
 
   async handle(request: ConsumerGroupHeartbeatRequest, context: RequestContext): Promise<ConsumerGroupHeartbeatResponse> {

@@ -19,6 +19,10 @@ const TICK_MS = 5;
 /** A log, or something that passes on the events of several logs. */
 export type Awaitable = Pick<PartitionLog, "waiters">;
 
+interface Resumable {
+  resume(): void;
+}
+
 class Waiter implements FetchWaiter {
   readonly isReadCommitted: boolean;
   /** Those of its logs, of its deadline and of its abort signal. */
@@ -28,9 +32,9 @@ class Waiter implements FetchWaiter {
   #missingBytes: number;
   #isWoken = false;
   /** Undefined: the wait has ended. */
-  #resume: (() => void) | undefined;
+  #fetch: Resumable | undefined;
 
-  constructor(lists: readonly WaiterList[], woken: TaskQueue<Waiter>, missingBytes: number, isReadCommitted: boolean, resume: () => void) {
+  constructor(lists: readonly WaiterList[], woken: TaskQueue<Waiter>, missingBytes: number, isReadCommitted: boolean, fetch: Resumable) {
     this.isReadCommitted = isReadCommitted;
     this.#lists = lists;
     const places = new Array<WaiterPlace>(lists.length);
@@ -38,11 +42,11 @@ class Waiter implements FetchWaiter {
     this.#places = places;
     this.#woken = woken;
     this.#missingBytes = missingBytes;
-    this.#resume = resume;
+    this.#fetch = fetch;
   }
 
   get hasEnded(): boolean {
-    return this.#resume === undefined;
+    return this.#fetch === undefined;
   }
 
   addBytes(sizeBytes: number): void {
@@ -57,11 +61,11 @@ class Waiter implements FetchWaiter {
   }
 
   end(): void {
-    const resume = this.#resume;
-    assert(resume !== undefined, "a wait ends once");
-    this.#resume = undefined;
+    const fetch = this.#fetch;
+    assert(fetch !== undefined, "a wait ends once");
+    this.#fetch = undefined;
     for (let at = 0; at < this.#lists.length; at++) this.#lists[at]!.remove(this.#places[at]!);
-    resume();
+    fetch.resume();
   }
 }
 
@@ -113,14 +117,25 @@ export class FetchWaiters {
    */
   wait(logs: readonly Awaitable[], missingBytes: number, maxWaitMs: number, signal: AbortSignal, isReadCommitted = false): Promise<void> {
     if (signal.aborted || this.#isDraining) return Promise.resolve();
+    const deadlineMs = this.#clock.monotonicMs() + maxWaitMs;
+    return new Promise((resume) => this.add(logs, missingBytes, deadlineMs, signal, isReadCommitted, { resume }));
+  }
+
+  /** Like `wait`, without a promise. The signal must not have aborted, and no drain must have begun. */
+  add(
+    logs: readonly Awaitable[],
+    missingBytes: number,
+    deadlineMs: number,
+    signal: AbortSignal,
+    isReadCommitted: boolean,
+    fetch: Resumable,
+  ): void {
     const lists = new Array<WaiterList>(logs.length + 2);
     for (let at = 0; at < logs.length; at++) lists[at] = logs[at]!.waiters;
-    lists[logs.length] = this.#getBucket(Math.ceil((this.#clock.monotonicMs() + maxWaitMs) / TICK_MS));
+    lists[logs.length] = this.#getBucket(Math.ceil(deadlineMs / TICK_MS));
     lists[logs.length + 1] = this.#bySignal.get(signal) ?? this.#listenTo(signal);
     this.#count += 1;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    new Waiter(lists, this.#woken, missingBytes, isReadCommitted, resolve);
-    return promise;
+    new Waiter(lists, this.#woken, missingBytes, isReadCommitted, fetch);
   }
 
   #listenTo(signal: AbortSignal): WaiterList {

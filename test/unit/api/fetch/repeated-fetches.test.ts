@@ -94,7 +94,7 @@ test("random requests and changes give the responses of the ordinary way", async
       const hasRecords = repeated.response.responses[0]!.partitions.some(({ records }) => (records as Uint8Array).length > 0);
       seen[repeated.isShared ? (hasRecords ? "records" : "empty") : "ordinary"]++;
     }
-    expect(api.waiters.size).toBe(0);
+    expect([api, ...logs].map(({ waiters }) => waiters.size)).toEqual([0, 0, 0]);
   }
   expect(Math.min(...Object.values(seen))).toBeGreaterThan(30);
 });
