@@ -29,9 +29,12 @@ export interface PeriodicTask {
 /** A group of tasks that stop together. */
 export class PeriodicTasks {
   readonly #options: PeriodicOptions;
+  readonly #work: string;
   readonly #closing = new AbortController();
 
-  constructor(options: PeriodicOptions) {
+  /** `work` is as in `noteWork`. Tasks whose work grows with the cluster give it. */
+  constructor(options: PeriodicOptions, work = "a periodic task") {
+    this.#work = work;
     this.#options = options;
   }
 
@@ -46,14 +49,14 @@ export class PeriodicTasks {
 
   /** Pauses, runs, and repeats. The first pause begins within this call. */
   every(pauseMs: PauseMs, run: PeriodicRun): PeriodicTask {
-    const task = new Task(this.#options, this.signal, pauseMs, run);
+    const task = new Task(this.#options, this.#work, this.signal, pauseMs, run);
     task.wake();
     return task;
   }
 
   /** Like `every`, but the first run begins within this call. */
   nowAndEvery(pauseMs: PauseMs, run: PeriodicRun): PeriodicTask {
-    const task = new Task(this.#options, this.signal, pauseMs, run);
+    const task = new Task(this.#options, this.#work, this.signal, pauseMs, run);
     task.run();
     return task;
   }
@@ -66,14 +69,16 @@ export class PeriodicTasks {
 
 class Task implements PeriodicTask {
   readonly #options: PeriodicOptions;
+  readonly #work: string;
   readonly #signal: AbortSignal;
   readonly #pauseMs: PauseMs;
   readonly #run: PeriodicRun;
   #state: "idle" | "pausing" | "running" | "failed" = "idle";
   #timer: TimerHandle | undefined;
 
-  constructor(options: PeriodicOptions, signal: AbortSignal, pauseMs: PauseMs, run: PeriodicRun) {
+  constructor(options: PeriodicOptions, work: string, signal: AbortSignal, pauseMs: PauseMs, run: PeriodicRun) {
     this.#options = options;
+    this.#work = work;
     this.#signal = signal;
     this.#pauseMs = pauseMs;
     this.#run = run;
@@ -99,7 +104,7 @@ class Task implements PeriodicTask {
   run(): void {
     if (this.#signal.aborted) return;
     this.#state = "running";
-    noteWork("a periodic task");
+    noteWork(this.#work);
     try {
       const running = this.#run(this.#signal);
       if (running instanceof Promise) running.then(() => this.#endRun()).catch((error: unknown) => this.#fail(error));

@@ -85,7 +85,7 @@ export function wireBalance({ config, world, metadata, peers, owned, traffic, se
   const marks = new OwnMarks({ ...common, onCleared: () => participant.wantShare() });
   const balancer = new Balancer({ ...common, admin });
   const planner = new Planner({ ...common, load, balancer, windowMs: config.getNumber("scaling.window.ms") });
-  const tasks = new PeriodicTasks(common);
+  const tasks = new PeriodicTasks(common, "sampling load");
   return {
     meter,
     load,

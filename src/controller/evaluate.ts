@@ -25,6 +25,7 @@ import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../meta
 import type { MetadataRecord } from "../metadata/records.ts";
 import { isRegistryTopic, SCHEMAS_TOPIC } from "../metadata/registry-notes.ts";
 import { ASSIGNMENTS, assignmentRecords } from "../metadata/replica-assignments.ts";
+import { INTERNAL_TOPICS } from "../metadata/topics/internal-topics.ts";
 import { describeRestoring, findRestoreMark, isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
 import { findKeptTable, keepTable, passTableOn } from "../metadata/undelete/kept-tables.ts";
@@ -57,8 +58,6 @@ export const MAX_PARTITIONS_PER_TOPIC = 100_000;
  * keeps that record below about 16 MB.
  */
 export const MAX_RANGES_PER_OBJECT = 200_000;
-
-const INTERNAL_TOPICS: ReadonlySet<string> = new Set(["__consumer_offsets", "__transaction_state", "__share_group_state"]);
 
 export class Evaluation implements DraftEditor {
   readonly draft: ImageDraft;

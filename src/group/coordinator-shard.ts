@@ -9,7 +9,10 @@
  *
  * Neighbours: `coordinator/shard-log.ts` (the log), `group-records.ts` (its format), `classic/classic-group.ts`, `group-coordinator.ts` (which groups are whose).
  */
+
+import { forEachInTurns } from "../base/collections/in-turns.ts";
 import { randomUuidBytes } from "../base/random.ts";
+import { Turns } from "../base/turns.ts";
 import { inStretches } from "../coordinator/in-stretches.ts";
 import { loadToEnd } from "../coordinator/load-to-end.ts";
 import { LogRewrite } from "../coordinator/log-rewrite.ts";
@@ -429,9 +432,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
   // --- housekeeping ---
 
   /** Offsets whose time is up, and groups that have nothing left. */
-  expire(): Promise<void> {
-    const expireOne = (group: AnyGroup): void => this.#expire(group);
-    return inStretches(this.#options.clock, [...this.#groups.values()], expireOne, () => this.#isClosed());
+  expire(turns = new Turns(this.#options.clock, "the expiry of offsets")): Promise<void> {
+    return forEachInTurns(turns, [...this.#groups.values()], (group) => this.#isClosed() || this.#expire(group));
   }
 
   #expire(group: AnyGroup): void {

@@ -9,6 +9,7 @@
 import { PeriodicTasks } from "../base/periodic.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import { runSteps, type Steps } from "../base/work/steps.ts";
+import { Turns } from "../base/turns.ts";
 import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
 import { LogRewrites } from "../coordinator/log-rewrite.ts";
 import type { MarkerResult } from "../coordinator/marker-writer.ts";
@@ -249,9 +250,10 @@ export class GroupCoordinator {
     });
   }
 
-  /** A shard that waits for its log does not delay the others, or the next check. */
-  #expireOffsets(): void {
-    for (const shard of this.#shards.all()) if (shard.state === "active") shard.expire().catch(this.#options.onBug);
+  /** Nothing here waits for a log, so no shard can delay the others or the next check. */
+  async #expireOffsets(): Promise<void> {
+    const turns = new Turns(this.#options.clock, "the expiry of offsets");
+    for (const shard of [...this.#shards.all()]) if (shard.state === "active") await shard.expire(turns);
   }
 
   /** Members of groups that have just moved away may not know it yet. */

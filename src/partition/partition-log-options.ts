@@ -10,6 +10,8 @@ export interface PartitionLogOptions {
   readonly logStartOffset: number;
   readonly crc32c: Crc32c;
   readonly flows?: Flows;
+  /** As in `Traffic`. */
+  readonly onBusy?: () => void;
   /** Default CHECKPOINT_BATCHES. */
   readonly checkpointBatches?: number | undefined;
   /** `transaction.partition.verification.enable`; default true. */

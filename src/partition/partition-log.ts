@@ -66,7 +66,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   readonly leaderEpoch: number;
   /** Long polls that want to know of the next release. Owned by `fetch-waiters.ts`. */
   readonly waiters = new WaiterList();
-  readonly traffic = new Traffic();
+  readonly traffic: Traffic;
   readonly flow: Flow;
   /** Whoever cannot read records for a client calls this (`partition-faults.ts`). */
   readonly noteFailedRead: (offset: number) => void;
@@ -97,6 +97,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.topicId = options.topicId;
     this.partition = options.partition;
     this.leaderEpoch = options.leaderEpoch;
+    this.traffic = new Traffic(options.onBusy);
     this.flow = new Flow(options.topicId, options.flows);
     this.noteFailedRead = options.onFailedRead ?? (() => {});
     this.#logStartOffset = options.logStartOffset;

@@ -10,9 +10,11 @@
 
 import { assert } from "../base/assert.ts";
 import type { TimerHandle } from "../base/clock.ts";
+import { forEachInTurns } from "../base/collections/in-turns.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
+import { Turns } from "../base/turns.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, PartitionView } from "../metadata/cluster-metadata.ts";
 import type { CommittedRangesPort } from "../storage/ports.ts";
@@ -80,6 +82,7 @@ export class PartitionRegistry {
   /** By topic id, then partition. */
   readonly #logs = new Map<string, Map<number, PartitionLog>>();
   readonly #byStream = new Map<Stream, PartitionLog>();
+  readonly #busy = new Set<PartitionLog>();
   readonly #opening = new Map<string, Promise<Lookup>>();
   /** By `streamKey`. */
   readonly #frozen = new Map<StreamKey, Hold>();
@@ -133,6 +136,13 @@ export class PartitionRegistry {
 
   listOpen(): Iterable<PartitionLog> {
     return this.#byStream.values();
+  }
+
+  /** The open logs with traffic since the last call. The caller takes their traffic, or else they are not listed again. */
+  takeBusy(): readonly PartitionLog[] {
+    const logs = [...this.#busy].filter((log) => this.isCurrent(log));
+    this.#busy.clear();
+    return logs;
   }
 
   /** False once the log is closed. A frozen log is still current. */
@@ -328,13 +338,14 @@ export class PartitionRegistry {
   ): Promise<PartitionLog> {
     const { storage, crc32c, logger, checkpointBatches } = this.#options;
     const id = { topicId, partition };
-    const log = new PartitionLog({
+    const log: PartitionLog = new PartitionLog({
       topicId,
       partition,
       leaderEpoch,
       logStartOffset,
       crc32c,
       flows: this.flows,
+      onBusy: () => this.#busy.add(log),
       checkpointBatches,
       isVerificationEnabled: () => this.#options.config.getBoolean("transaction.partition.verification.enable"),
       isLogAppendTime: () => this.#isLogAppendTime(topicId),
@@ -479,6 +490,7 @@ export class PartitionRegistry {
     log.close();
     this.#copies.remove(log);
     this.#byStream.delete(log.stream);
+    this.#busy.delete(log);
     this.#openCount -= 1;
     const logs = this.#logs.get(log.topicId);
     logs?.delete(log.partition);
@@ -526,13 +538,11 @@ export class PartitionRegistry {
     log.forgetAborted(compaction.purgedEndOffset);
   }
 
-  #expireProducers(): void {
+  #expireProducers(): Promise<void> {
     const { clock, config } = this.#options;
     const expirationMs = config.getNumber("producer.id.expiration.ms");
     const nowMs = clock.earliestWallMs();
-    for (const logs of this.#logs.values()) {
-      for (const log of logs.values()) log.expireProducers(nowMs, expirationMs);
-    }
+    return forEachInTurns(new Turns(clock, "the expiry of producers"), this.listOpen(), (log) => log.expireProducers(nowMs, expirationMs));
   }
 }
 

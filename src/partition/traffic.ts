@@ -20,6 +20,12 @@ export class Traffic {
   #highestAgeMs = Number.NEGATIVE_INFINITY;
   #work = 0;
   #uses = 0;
+  readonly #onBusy: (() => void) | undefined;
+
+  /** `onBusy` is called at the first work after `take`. */
+  constructor(onBusy?: () => void) {
+    this.#onBusy = onBusy;
+  }
 
   /** A producer has appended a batch whose first and last record have these ages. Markers do not count, because they come without their client. */
   noteProducer(firstAgeMs: number, lastAgeMs: number): void {
@@ -29,11 +35,13 @@ export class Traffic {
   }
 
   countAppend(bytes: number): void {
+    if (this.#work === 0) this.#onBusy?.();
     this.#work += FIXED_BYTES + bytes;
   }
 
   /** Counts a response with records. */
   countFetch(bytes: number): void {
+    if (this.#work === 0) this.#onBusy?.();
     this.#work += FIXED_BYTES + bytes * READ_WEIGHT;
     this.#uses |= Use.READ;
   }

@@ -64,7 +64,7 @@ export class TransactionCoordinator implements TransactionGate {
   constructor(options: TransactionCoordinatorOptions) {
     const { config, clock, metrics, logger } = options;
     this.#options = options;
-    this.#tasks = new PeriodicTasks(options);
+    this.#tasks = new PeriodicTasks(options, "the expiry of transactions");
     this.#timers = new TimerQueue(clock);
     this.#markerRetries = new RetryPace(clock);
     this.#settings = {

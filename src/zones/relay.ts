@@ -90,7 +90,7 @@ export class Relay {
       const [api = "", way = ""] = name.split(" ");
       this.#bytes.set(name, metrics.counter("weir_relay_bytes_total", help, { api, way }));
     }
-    this.#tasks = new PeriodicTasks(options);
+    this.#tasks = new PeriodicTasks(options, "relaying");
     const reach = new ReachWatch(options);
     const getPauseMs = (): number | undefined =>
       this.routes.isInUse || !this.channels.isEmpty || !this.stranded.isEmpty ? CHECK_EVERY_MS : undefined;

@@ -22,12 +22,19 @@ import { listPartitions, writeToEach } from "./many-partitions/writes.ts";
 const TOPIC = nameTopic(7);
 const API_PATHS = [
   ...["/cluster", "/cluster/history", "/brokers", "/events", "/clients", "/tenants", "/links", "/tables", "/subjects", "/transactions"],
-  ...["/topics", "/topics?sort=storedBytes", `/topics/${TOPIC}`, `/topics/${TOPIC}/partitions`, `/topics/${TOPIC}/price`, "/deleted-topics"],
+  ...[
+    "/topics",
+    "/topics?sort=storedBytes",
+    `/topics/${TOPIC}`,
+    `/topics/${TOPIC}/partitions`,
+    `/topics/${TOPIC}/price`,
+    "/deleted-topics",
+  ],
   ...["/groups", "/groups?sort=lag", `/groups?topic=${TOPIC}`, "/groups/service-7"],
   ...["/access", "/access/acls", "/access/users", "/access/roles", "/access/quotas"],
 ];
 const PATHS = ["/readyz", "/metrics", ...API_PATHS.map((path) => `/api/v1${path}`)];
-const COMMANDS = ["cluster brokers", "cluster status", "cluster balance", "cost", "group list", "topic list"];
+const COMMANDS = ["cluster brokers", "cluster describe", "cluster balance", "cluster cost", "group list", "topic list"];
 const CHECK_INTERVALS = ["log.retention", "offsets.retention", "producer.id.expiration"].map((name) => `${name}.check.interval.ms`);
 
 const { values: options } = parseArgs({
@@ -78,7 +85,7 @@ async function measure(name: string, work: () => Promise<unknown>, isNeeded = fa
   if (!new RegExp(options.only).test(name)) return void (isNeeded && (await work()));
   await takeTurns(options.stacks ? "/profile" : "/");
   const startMs = performance.now();
-  await work();
+  await work().catch((error: unknown) => console.log(`${name} has failed: ${error}`));
   const tookMs = Math.round(performance.now() - startMs);
   const turns = (await takeTurns("/")).sort((left, right) => right.cpuMs - left.cpuMs);
   const countAbove = (ms: number): number => turns.filter(({ cpuMs }) => cpuMs > ms).length;

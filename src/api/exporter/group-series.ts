@@ -112,12 +112,17 @@ async function readEnds(topics: Iterable<TopicView>, { clock, sampler }: GroupSo
     }
   }
   const read = async ([leaderId, ends]: [number, End[]]): Promise<void> => {
-    const places = ends.map(({ place }) => place);
+    const places: Place[] = [];
+    for (const { place } of ends) {
+      places.push(place);
+      if (turns?.isOver === true) await turns.next();
+    }
     const responses = await withDeadline(clock, LEADER_DEADLINE_MS, sampler.readBounds(leaderId, places));
     for (const [at, bounds] of responses?.entries() ?? []) {
       if (bounds === null) continue;
       ends[at]!.offset = bounds[2];
       ends[at]!.isFresh = true;
+      if (turns?.isOver === true) await turns.next();
     }
   };
   await Promise.all(Array.from(byLeader, read));

@@ -66,7 +66,7 @@ export class StatsSampler {
     this.#totalsWidth = FLOW_COUNTS + options.latencyBuckets;
     this.#totals = new StepTable(TOTAL_TIERS, this.#totalsWidth);
     this.#totals.addRow();
-    this.#tasks = new PeriodicTasks(options);
+    this.#tasks = new PeriodicTasks(options, "sampling traffic");
     this.#task = this.#tasks.every(
       () => this.#openNextTick(),
       () => this.#sample(),

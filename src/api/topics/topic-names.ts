@@ -1,10 +1,10 @@
 /** Validates topic names, with the messages of Kafka's org.apache.kafka.common.internals.Topic. */
 import { TOPIC_SETTINGS } from "../../config/topic-settings.ts";
+import { INTERNAL_TOPICS } from "../../metadata/topics/internal-topics.ts";
 
 const MAX_NAME_LENGTH = 249;
 const LEGAL_NAME = /^[a-zA-Z0-9._-]+$/;
 export const CLUSTER_METADATA_TOPIC = "__cluster_metadata";
-const INTERNAL_TOPICS: ReadonlySet<string> = new Set(["__consumer_offsets", "__transaction_state", "__share_group_state"]);
 
 /** What is wrong with the name, or undefined. */
 export function findTopicNameError(name: string): string | undefined {

@@ -4,6 +4,7 @@
  */
 import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
+import { Turns } from "../../base/turns.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
@@ -26,6 +27,7 @@ import { type IsDue, type IsHomeDue, Situation } from "./situation.ts";
 import { Stability } from "./stability.ts";
 import type { Surveyed } from "./survey.ts";
 import { FINE_TOLERANCE, isNewcomer, TOLERANCE, type Usage } from "./usage.ts";
+import { ZonedTopics } from "./zoned-topics.ts";
 
 export interface BalancerOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "onChange" | "reach">;
@@ -33,7 +35,7 @@ export interface BalancerOptions {
   readonly brokers: Pick<AnyBroker, "ask">;
   /** For brokers of earlier releases. */
   readonly admin: Pick<ClusterAdmin, "move" | "listMoves">;
-  readonly clock: Pick<Clock, "monotonicMs" | "wallMs">;
+  readonly clock: Clock;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
 }
@@ -57,6 +59,7 @@ export class Balancer {
   readonly #exiles = new ExileWatch();
   readonly #gaps = new GapWatch();
   readonly #localTopics: LocalTopics;
+  readonly #zonedTopics: ZonedTopics;
   readonly #stability: Stability;
   /** By node id: when the broker last had nothing to give. */
   readonly #stuckMs = new Map<number, number>();
@@ -74,6 +77,7 @@ export class Balancer {
   constructor(options: BalancerOptions) {
     this.#options = options;
     this.#localTopics = new LocalTopics(options.brokers, options.clock);
+    this.#zonedTopics = new ZonedTopics(options.metadata);
     this.#stability = new Stability(options.metadata, options.clock, () => {
       this.#moveDelay.reset();
       this.#stuckMs.clear();
@@ -112,7 +116,8 @@ export class Balancer {
       this.#gaps.postpone();
     } else if (situation.isByLoad) {
       this.#moveDelay.observe(situation.usages, situation.mean, clock.monotonicMs());
-      this.#gaps.observe(() => situation.listGaps().keys(), metadata.image.parts.topicsById.size, clock.monotonicMs());
+      const findGapZones = () => situation.findGapZones(new Turns(clock, "the balancer"));
+      this.#gaps.observe(findGapZones, metadata.image.parts.topicsById.size, clock.monotonicMs()).catch(onBug);
     }
     if (clock.monotonicMs() < Math.max(this.notBeforeMs, this.#planAgainMs)) return;
     this.#warnOfEmptyZones(situation);
@@ -163,7 +168,7 @@ export class Balancer {
     if (reporting !== this.#parked.reporting) this.#parked = { reporting, nodeIds: new Set() };
     const usages = surveyed.map((each): Usage => (this.#parked.nodeIds.has(each.nodeId) ? { ...each, share: "taken" } : each));
     const isOldAndThere = (nodeId: number): boolean => !knowsBalancer(metadata.image, nodeId) && isAnswering(peers.getState(nodeId));
-    const situation = new Situation(metadata.image, usages, clock.wallMs(), isOldAndThere, this.#localTopics.ids);
+    const situation = new Situation(metadata.image, usages, clock.wallMs(), isOldAndThere, this.#localTopics.ids, this.#zonedTopics.list());
     this.#exiles.observe(situation.exiles, clock.monotonicMs());
     return situation;
   }

@@ -2,7 +2,7 @@
 import { RETURN_AFTER_MS } from "./exile-watch.ts";
 
 const LOOK_EVERY_MS = 10_000;
-/** A look reads every topic, and holds up the planner's requests for about a millisecond per thousand. So many topics make it rarer. */
+/** A look reads every topic, which takes about a millisecond per thousand. So many topics make it rarer. */
 const PAUSE_PER_TOPIC_MS = 3;
 
 export class GapWatch {
@@ -10,10 +10,14 @@ export class GapWatch {
   #sinceMs = new Map<string, number>();
   #lookedMs = Number.NEGATIVE_INFINITY;
 
-  observe(listZonesWithGaps: () => Iterable<string>, topicCount: number, nowMs: number): void {
+  async observe(listZonesWithGaps: () => Promise<Iterable<string>>, topicCount: number, nowMs: number): Promise<void> {
     if (nowMs - this.#lookedMs < Math.max(LOOK_EVERY_MS, topicCount * PAUSE_PER_TOPIC_MS)) return;
     this.#lookedMs = nowMs;
-    this.#sinceMs = new Map(Array.from(listZonesWithGaps(), (zone) => [zone, this.#sinceMs.get(zone) ?? nowMs]));
+    const before = this.#sinceMs;
+    const zones = await listZonesWithGaps();
+    // The look is dropped if it was postponed meanwhile.
+    if (this.#sinceMs !== before) return;
+    this.#sinceMs = new Map(Array.from(zones, (zone) => [zone, this.#sinceMs.get(zone) ?? nowMs]));
   }
 
   /** A plan had nothing for these zones. If they still have gaps, their wait begins again. */
@@ -23,7 +27,7 @@ export class GapWatch {
 
   /** While an operator moves partitions. */
   postpone(): void {
-    this.#sinceMs.clear();
+    this.#sinceMs = new Map();
   }
 
   getWaitMs(zone: string, nowMs: number): number {

@@ -20,12 +20,12 @@ export interface Exile {
 }
 
 /** It reads only the partitions of topics that have a home zone. */
-export function listExiles(image: ClusterImage): readonly Exile[] {
-  const zoned = [...image.topics()].filter((topic) => getHomeZone(topic) !== undefined);
+export function listExiles(image: ClusterImage, topics: Iterable<TopicState>): readonly Exile[] {
+  const zoned = [...topics].filter((topic) => getHomeZone(topic) !== undefined);
   if (zoned.length === 0) return [];
   const heldZones = listHeldZones(image);
-  return [...Map.groupBy(zoned, (topic) => getHomeZone(topic)!)].flatMap(([zone, topics]) => {
-    const partitions = topics.flatMap((topic) => listOutside(image, topic, zone));
+  return [...Map.groupBy(zoned, (topic) => getHomeZone(topic)!)].flatMap(([zone, ofZone]) => {
+    const partitions = ofZone.flatMap((topic) => listOutside(image, topic, zone));
     return partitions.length === 0 ? [] : [{ zone, isHeld: heldZones.has(zone), partitions }];
   });
 }

@@ -47,7 +47,7 @@ export class Planner {
   constructor(options: PlannerOptions) {
     const { brokers, balancer, metrics } = options;
     this.#options = options;
-    this.#tasks = new PeriodicTasks(options);
+    this.#tasks = new PeriodicTasks(options, "the balancer");
     brokers.handle(BALANCE, async (_from, { isExplained }) => {
       const survey = await this.#surveyIfPlanner();
       if (survey === undefined) return null;

@@ -1,4 +1,6 @@
 /** Makes one plan of the partition balancer. It asks the overloaded brokers for their busy partitions, and changes nothing. */
+
+import type { Turns } from "../../base/turns.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -60,6 +62,7 @@ export class Situation {
     wallMs: number,
     isAnswering: (nodeId: number) => boolean,
     localIds: ReadonlySet<string>,
+    zonedTopics = image.topics(),
   ) {
     this.#localIds = localIds;
     this.#image = image;
@@ -68,7 +71,7 @@ export class Situation {
     const isNeeded = this.isByLoad || surveyed.some(isNewcomer);
     this.usages = this.isByLoad ? surveyed : isNeeded ? this.#countOnly(surveyed, isAnswering) : [];
     this.mean = findMean(this.usages);
-    this.exiles = listExiles(image);
+    this.exiles = listExiles(image, zonedTopics);
   }
 
   /** It reads every partition of the image, so it is made only for a plan. */
@@ -80,6 +83,11 @@ export class Situation {
   /** As in `ZoneSpread`. It reads every partition of the image. */
   listGaps(): ReadonlyMap<string, readonly string[]> {
     return this.isByLoad ? new ZoneSpread(this.#image, this.#localIds).listGaps() : new Map();
+  }
+
+  /** The keys of `listGaps`. */
+  async findGapZones(turns: Turns): Promise<Iterable<string>> {
+    return (await new ZoneSpread(this.#image, this.#localIds).listGapsInTurns(turns)).keys();
   }
 
   /** Whether a plan may have moves. It is cheap. */

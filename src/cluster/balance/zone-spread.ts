@@ -6,6 +6,9 @@
  *
  * No rule applies to internal topics, to those with a home zone or `weir.balance=false`, or to those with fewer partitions than zones.
  */
+
+import { forEachInTurns } from "../../base/collections/in-turns.ts";
+import type { Turns } from "../../base/turns.ts";
 import { getHomeZone, holdsZone } from "../../metadata/balance/home-zone.ts";
 import { isTopicPinned } from "../../metadata/balance/pins.ts";
 import { listServing } from "../../metadata/broker-status.ts";
@@ -64,17 +67,23 @@ export class ZoneSpread {
   /** By zone: the topics that lack partitions there in the image. It reads every partition. */
   listGaps(): ReadonlyMap<string, readonly string[]> {
     const gaps = new Map<string, string[]>();
-    if (this.zones.length === 0) return gaps;
-    const counts = this.zones.map(() => 0);
-    for (const topic of this.#image.topics()) {
-      if (!this.#isRuled(topic)) continue;
-      this.#count(topic, counts.fill(0));
-      for (let index = 0; index < counts.length; index++) {
-        if (counts[index]! >= this.#countNeeded(topic, index)) continue;
-        gaps.getOrInsert(this.zones[index]!, []).push(topic.topicId);
-      }
-    }
+    if (this.zones.length > 0) for (const topic of this.#image.topics()) this.#addGaps(topic, gaps);
     return gaps;
+  }
+
+  async listGapsInTurns(turns: Turns): Promise<ReadonlyMap<string, readonly string[]>> {
+    const gaps = new Map<string, string[]>();
+    if (this.zones.length > 0) await forEachInTurns(turns, this.#image.topics(), (topic) => this.#addGaps(topic, gaps));
+    return gaps;
+  }
+
+  #addGaps(topic: TopicState, gaps: Map<string, string[]>): void {
+    if (!this.#isRuled(topic)) return;
+    const counts = this.#count(topic, Array<number>(this.zones.length).fill(0));
+    for (let index = 0; index < counts.length; index++) {
+      if (counts[index]! >= this.#countNeeded(topic, index)) continue;
+      gaps.getOrInsert(this.zones[index]!, []).push(topic.topicId);
+    }
   }
 
   #indexOf(zone: string | undefined): number {

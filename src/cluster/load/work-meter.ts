@@ -6,6 +6,7 @@ import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listServing } from "../../metadata/broker-status.ts";
+import { INTERNAL_TOPICS } from "../../metadata/topics/internal-topics.ts";
 import type { Ownership, OwnershipChange } from "../../partition/ownership.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { FIXED_BYTES, Use } from "../../partition/traffic.ts";
@@ -26,7 +27,7 @@ import {
 export interface WorkMeterOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "reach">;
   readonly ownership: Pick<Ownership, "onChange" | "leaderEpochOf">;
-  readonly partitions: { listOpen(): Iterable<Pick<PartitionLog, "topicId" | "partition" | "traffic">> };
+  readonly partitions: { takeBusy(): Iterable<Pick<PartitionLog, "topicId" | "partition" | "traffic">> };
   readonly peers: Pick<PeerNetwork, "handle" | "request">;
   /** The listeners that clients have used within the last seconds. */
   readonly listReached: () => readonly string[];
@@ -66,6 +67,8 @@ export class WorkMeter {
   readonly #options: WorkMeterOptions;
   /** By topic id, then partition. Idle partitions have no entry. */
   readonly #entries = new Map<string, Map<number, Entry>>();
+  /** The same entries, because each sample visits all. */
+  readonly #all = new Set<Entry>();
   /** Since when a partition without an entry counts as idle. A broker that restarts with busy partitions must not look idle beside others. */
   readonly #idleSinceMs: number;
   #sampledMs: number;
@@ -131,7 +134,7 @@ export class WorkMeter {
     const [shortWeight, longWeight] = [-Math.expm1(-elapsedMs / SHORT_MS), -Math.expm1(-elapsedMs / LONG_MS)];
     this.#relayed.short += ((this.#relayed.counted * 1000) / elapsedMs - this.#relayed.short) * shortWeight;
     this.#relayed.counted = 0;
-    for (const entry of this.#list()) {
+    for (const entry of this.#all) {
       const work = (entry.counted * 1000) / elapsedMs;
       entry.writes = addSample(entry.writes, (entry.uses & Use.WRITE) !== 0);
       entry.reads = addSample(entry.reads, (entry.uses & Use.READ) !== 0);
@@ -150,7 +153,7 @@ export class WorkMeter {
   #takeTraffic(idleMs: number): void {
     const { partitions, metadata } = this.#options;
     this.#silentSamples++;
-    for (const log of partitions.listOpen()) {
+    for (const log of partitions.takeBusy()) {
       const counted = log.traffic.take();
       if (counted === 0) continue;
       const entry = this.#find(log) ?? this.#put(log, NO_WORK, idleMs);
@@ -171,7 +174,7 @@ export class WorkMeter {
     const idle = this.#countOrdinary() * IDLE_WORK;
     const [work, hottest] = [{ short: idle, long: idle }, { ...NO_WORK }];
     let divisibleWork = idle;
-    for (const { short, long } of this.#list()) {
+    for (const { short, long } of this.#all) {
       work.short += short;
       work.long += long;
       hottest.short = Math.max(hottest.short, short);
@@ -187,7 +190,7 @@ export class WorkMeter {
   }
 
   listBusiest(): readonly PartitionWork[] {
-    return [...this.#list()]
+    return [...this.#all]
       .sort((left, right) => right.short + right.long - left.short - left.long)
       .slice(0, MAX_LISTED)
       .map((entry) => describe(entry, entry));
@@ -198,8 +201,9 @@ export class WorkMeter {
     const { image } = metadata;
     const walId = image.getBroker(nodeId)?.walId ?? "";
     let count = image.countPartitionsOf(walId);
-    for (const { isInternal, partitions } of image.topics()) {
-      if (isInternal) count -= partitions.filter(({ ownerWalId }) => ownerWalId === walId).length;
+    for (const name of INTERNAL_TOPICS) {
+      const { partitions = [] } = image.getTopicOrHidden(image.getTopic(name)?.topicId ?? "") ?? {};
+      count -= partitions.filter(({ ownerWalId }) => ownerWalId === walId).length;
     }
     return count;
   }
@@ -240,22 +244,22 @@ export class WorkMeter {
     return { short: meanOf("short"), long: meanOf("long") };
   }
 
-  *#list(): Generator<Entry> {
-    for (const ofTopic of this.#entries.values()) yield* ofTopic.values();
-  }
-
   #find({ topicId, partition }: StreamId): Entry | undefined {
     return this.#entries.get(topicId)?.get(partition);
   }
 
   #put({ topicId, partition }: StreamId, { short, long, writes = 0, reads = 0 }: Measured, knownMs: number): Entry {
     const entry = { topicId, partition, short, long, writes, reads, knownMs, counted: 0, uses: 0 };
+    this.#remove(entry);
+    this.#all.add(entry);
     this.#entries.set(topicId, (this.#entries.get(topicId) ?? new Map<number, Entry>()).set(partition, entry));
     return entry;
   }
 
   #remove({ topicId, partition }: StreamId): void {
     const ofTopic = this.#entries.get(topicId);
+    const entry = ofTopic?.get(partition);
+    if (entry !== undefined) this.#all.delete(entry);
     ofTopic?.delete(partition);
     if (ofTopic?.size === 0) this.#entries.delete(topicId);
   }

@@ -88,7 +88,7 @@ export class GarbageCollector {
 
   constructor(dependencies: GarbageCollectorDependencies) {
     this.#deps = dependencies;
-    this.#tasks = new PeriodicTasks(dependencies);
+    this.#tasks = new PeriodicTasks(dependencies, "garbage collection of objects");
     this.#pages = new DeadPages(dependencies);
     const { log, metrics } = dependencies;
     metrics.observedGauge(

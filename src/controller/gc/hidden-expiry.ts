@@ -63,7 +63,7 @@ export class HiddenExpiry {
 
   constructor(dependencies: HiddenExpiryDependencies) {
     this.#deps = dependencies;
-    this.#tasks = new PeriodicTasks(dependencies);
+    this.#tasks = new PeriodicTasks(dependencies, "garbage collection of objects");
     const { log, metrics, graceMs, undeleteMs } = dependencies;
     metrics.observedGauge(
       "weir_deleted_topics",

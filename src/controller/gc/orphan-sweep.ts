@@ -52,7 +52,7 @@ export class OrphanSweep {
 
   constructor(dependencies: SweepDependencies) {
     this.#deps = dependencies;
-    this.#tasks = new PeriodicTasks(dependencies);
+    this.#tasks = new PeriodicTasks(dependencies, "garbage collection of objects");
     this.#sweeps = this.#tasks.every(
       () => (this.#planned.size > 0 ? getPauseUntilFirst(this.#planned.values(), dependencies.clock) : undefined),
       () => this.#sweep(),

@@ -13,7 +13,7 @@ import { getFirstSweepPauseMs, type SweepDependencies } from "./sweep-times.ts";
 
 export function sweepRescued(dependencies: SweepDependencies): { close(): void } {
   const { log, store, clock, logger, isInCharge, sweepIntervalMs } = dependencies;
-  const tasks = new PeriodicTasks(dependencies);
+  const tasks = new PeriodicTasks(dependencies, "garbage collection of objects");
   // The cleanup of deleted topics' objects first runs within seconds of the broker's start, so that even a short-lived broker runs it. A
   // later run is skipped if the metadata has not changed since the last successful one, because no topic can have been deleted.
   let pauseMs = getFirstSweepPauseMs(sweepIntervalMs);

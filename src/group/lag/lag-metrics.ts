@@ -1,19 +1,18 @@
 /** Exposes the last sample of consumer lag as metrics, so a scrape waits for nothing. */
 import type { Metrics, Series } from "../../telemetry/telemetry.ts";
 import { LAG_SERIES_MAX } from "../group-metrics.ts";
-import type { TopicLag } from "./watched-group.ts";
+import { byLongestLag, type TopicLag } from "./watched-group.ts";
 
 const LABELS = ["consumergroup", "topic"];
 
 export function declareLagMetrics(metrics: Metrics, sampler: { readonly lags: readonly TopicLag[] }): void {
-  const list = (read: (lag: TopicLag) => number | undefined): Series[] => {
+  function* list(read: (lag: TopicLag) => number | undefined): Generator<Series> {
     const { lags } = sampler;
-    const shown = lags.length <= LAG_SERIES_MAX ? lags : lags.toSorted((a, b) => (b.lagMs ?? 0) - (a.lagMs ?? 0)).slice(0, LAG_SERIES_MAX);
-    return shown.flatMap((lag) => {
+    for (const lag of lags.length <= LAG_SERIES_MAX ? lags : lags.toSorted(byLongestLag).slice(0, LAG_SERIES_MAX)) {
       const value = read(lag);
-      return value === undefined ? [] : { labels: { consumergroup: lag.groupId, topic: lag.topic }, value };
-    });
-  };
+      if (value !== undefined) yield { labels: { consumergroup: lag.groupId, topic: lag.topic }, value };
+    }
+  }
   metrics.observedSeries(
     "weir_group_lag_records",
     "Records of a topic that a group of any type has not read yet. Its coordinator samples this every 10 s.",

@@ -4,9 +4,11 @@
  *
  * Invariant: offsets are read after the bounds. Otherwise records that were deleted after a later commit would count as lost.
  */
+
+import { collectInTurns, forEachInTurns, sortInTurns } from "../../base/collections/in-turns.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
+import { Turns } from "../../base/turns.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
-import { inStretches } from "../../coordinator/in-stretches.ts";
 import { NO_START } from "../../coordinator/share-state-port.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { TopicRulesCache } from "../../partition/topic-rules.ts";
@@ -14,10 +16,11 @@ import type { GroupFindingFields } from "../../protocol/lag/lag-report.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { AnyGroup } from "../any-group.ts";
 import type { CoordinatorShard } from "../coordinator-shard.ts";
+import { LAG_SERIES_MAX } from "../group-metrics.ts";
 import { StateCalls, type StateCallsOptions } from "../share/state-calls.ts";
-import { type Bounds, PartitionProbes, type PartitionProbesOptions, type Place, type Search } from "./partition-probes.ts";
+import { type Bounds, LAG_WORK, PartitionProbes, type PartitionProbesOptions, type Place, type Search } from "./partition-probes.ts";
 import { Position } from "./position.ts";
-import { type TopicLag, WatchedGroup } from "./watched-group.ts";
+import { byLongestLag, type TopicLag, WatchedGroup } from "./watched-group.ts";
 import { WatchedPartition } from "./watched-partition.ts";
 
 export const SAMPLE_MS = 10_000;
@@ -25,6 +28,7 @@ export const SAMPLE_MS = 10_000;
 const PAUSE_MS_PER_OFFSET = 5;
 const LONGEST_PAUSE_MS = 50_000;
 const SHARE_STATE_MS = 3_000;
+const LAGS_PER_CALL = 200;
 
 export type LagShard = Pick<CoordinatorShard, "isServing" | "groups" | "getGroup" | "offsets" | "pending">;
 
@@ -33,7 +37,7 @@ export interface LagSamplerOptions extends PeriodicOptions, PartitionProbesOptio
   readonly listShards: () => Iterable<LagShard>;
 }
 
-/** Receives all groups of this coordinator after each round. `atMs` is the wall time. */
+/** Receives all groups of this coordinator after each round, in several calls if they are many. `atMs` is the wall time. */
 export type LagListener = (lags: readonly TopicLag[], atMs: number) => void;
 
 interface StoredOffset {
@@ -92,7 +96,7 @@ export class LagSampler {
     this.#listeners.push(listener);
   }
 
-  /** The results of the last round. */
+  /** The results of the last round. If metrics cannot show all, they are sorted already, which makes the sort of a scrape cheap. */
   get lags(): readonly TopicLag[] {
     return this.#lags;
   }
@@ -113,27 +117,37 @@ export class LagSampler {
 
   /** Measures those of the groups that are coordinated here. With `isWatched`, no time is estimated if its record can be read. */
   async measure(groupIds: readonly string[], isWatched: boolean): Promise<readonly WatchedGroup[]> {
-    const subjects = groupIds.flatMap((groupId) => this.#findSubject(groupId) ?? []);
-    await this.#measure(subjects, isWatched);
+    const turns = new Turns(this.#options.clock, LAG_WORK);
+    const subjects = await collectInTurns(turns, groupIds, (groupId) => this.#findSubject(groupId));
+    await this.#measure(subjects, isWatched, turns);
     return subjects.map(({ watched }) => watched);
   }
 
   /** One round. */
   async sample(): Promise<void> {
     const { listShards, clock } = this.#options;
+    const turns = new Turns(clock, LAG_WORK);
     const subjects: Subject[] = [];
-    for (const shard of listShards()) if (shard.isServing) for (const group of shard.groups()) subjects.push(this.#toSubject(shard, group));
+    for (const shard of [...listShards()]) {
+      if (shard.isServing) for (const group of shard.groups()) subjects.push(this.#toSubject(shard, group));
+      if (turns.isOver) await turns.next();
+    }
     if (this.#groups.size === 0) return;
     const measurement = this.#measurements + 1;
     if (this.#groups.size > subjects.length) this.#forgetGroups(new Set(subjects.map(({ watched }) => watched)));
-    await this.#measure(subjects, false);
-    if (this.#tasks.isClosed) return;
-    this.#forgetPartitions(measurement);
+    await this.#measure(subjects, false, turns);
+    await this.#forgetPartitions(measurement, turns);
     const atMs = clock.wallMs();
     const lags: TopicLag[] = [];
-    for (const { watched } of subjects) watched.sumTopics(atMs, lags);
-    this.#lags = lags;
-    for (const listener of this.#listeners) listener(this.#lags, atMs);
+    let toldCount = 0;
+    await forEachInTurns(turns, subjects, ({ watched }, at) => {
+      watched.sumTopics(atMs, lags);
+      if (this.#tasks.isClosed || (lags.length - toldCount < LAGS_PER_CALL && at < subjects.length - 1)) return;
+      for (const listener of this.#listeners) listener(lags.slice(toldCount), atMs);
+      toldCount = lags.length;
+    });
+    const ordered = lags.length <= LAG_SERIES_MAX ? lags : await sortInTurns(turns, lags, byLongestLag);
+    if (!this.#tasks.isClosed) this.#lags = ordered;
   }
 
   /** Rounds begin at multiples of SAMPLE_MS, so each step of a chart has one. */
@@ -164,30 +178,29 @@ export class LagSampler {
     }
   }
 
-  #forgetPartitions(measurement: number): void {
-    for (const [topicId, partitions] of this.#partitions) {
+  #forgetPartitions(measurement: number, turns: Turns): Promise<void> {
+    return forEachInTurns(turns, this.#partitions, ([topicId, partitions]) => {
       for (let number = 0; number < partitions.length; number++) {
         if ((partitions[number]?.askedIn ?? measurement) < measurement) partitions[number] = undefined;
       }
       if (partitions.every((partition) => partition === undefined)) this.#partitions.delete(topicId);
-    }
+    });
   }
 
-  async #measure(subjects: readonly Subject[], isWatched: boolean): Promise<void> {
+  async #measure(subjects: readonly Subject[], isWatched: boolean, turns: Turns): Promise<void> {
     const { clock } = this.#options;
-    const forEach = (visit: (subject: Subject) => void) => inStretches(clock, subjects, visit, () => this.#tasks.isClosed);
+    const forEach = (visit: (subject: Subject) => void) =>
+      forEachInTurns(turns, subjects, (subject) => this.#tasks.isClosed || visit(subject));
     const measurement = ++this.#measurements;
     const asked: WatchedPartition[] = [];
     // A lookup in the image is the most expensive step for a partition, so each topic is looked up once.
     const topics = new Map<string, TopicView>();
     await forEach((subject) => this.#collectPartitions(subject, measurement, topics, asked));
+    const places = await collectInTurns(turns, asked, ({ place }) => place);
     const askedMs = clock.wallMs();
-    const bounds = await this.#probes.readBounds(
-      asked.map(({ place }) => place),
-      asked,
-    );
+    const bounds = await this.#probes.readBounds(places, asked);
     const answeredMs = clock.wallMs();
-    for (const [at, each] of bounds.entries()) asked[at]!.note(each, measurement, askedMs, answeredMs);
+    await forEachInTurns(turns, bounds, (each, at) => asked[at]!.note(each, measurement, askedMs, answeredMs));
 
     const shared = await this.#readShareOffsets(subjects);
     const planned: Planned[] = [];
@@ -196,13 +209,13 @@ export class LagSampler {
       if (offsets !== undefined) this.#update(shard, watched, offsets, topics, isWatched, planned);
     });
     const found = await this.#probes.findUnread(
-      planned.map(({ search }) => search),
-      planned.map(({ position }) => position.partition),
+      await collectInTurns(turns, planned, ({ search }) => search),
+      await collectInTurns(turns, planned, ({ position }) => position.partition),
     );
-    for (const [at, { position, search, compactedEnd }] of planned.entries()) {
+    await forEachInTurns(turns, planned, ({ position, search, compactedEnd }, at) => {
       const unread = found[at];
       if (unread) position.noteFound(search, unread, compactedEnd);
-    }
+    });
 
     const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];
     await forEach(({ group, watched }) => {

@@ -4,8 +4,10 @@
  */
 
 import type { Clock } from "../../base/clock.ts";
+import { collectInTurns, groupInTurns } from "../../base/collections/in-turns.ts";
 import type { Gap } from "../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../base/trouble.ts";
+import { Turns } from "../../base/turns.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { Decompress } from "../../partition/batch/record-content.ts";
@@ -41,14 +43,15 @@ export interface PartitionProbesOptions {
   readonly decompress: Decompress;
 }
 
-/** The most queries in one request. They take about a millisecond. */
+export const LAG_WORK = "measuring lag";
+
+/** The most queries in one request. Encoding them takes about a millisecond. */
 const QUERIES_MAX = 2_000;
 const PEER_DEADLINE_MS = 3_000;
 /** Limits of one request: logs that are opened and reads of the object store, how many searches run at once, and for how long. */
 const COLD_READS_MAX = 32;
 const PARALLEL_SEARCHES = 4;
 const SEARCH_MS = 1_500;
-const TURN_MS = 1;
 /** So few offsets before the end may all be markers, which an estimate would take for records. */
 const NEAR_END = 8;
 const MARKER_BYTES = 78;
@@ -58,14 +61,14 @@ export class PartitionProbes {
 
   constructor(options: PartitionProbesOptions) {
     this.#options = options;
-    options.peers.handle(LAG_BOUNDS, async (_, places) => places.map((place) => this.#getBounds(place)));
+    options.peers.handle(LAG_BOUNDS, (_, places) => this.#listBounds(places));
     options.peers.handle(LAG_RECORDS, (_, searches) => this.#search(searches));
   }
 
   readBounds(places: readonly Place[], owners: Owners): Promise<(Bounds | null)[]> {
     const { nodeId, peers } = this.#options;
     return this.#askOwners(places, owners, async (owner, part) =>
-      owner === nodeId ? part.map((place) => this.#getBounds(place)) : peers.request(owner, LAG_BOUNDS, part, PEER_DEADLINE_MS),
+      owner === nodeId ? this.#listBounds(part) : peers.request(owner, LAG_BOUNDS, part, PEER_DEADLINE_MS),
     );
   }
 
@@ -83,8 +86,7 @@ export class PartitionProbes {
   ): Promise<(Answer | null)[]> {
     const { clock } = this.#options;
     const answers = new Array<Answer | null>(queries.length).fill(null);
-    const byOwner = new Map<number, number[]>();
-    for (let at = 0; at < owners.length; at++) (byOwner.get(owners[at]!.owner) ?? byOwner.getOrInsert(owners[at]!.owner, [])).push(at);
+    const byOwner = await groupInTurns(new Turns(clock, LAG_WORK), owners.keys(), (at) => owners[at]!.owner);
     byOwner.delete(-1);
     const work = Array.from(byOwner, async ([owner, indexes]) => {
       for (let from = 0; from < indexes.length; from += QUERIES_MAX) {
@@ -98,6 +100,10 @@ export class PartitionProbes {
     });
     await Promise.all(work);
     return answers;
+  }
+
+  #listBounds(places: readonly Place[]): Promise<(Bounds | null)[]> {
+    return collectInTurns(new Turns(this.#options.clock, LAG_WORK), places, (place) => this.#getBounds(place));
   }
 
   /** A log that is not open ends where its objects end. */
@@ -118,21 +124,19 @@ export class PartitionProbes {
 
   async #search(searches: readonly Search[]): Promise<readonly (Unread | null)[]> {
     const { clock } = this.#options;
-    const answers = searches.map((search) => this.#estimate(search));
+    const turns = new Turns(clock, LAG_WORK);
+    const answers = await collectInTurns(turns, searches, (search) => this.#estimate(search));
     const wanted = [...searches.keys()].filter((at) => searches[at]![4] || answers[at] === null);
     if (wanted.length === 0) return answers;
     // Groups often stand at the same offset.
-    const queue = Map.groupBy(wanted, (at) => searches[at]!.slice(0, 4).join()).values();
+    const queue = (await groupInTurns(turns, wanted, (at) => searches[at]!.slice(0, 4).join())).values();
     const budget = { coldReads: COLD_READS_MAX, isOver: false };
-    let turnEndMs = clock.monotonicMs() + TURN_MS;
     const work = async (): Promise<void> => {
       for (const indexes of queue) {
         if (budget.isOver) return;
         const found = await this.#read(searches[indexes[0]!]!, budget).catch(ignoreTrouble);
         if (found !== undefined) for (const at of indexes) answers[at] = found;
-        if (clock.monotonicMs() < turnEndMs) continue;
-        await clock.sleep(0);
-        turnEndMs = clock.monotonicMs() + TURN_MS;
+        if (turns.isOver) await turns.next();
       }
     };
     await withDeadline(clock, SEARCH_MS, Promise.all(Array.from({ length: PARALLEL_SEARCHES }, work)));

@@ -21,6 +21,8 @@ export interface TopicLag {
   readonly lagMs: number | undefined;
 }
 
+export const byLongestLag = (left: TopicLag, right: TopicLag): number => (right.lagMs ?? 0) - (left.lagMs ?? 0);
+
 /** Without members, a group has abandoned a topic so long after its last commit. */
 const ABANDONED_MS = 86_400_000;
 /** A loss is reported for so long after the group has gone on. */

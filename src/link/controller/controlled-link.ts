@@ -41,7 +41,7 @@ export class ControlledLink {
     const { metadata, ports } = options;
     this.#options = options;
     this.#link = link;
-    this.#tasks = new PeriodicTasks(options);
+    this.#tasks = new PeriodicTasks(options, "a cluster link");
     const { signal } = this.#tasks;
     const getLink = () => LINKS.get(metadata.image, link.name) ?? this.#link;
     const toRunner = (task: LinkTask) => new TaskRunner(task, { sources: ports.sources, signal, getLink, onReport: () => this.#log() });

@@ -55,7 +55,7 @@ export class LinkCopier implements FetcherOwner {
     this.#link = link;
     this.#budget = budget;
     this.#options = options;
-    this.#tasks = new PeriodicTasks(options);
+    this.#tasks = new PeriodicTasks(options, "a cluster link");
     this.#checks = this.#tasks.every(
       () => (this.#due.size === 0 ? undefined : Math.max(0, this.#checkAtMs - options.clock.monotonicMs())),
       () => this.#checkDue(),

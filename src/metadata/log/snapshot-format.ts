@@ -11,6 +11,8 @@
  * | manifest | WEIRMANI | cluster id uuid, slot i64, image hash u64, floor step i64, floor i64, chunks: count varint, then each      |
  * |          |          | key string (below the cluster's folder), size varint, xxHash64 of its bytes u64; to be read in this order  |
  */
+
+import { sortInSteps } from "../../base/collections/in-turns.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type ByteReader, ByteWriter, DamagedBytes } from "../byte-codec.ts";
 import type { CowMap } from "../cow-map.ts";
@@ -61,7 +63,7 @@ export function chunkHash(bytes: Uint8Array): bigint {
 
 /** Yields the chunks of a snapshot in the order in which they must be read. At each yield, the caller can let other work run. */
 export function* encodeChunks(image: ClusterImage, crc32c: Crc32c): Steps {
-  yield sealChecked(encodeCluster(image), crc32c);
+  yield sealChecked(yield* encodeCluster(image), crc32c);
   yield* encodeObjects(image, crc32c);
   yield* encodeTopics(image.parts.topicsById, crc32c);
   yield* encodeTopics(image.parts.hiddenById, crc32c);
@@ -116,7 +118,7 @@ export function decodeManifest(bytes: Uint8Array, key: string, crc32c: Crc32c): 
   }
 }
 
-function encodeCluster({ parts }: ClusterImage): ByteWriter {
+function* encodeCluster({ parts }: ClusterImage): Generator<undefined, ByteWriter> {
   const writer = beginChecked(CHUNK_MAGIC, VERSION);
   if (parts.controller.epoch > 0) writeEntity(writer, ENTITY.controller, parts.controller);
   const { nextProducerId, nextObjectNumber } = parts.counters;
@@ -130,9 +132,13 @@ function encodeCluster({ parts }: ClusterImage): ByteWriter {
   // Reports of unresponsive brokers are written to the snapshot in order of node id. The ids are sorted as strings, so 10 comes before 9.
   for (const nodeId of [...suspicions.keys()].sort()) writeEntity(writer, ENTITY.suspicion, suspicions.get(nodeId)!);
   if (removedNodeId > 0) writeEntity(writer, ENTITY.removedNodeId, removedNodeId);
-  const configs = [...parts.configs.values()].flatMap((ofType) => [...ofType.values()]);
-  const configsByKey = new Map(configs.map((config) => [`${config.resourceType}:${config.resourceName}`, config]));
-  for (const [, config] of sortedEntries(configsByKey)) writeEntity(writer, ENTITY.config, config);
+  // The order is that of the texts TYPE:NAME.
+  for (const [, ofType] of [...parts.configs].sort(([left], [right]) => (`${left}:` < `${right}:` ? -1 : 1))) {
+    for (const name of yield* sortInSteps([...ofType.keys()], (left, right) => (left < right ? -1 : 1))) {
+      writeEntity(writer, ENTITY.config, ofType.get(name)!);
+      yield;
+    }
+  }
   return writer;
 }
 

@@ -55,7 +55,7 @@ export class Committers {
   constructor(options: CommittersOptions) {
     this.#options = options;
     this.#permits = new SharedLimits(options.config.workers);
-    this.#tasks = new PeriodicTasks(options);
+    this.#tasks = new PeriodicTasks(options, "a table");
     this.#listing = new TableListing(options, async (nodeId, request) =>
       nodeId === options.nodeId ? this.report(request) : options.peers.request(nodeId, TABLE_STATUS, request, STATUS_DEADLINE_MS),
     );

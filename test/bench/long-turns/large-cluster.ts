@@ -27,7 +27,8 @@ export async function addTopics(kafka: KafkaConnection, names: readonly string[]
 export async function fillCluster(port: number, topicCount: number): Promise<void> {
   using kafka = await KafkaConnection.open(port);
   const names = Array.from({ length: topicCount }, (_, index) => nameTopic(index));
-  for (let first = 0; first < topicCount; first += TOPICS_PER_REQUEST) await addTopics(kafka, names.slice(first, first + TOPICS_PER_REQUEST));
+  for (let first = 0; first < topicCount; first += TOPICS_PER_REQUEST)
+    await addTopics(kafka, names.slice(first, first + TOPICS_PER_REQUEST));
   await forEachAtOnce(names.entries(), 50, async ([index, topic]) => {
     const find = newFindCoordinatorRequest({ coordinatorKeys: [`service-${index}`] });
     let coordinatorPort = -1;

@@ -98,7 +98,7 @@ export class ModelCluster {
   readonly #options: ModelOptions;
   readonly #leaderEpochs = new Map<string, number>();
   readonly #notes: RecordBodies["config"][] = [];
-  readonly #listeners: (() => void)[] = [];
+  readonly #listeners: ((topicIds: ReadonlySet<string>) => void)[] = [];
   #image: ClusterImage | undefined;
   #lastNodeId = 0;
 
@@ -229,7 +229,7 @@ export class ModelCluster {
 
   #changed(): void {
     this.#image = undefined;
-    for (const listener of this.#listeners) listener();
+    for (const listener of this.#listeners) listener(new Set("*"));
   }
 
   async #handOver(from: ModelBroker, ids: readonly StreamId[], to: number) {
@@ -368,7 +368,7 @@ function makeMachine(broker: ModelBroker, clock: ManualClock) {
   return {
     bandwidth,
     processor: { readCores: () => 1, readBusyMs },
-    owned: { wal, storage, partitions: { listOpen: () => broker.owned.values() } },
+    owned: { wal, storage, partitions: { takeBusy: () => broker.owned.values() } },
   };
 }
 
