@@ -136,6 +136,10 @@ export class ClientConnection {
     }
   }
 
+  get clock(): Clock {
+    return this.#options.clock;
+  }
+
   get isOpen(): boolean {
     return !this.#isClosed;
   }

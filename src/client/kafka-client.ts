@@ -5,6 +5,7 @@
 
 import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
+import { collectInTurns } from "../base/collections/in-turns.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
@@ -16,6 +17,7 @@ import { ClientConnection, type ConnectionOptions, formatPlace, type Place } fro
 import { expectNone, isEndedByTakeover, kafkaTrouble, peerTrouble } from "./client-troubles.ts";
 import { connectFirst } from "./connect-first.ts";
 import { task } from "./plain-errors.ts";
+import { startListing } from "./start-listing.ts";
 
 export interface KafkaClientOptions extends ConnectionOptions {
   readonly clock: Clock;
@@ -172,7 +174,7 @@ export class KafkaClient {
   /** Rejects with the Trouble of the first topic that has an error. */
   async topics(names: readonly string[] | null, allowAutoTopicCreation = false, wantsOwners = false): Promise<readonly TopicInfo[]> {
     const { topics } = await this.metadata(names, allowAutoTopicCreation, wantsOwners);
-    return topics.map((topic) => {
+    return collectInTurns(startListing(this.options), topics, (topic) => {
       if (topic.errorCode !== ErrorCodes.NONE) {
         const seeing = task(`topic ${topic.name}`, `see or use topic ${topic.name}`, ["DESCRIBE", "topic", `${topic.name}`]);
         throw kafkaTrouble(topic.errorCode, seeing, undefined, allowAutoTopicCreation);

@@ -5,6 +5,7 @@ import type { OwnCall } from "../protocol/own-tags.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { expectSuccess } from "./client-troubles.ts";
 import type { Task } from "./plain-errors.ts";
+import { startListing } from "./start-listing.ts";
 
 /** Undefined: the server does not know the call. An error code rejects with a Trouble that begins with `failure`. Without `failure`, it gives undefined. */
 export async function askBroker<Question, Answer>(
@@ -17,5 +18,5 @@ export async function askBroker<Question, Answer>(
   const request = newDescribeClusterRequest({ unknownTaggedFields: call.request.write(question) });
   const response = await connection.request(describeClusterApi, request, {}, extraWaitMs);
   if (failure !== undefined) expectSuccess(response, failure);
-  return call.answer.read(response);
+  return call.answer.readInTurns(response, startListing(connection));
 }

@@ -12,7 +12,7 @@ import type { SideReport, Survival, TakeoverReport, WaitingWal, WalReport } from
 import { CLUSTER_STORE, type SideListing } from "../storage/wal/sides/wal-side.ts";
 import type { BrokerReport } from "./cluster-admin.ts";
 
-export type ReportedImage = Pick<ClusterImage, "getBroker" | "getMember" | "getRemoteWal" | "getSuspicion" | "topics">;
+export type ReportedImage = Pick<ClusterImage, "getBroker" | "getMember" | "getRemoteWal" | "getSuspicion" | "wals" | "countPartitionsOf">;
 
 interface Evidence {
   readonly image: ReportedImage;
@@ -128,32 +128,14 @@ function findTakeover(image: ReportedImage, { nodeId, walId }: BrokerReport): Ta
 function findWaiting({ image, reports }: Evidence): ReadonlyMap<number, readonly WaitingWal[]> {
   const isServed = (owner: BrokerState | undefined, walId: string): boolean =>
     owner?.walId === walId && statusOf(owner) !== "left" && isAnswered(reports.get(owner.nodeId));
-  const waiting = new Map<number, readonly WaitingWal[]>();
-  for (const [nodeId, byWal] of countsOfImage.getOrInsertComputed(image, countByOwner)) {
-    const unserved = [...byWal].filter(([walId]) => !isServed(image.getBroker(nodeId), walId));
-    waiting.set(
-      nodeId,
-      unserved.map(([walId, partitions]) => ({ walId, partitions })),
-    );
+  const waiting = new Map<number, WaitingWal[]>();
+  for (const { nodeId, walId } of image.wals()) {
+    const partitions = image.countPartitionsOf(walId);
+    if (partitions === 0) continue;
+    const unserved = waiting.getOrInsert(nodeId, []);
+    if (!isServed(image.getBroker(nodeId), walId)) unserved.push({ walId, partitions });
   }
   return waiting;
-}
-
-/** Partitions by node id and WAL id. */
-type OwnerCounts = ReadonlyMap<number, ReadonlyMap<string, number>>;
-
-/** An image never changes, and an open console asks every two seconds. */
-const countsOfImage = new WeakMap<ReportedImage, OwnerCounts>();
-
-function countByOwner(image: ReportedImage): OwnerCounts {
-  const counts = new Map<number, Map<string, number>>();
-  for (const { partitions } of image.topics()) {
-    for (const { ownerNodeId, ownerWalId } of partitions) {
-      const byWal = counts.getOrInsertComputed(ownerNodeId, () => new Map());
-      byWal.set(ownerWalId, (byWal.get(ownerWalId) ?? 0) + 1);
-    }
-  }
-  return counts;
 }
 
 function isAnswered(report: BrokerReport | undefined): boolean {

@@ -3,6 +3,7 @@
  * describe, and the metrics of their tenants. A metric must be listed here to be shown, so a new one cannot reveal the load of others.
  */
 import type { Clock } from "../base/clock.ts";
+import { collectInTurns } from "../base/collections/in-turns.ts";
 import { Turns } from "../base/turns.ts";
 
 export interface TenantView {
@@ -40,24 +41,23 @@ export class TenantScrapes {
     const turns = new Turns(this.#clock, "a scrape of /metrics");
     let text = "";
     for (const { head, samples } of families) {
-      const lines = samples.filter(({ labels }) => isVisible(view, labels)).map(({ line }) => line);
+      const lines = await collectInTurns(turns, samples, ({ line, labels }) => (isVisible(view, labels) ? line : undefined));
       if (lines.length > 0) text += `${[...head, ...lines].join("\n")}\n`;
-      if (turns.isOver) await turns.next();
     }
     return text;
   }
 
   async #parse(): Promise<readonly Family[]> {
-    const lines = (await this.#render()).split("\n");
+    const lines = (await this.#render()).matchAll(/[^\n]+/g);
     const turns = new Turns(this.#clock, "a scrape of /metrics");
     const families = new Map<string, Family>();
-    for (const line of lines) {
+    for (const [line] of lines) {
+      if (turns.isOver) await turns.next();
       const name = SHOWN.exec(line)?.[1];
       if (name === undefined) continue;
       const { head, samples } = families.getOrInsertComputed(name, () => ({ head: [], samples: [] }));
       if (line.startsWith("#")) head.push(line);
       else samples.push({ line, labels: new Map(line.matchAll(LABEL).map(([, key = "", value = ""]) => [key, unquote(value)])) });
-      if (turns.isOver) await turns.next();
     }
     return [...families.values()];
   }

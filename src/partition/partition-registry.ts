@@ -138,6 +138,11 @@ export class PartitionRegistry {
     return this.#byStream.values();
   }
 
+  /** Unlike `find`, it also returns a log that is being handed over. */
+  getOpen(topicId: string, partition: number): PartitionLog | undefined {
+    return this.#logs.get(topicId)?.get(partition);
+  }
+
   /** The open logs with traffic since the last call. The caller takes their traffic, or else they are not listed again. */
   takeBusy(): readonly PartitionLog[] {
     const logs = [...this.#busy].filter((log) => this.isCurrent(log));

@@ -6,6 +6,8 @@
  * it.
  */
 import { assert } from "../base/assert.ts";
+import { encodeJsonInTurns, parseJsonInTurns } from "../base/text/json-in-turns.ts";
+import type { Turns } from "../base/turns.ts";
 import type { UnknownTaggedField } from "./field-types.ts";
 
 export interface Tagged {
@@ -23,6 +25,9 @@ export interface OwnField<Value> {
   write(value: Value): UnknownTaggedField[];
   /** Undefined: the message does not have the field. For an answer, that means that the server does not know the tag. */
   read(message: Tagged): Value | undefined;
+  /** As `write` and `read`, for values that grow with the cluster. */
+  writeInTurns(value: Value, turns: Turns): Promise<UnknownTaggedField[]>;
+  readInTurns(message: Tagged, turns: Turns): Promise<Value | undefined>;
 }
 
 export interface OwnCall<Request, Answer> {
@@ -43,21 +48,30 @@ export function ownCall<Request, Answer>(tag: number, request: TagCodec<Request>
 }
 
 function makeField<Value>(tag: number, { encode, decode }: TagCodec<Value>): OwnField<Value> {
+  const findData = ({ unknownTaggedFields }: Tagged) => unknownTaggedFields?.find((field) => field.tag === tag)?.data;
   return {
     write: (value) => [{ tag, data: encode(value) }],
-    read({ unknownTaggedFields }) {
-      const data = unknownTaggedFields?.find((field) => field.tag === tag)?.data;
+    read(message) {
+      const data = findData(message);
       return data && decode(data);
+    },
+    writeInTurns: async (value, turns) => [{ tag, data: encode === encodeJson ? await encodeJsonInTurns(turns, value) : encode(value) }],
+    async readInTurns(message, turns) {
+      const data = findData(message);
+      return data && (decode === decodeJson ? ((await parseJsonInTurns(turns, data)) as Value) : decode(data));
     },
   };
 }
+
+const encodeJson = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
+const decodeJson = <Value>(data: Uint8Array): Value => JSON.parse(Buffer.from(data).toString()) as Value;
 
 /** For a field that says all by being there. */
 export const EMPTY: TagCodec<null> = { encode: () => new Uint8Array(), decode: () => null };
 
 /** It checks nothing, so it is for answers. */
 export function json<Value>(): TagCodec<Value> {
-  return { encode: (value) => Buffer.from(JSON.stringify(value)), decode: (data) => JSON.parse(Buffer.from(data).toString()) as Value };
+  return { encode: encodeJson, decode: decodeJson };
 }
 
 export function pickStrings(list: unknown): string[] {

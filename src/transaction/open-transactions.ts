@@ -5,6 +5,7 @@
 
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
+import { Turns } from "../base/turns.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import { findGaps } from "../partition/offset-gap.ts";
@@ -62,7 +63,9 @@ export class OpenTransactions {
   async list(isWanted: (topic: string) => boolean, leastAgeMs = 0): Promise<OpenTransactionFields[]> {
     const { partitions, metadata, clock } = this.#options;
     const found: { log: PartitionLog; topic: string; open: OpenTransaction; ageMs: number }[] = [];
+    const turns = new Turns(clock, "a report");
     for (const log of partitions.listOpen()) {
+      if (turns.isOver) await turns.next();
       if (!log.isServing || log.lastStableOffset === log.highWatermark) continue;
       const topic = metadata.image.getTopicById(log.topicId)?.name;
       if (topic === undefined || !isWanted(topic)) continue;

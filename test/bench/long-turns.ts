@@ -12,7 +12,7 @@ import { existsSync, mkdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { KafkaConnection } from "../support/kafka-connection.ts";
-import { produceValues } from "../support/raw-client.ts";
+import { produceValues, readMetadata } from "../support/raw-client.ts";
 import { TemporaryFolder } from "../support/temporary.ts";
 import { cleanEnvironment, WeirProcess, weirExecutable } from "../support/weir-process.ts";
 import { addTopics, fillCluster, nameTopic } from "./long-turns/large-cluster.ts";
@@ -33,7 +33,7 @@ const API_PATHS = [
   ...["/groups", "/groups?sort=lag", `/groups?topic=${TOPIC}`, "/groups/service-7"],
   ...["/access", "/access/acls", "/access/users", "/access/roles", "/access/quotas"],
 ];
-const PATHS = ["/readyz", "/metrics", ...API_PATHS.map((path) => `/api/v1${path}`)];
+const PATHS = ["/readyz", "/metrics", "/v3/clusters/CLUSTER/topics", ...API_PATHS.map((path) => `/api/v1${path}`)];
 const COMMANDS = ["cluster brokers", "cluster describe", "cluster balance", "cluster cost", "group list", "topic list"];
 const CHECK_INTERVALS = ["log.retention", "offsets.retention", "producer.id.expiration"].map((name) => `${name}.check.interval.ms`);
 
@@ -61,7 +61,7 @@ function startBroker(nodeId: number): Promise<WeirProcess> {
     settings: {
       "node.id": `${nodeId}`,
       wal: `file:${join(folder, `wal-${nodeId}`)}?size=256MiB`,
-      "cluster.brokers": options.brokers === "1" ? "one" : "many",
+      "cluster.brokers": "many",
       "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
       "super.users": "User:ANONYMOUS",
       "console.access": "open",
@@ -125,6 +125,7 @@ const weir = brokers.use(await startBroker(1));
 for (let nodeId = 2; nodeId <= Number(options.brokers); nodeId++) brokers.use(await startBroker(nodeId));
 if (!isFilled) await fillCluster(weir.kafkaPort, Number(options.topics));
 using kafka = await KafkaConnection.open(weir.kafkaPort);
+const { clusterId } = await readMetadata(kafka, []);
 const partitions = (await listPartitions([weir.kafkaPort])).filter(({ topic }) => !topic.startsWith("__"));
 
 printRow("", "longest, ms", "above 10 ms", "above 5 ms", "duration, ms");
@@ -133,5 +134,5 @@ await measure("a record for each partition, and its upload", writeToAll, true);
 await measure("nearly idle", () => produceSlowly(Number(options.idle)));
 await measure("a new topic with ACLs", () => addTopics(kafka, [`new-${Date.now()}`]));
 await measure("the first request loads the console", () => get("/api/v1/session"), true);
-for (const path of PATHS) await measure(path, () => get(path));
+for (const path of PATHS) await measure(path, () => get(path.replace("CLUSTER", clusterId!)));
 for (const command of COMMANDS) await measure(`weir ${command}`, () => run(command));

@@ -14,6 +14,7 @@ import { type ApiError, findEndpoint } from "../answers.ts";
 import { listClusterOperations } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { OWN_SERVICES } from "../own/own-calls.ts";
+import { startReport } from "../own/own-service.ts";
 import { isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 
 const BROKER_ENDPOINTS = 1;
@@ -43,7 +44,8 @@ export class DescribeClusterHandler extends BaseHandler<DescribeClusterRequest, 
       const response = isBare ? newDescribeClusterResponse({ clusterId: image.clusterId }) : this.#describe(request, context);
       const answer = await service.answer(this.services, ownRequest, context);
       if (answer === undefined) return response;
-      return "code" in answer ? refuse(answer) : { ...response, unknownTaggedFields: call.answer.write(answer) };
+      if ("code" in answer) return refuse(answer);
+      return { ...response, unknownTaggedFields: await call.answer.writeInTurns(answer, startReport(this.services)) };
     }
     return this.#describe(request, context);
   }

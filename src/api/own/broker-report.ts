@@ -1,4 +1,6 @@
 /** Reports the state, WAL and cordons of every broker, for `weir cluster brokers`. */
+
+import type { Turns } from "../../base/turns.ts";
 import { listMarks } from "../../metadata/balance/marks.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
@@ -6,11 +8,12 @@ import { BROKERS_CALL, type BrokerReportFields } from "../../protocol/broker-rep
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
+import { startReport } from "./own-service.ts";
 
 /** A broker that does not answer within this time is shown as silent. */
 const REPORT_WITHIN_MS = 1_000;
 /** An image never changes, and an open console asks every two seconds. */
-const countsOfImage = new WeakMap<ImageView, ReadonlyMap<number, number>>();
+const countsOfImage = new WeakMap<ImageView, Promise<ReadonlyMap<number, number>>>();
 
 export const BROKERS_SERVICE: OwnService<null, readonly BrokerReportFields[]> = {
   call: BROKERS_CALL,
@@ -18,7 +21,7 @@ export const BROKERS_SERVICE: OwnService<null, readonly BrokerReportFields[]> = 
   answer: reportBrokers,
 };
 
-async function reportBrokers({ metadata, admin }: ApiServices): Promise<readonly BrokerReportFields[]> {
+async function reportBrokers({ metadata, admin, clock }: ApiServices): Promise<readonly BrokerReportFields[]> {
   const racks = new Map(metadata.image.brokers().map(({ nodeId, rack }) => [nodeId, rack] as const));
   const marks = new Map(
     metadata.image
@@ -27,8 +30,8 @@ async function reportBrokers({ metadata, admin }: ApiServices): Promise<readonly
       .map((broker) => [broker.nodeId, listMarks(metadata.image, broker)]),
   );
   const reports = await admin.describeBrokers(REPORT_WITHIN_MS);
-  const counts = countsOfImage.getOrInsertComputed(metadata.image, countPartitions);
   const wals = admin.describeWals(reports);
+  const counts = await countsOfImage.getOrInsertComputed(metadata.image, (image) => countPartitions(image, startReport({ clock })));
   return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs, build }) => ({
     id: nodeId,
     rack: racks.get(nodeId) ?? null,
@@ -45,9 +48,10 @@ async function reportBrokers({ metadata, admin }: ApiServices): Promise<readonly
 }
 
 /** By the node id of their owner. */
-function countPartitions(image: ImageView): ReadonlyMap<number, number> {
+async function countPartitions(image: ImageView, turns: Turns): Promise<ReadonlyMap<number, number>> {
   const counts = new Map<number, number>();
   for (const { topicId, partitionCount } of image.topics()) {
+    if (turns.isOver) await turns.next();
     for (let partition = 0; partition < partitionCount; partition++) {
       const owner = image.getPartition(topicId, partition)?.ownerNodeId ?? -1;
       counts.set(owner, (counts.get(owner) ?? 0) + 1);

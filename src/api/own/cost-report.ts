@@ -1,4 +1,7 @@
 /** Reports this broker's costs for the object store and for cross-zone traffic, for `weir cluster cost`. */
+
+import { collectInTurns, forEachInTurns } from "../../base/collections/in-turns.ts";
+import type { Turns } from "../../base/turns.ts";
 import { getZoneBucketPrices, getZonePrice } from "../../config/zones/zone-bucket-prices.ts";
 import { findOwnBucket } from "../../config/zones/zone-buckets.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -12,7 +15,7 @@ import {
 } from "../../protocol/cost-report.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { getVisibility, HIDDEN_TOPICS, type OwnService } from "./own-service.ts";
+import { getVisibility, HIDDEN_TOPICS, type OwnService, startReport } from "./own-service.ts";
 import { addUsage, measureTopics, newUsage, readTableSizes, type TableSizes, type TopicUsage } from "./topic-usage.ts";
 
 export const COSTS_SERVICE: OwnService<null, CostReportFields> = {
@@ -22,12 +25,18 @@ export const COSTS_SERVICE: OwnService<null, CostReportFields> = {
 };
 
 /** Topics that the client may not see are reported together, so that the totals are those of the whole broker. */
-export function reportCosts(services: ApiServices, isVisible: (name: string) => boolean, tables: TableSizes = new Map()): CostReportFields {
+export async function reportCosts(
+  services: ApiServices,
+  isVisible: (name: string) => boolean,
+  tables: TableSizes = new Map(),
+): Promise<CostReportFields> {
+  const turns = startReport(services);
   const usages = new Map<string, TopicUsage>();
-  for (const [name, usage] of measureTopics(services, tables))
-    addUsage(usages.getOrInsertComputed(isVisible(name) ? name : HIDDEN_TOPICS, newUsage), usage);
-  const topics = [...usages].map(([name, usage]) => ({ name, ...usage }));
-  const zones = reportZones(services, isVisible);
+  await forEachInTurns(turns, await measureTopics(services, tables), ([name, usage]) =>
+    addUsage(usages.getOrInsertComputed(isVisible(name) ? name : HIDDEN_TOPICS, newUsage), usage),
+  );
+  const topics = await collectInTurns(turns, usages, ([name, usage]) => ({ name, ...usage }));
+  const zones = await reportZones(services, isVisible, turns);
   return { ...reportStoreUsage(services), topics, ...(zones === undefined ? {} : { zones }) };
 }
 
@@ -65,15 +74,17 @@ function reportZoneBuckets({ storeUsage, config }: ApiServices): ZoneBucketField
   return { ...sum, hasParcels, prices: getZoneBucketPrices(config) };
 }
 
-function reportZones(
+async function reportZones(
   { zoneTraffic, metadata, topicRules, config }: ApiServices,
   isVisible: (name: string) => boolean,
-): ZoneCostFields | undefined {
+  turns: Turns,
+): Promise<ZoneCostFields | undefined> {
   const zone = zoneTraffic.ownZone;
   if (zone === undefined) return undefined;
   const shared = zoneTraffic.topics.sharedParcels;
   const topics = new Map<string, TopicZoneFields>();
   for (const topic of metadata.image.topics()) {
+    if (turns.isOver) await turns.next();
     const counts = zoneTraffic.topics.find(topic.topicId);
     if (counts === undefined) continue;
     const [name, relay] = isVisible(topic.name) ? [topic.name, topicRules.get(topic).relay] : [HIDDEN_TOPICS, null];

@@ -1,4 +1,6 @@
 /** Reports consumer lag and open transactions. ACLs are checked before anything is summed, and denials are not logged. */
+
+import { collectInTurns, filterInTurns } from "../../base/collections/in-turns.ts";
 import { findGreatestLagMs, type WatchedGroup } from "../../group/lag/watched-group.ts";
 import {
   type FindingKind,
@@ -18,7 +20,7 @@ import { TRANSACTION_OUTCOME_CALL, type TransactionOutcome, type TransactionPlac
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { getVisibility, type OwnService } from "./own-service.ts";
+import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 
 /** The most findings of each kind in one response. */
 const FINDINGS_MAX = 50;
@@ -28,10 +30,13 @@ export const GROUP_LAG_SERVICE: OwnService<LagRequest, { readonly groups: readon
   permission: "per-resource",
   isBare: true,
   async answer(services, { groups, hasPartitions }, context) {
-    const allowed = groups.filter((groupId) => isAllowed(services, context, PERMISSIONS[60].group, groupId, true));
+    const turns = startReport(services);
+    const allowed = await filterInTurns(turns, groups, (groupId) => isAllowed(services, context, PERMISSIONS[60].group, groupId, true));
     const measured = await services.lag?.sampler.measure(allowed, hasPartitions);
     const isVisible = getVisibility(services, context);
-    return measured && { groups: measured.map((group) => describeGroup(services, group, isVisible, hasPartitions)) };
+    return (
+      measured && { groups: await collectInTurns(turns, measured, (group) => describeGroup(services, group, isVisible, hasPartitions)) }
+    );
   },
 };
 

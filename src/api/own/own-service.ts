@@ -1,4 +1,6 @@
 /** The interface of a handler for one of Weir's own admin requests (`protocol/own-tags.ts`). */
+
+import { Turns } from "../../base/turns.ts";
 import type { OwnCall } from "../../protocol/own-tags.ts";
 import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
@@ -17,6 +19,9 @@ export interface OwnService<Request, Answer extends object & { readonly code?: n
   readonly isBare?: boolean;
   answer(services: ApiServices, request: Request, context: RequestContext): Outcome<Answer> | Promise<Outcome<Answer>>;
 }
+
+/** For work that grows with the cluster. */
+export const startReport = ({ clock }: Pick<ApiServices, "clock">): Turns => new Turns(clock, "a report");
 
 /** Stands for the topics that the client may not describe. No topic can have this name. */
 export const HIDDEN_TOPICS = "(hidden by ACLs)";

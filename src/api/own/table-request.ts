@@ -2,6 +2,8 @@
  * Serves the `weir table` commands, which manage the Iceberg tables of topics. A table's state needs DESCRIBE on its topic, and what tells
  * of the records needs READ. A drop destroys rows that the topic may no longer have, so it needs the permission to delete the topic.
  */
+
+import { filterInTurns } from "../../base/collections/in-turns.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
@@ -22,7 +24,7 @@ import { logAction } from "../audit.ts";
 import type { RequestContext } from "../handler.ts";
 import { DESCRIBE_UNSHARED, isAllowed, isAllowedOnCluster, PERMISSIONS, READ_TABLE, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { getVisibility, type OwnService } from "./own-service.ts";
+import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 import { describeReading } from "./table-reading.ts";
 
 export const TABLES_SERVICE: OwnService<TablesRequest, TablesAnswer> = {
@@ -36,8 +38,9 @@ export const TABLES_SERVICE: OwnService<TablesRequest, TablesAnswer> = {
     if (topics !== null) await metadata.readOn();
     const { image } = metadata;
     const isVisible = getVisibility(services, context, DESCRIBE_UNSHARED);
-    const asked = topics === null ? [...image.topics()] : topics.flatMap((name) => image.getTopic(name) ?? []);
-    const found = await tables.list(isForHealth ? asked.filter(isOn) : asked, isVisible, hasDetail).catch(keepTrouble);
+    const asked = topics === null ? image.topics() : topics.flatMap((name) => image.getTopic(name) ?? []);
+    const wanted = await filterInTurns(startReport(services), asked, (topic) => !isForHealth || isOn(topic));
+    const found = await tables.list(wanted, isVisible, hasDetail).catch(keepTrouble);
     if ("code" in found) return { code: ErrorCodes.KAFKA_STORAGE_ERROR, message: found.message };
     const shown = found
       .filter(({ state, gaps }) => !isForHealth || state !== "current" || gaps.length > 0)

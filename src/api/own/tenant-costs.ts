@@ -3,6 +3,8 @@
  * produced bytes, and reads by produced and fetched bytes, because merging reads too. Those of the metadata log belong to no tenant.
  * Otherwise the only record that a restarted broker has received would pay for all of them.
  */
+
+import { forEachInTurns } from "../../base/collections/in-turns.ts";
 import { listLiveTenants, type Tenant, tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import { type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
 import { TENANT_COSTS_CALL, type TenantCostFields, type TenantCostReport } from "../../protocol/tenants/tenant-costs.ts";
@@ -10,6 +12,7 @@ import { isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { reportStoreUsage } from "./cost-report.ts";
 import type { OwnService } from "./own-service.ts";
+import { startReport } from "./own-service.ts";
 import { addUsage, measureTopics, newUsage, readTableSizes } from "./topic-usage.ts";
 
 export const TENANT_COSTS_SERVICE: OwnService<null, TenantCostReport> = {
@@ -33,8 +36,10 @@ async function report(services: ApiServices, tenants: readonly Tenant[], hasRest
   const newRow = () => ({ ...newUsage(), fetchedBytes: 0 });
   const [rows, all] = [new Map(names.map((name) => [name, newRow()])), newRow()];
   const listSums = (tenant: string | undefined) => [all, rows.get(tenant ?? null) ?? rows.get(null) ?? newRow()];
-  for (const [topic, usage] of measureTopics(services, await readTableSizes(services)))
+  const usages = await measureTopics(services, await readTableSizes(services));
+  await forEachInTurns(startReport(services), usages, ([topic, usage]) => {
     for (const sum of listSums(tryReadTenantName(topic))) addUsage(sum, usage);
+  });
   for (const [tenant, bytes] of storeUsage.fetchedByTenant) for (const sum of listSums(tenant)) sum.fetchedBytes += bytes;
 
   const usage = reportStoreUsage(services);

@@ -1,4 +1,6 @@
 /** Serves the `weir tenant` commands. A change needs ALTER on the cluster, and succeeds when every running broker has applied it. */
+
+import { groupInTurns } from "../../base/collections/in-turns.ts";
 import { readAuthorizerSettings, STANDARD_AUTHORIZER } from "../../config/security/authorizer-settings.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
@@ -33,6 +35,7 @@ import { planAdoption } from "../tenants/adoption/plan-adoption.ts";
 import { findTakenName } from "../tenants/taken-names.ts";
 import { findContents } from "../tenants/tenant-contents.ts";
 import type { OwnService } from "./own-service.ts";
+import { startReport } from "./own-service.ts";
 import { findRequestError, MAX_ADMINS, MAX_PATTERNS, refuse } from "./tenant-checks.ts";
 
 type TenantChange = Exclude<TenantRequest, { readonly verb: "list" | "delete" }>;
@@ -57,7 +60,7 @@ export const TENANT_SERVICE: OwnService<TenantRequest, TenantAnswer> = {
   isBare: true,
   async answer(services, request, context) {
     if (request.verb === "list")
-      return { ...report(services, listVisible(services, context)), member: services.authorizer.findTenant(context.connection)?.name };
+      return { ...(await report(services, listVisible(services, context))), member: services.authorizer.findTenant(context.connection)?.name };
     if (!isAllowedOnCluster(services, context, CHANGE_TENANTS)) return refusalOf(CHANGE_TENANTS);
     const error = findRequestError(request);
     if (error !== undefined) return error;
@@ -239,12 +242,13 @@ function listVisible(services: ApiServices, context: RequestContext): readonly T
   return own === undefined ? authorizer.listAdministered(context.connection) : [own];
 }
 
-function report(
-  { metadata: { image }, credentials }: ApiServices,
+async function report(
+  { metadata: { image }, credentials, clock }: ApiServices,
   tenants: readonly Tenant[],
-): TenantAnswer & { readonly kind: "tenants" } {
-  const topics = Map.groupBy(image.topics(), ({ name }) => findTenantOfName(image, name)?.name);
-  const users = Map.groupBy(credentials.users(), (name) => findTenantOfName(image, name)?.name);
+): Promise<TenantAnswer & { readonly kind: "tenants" }> {
+  const turns = startReport({ clock });
+  const topics = await groupInTurns(turns, image.topics(), ({ name }) => findTenantOfName(image, name)?.name);
+  const users = await groupInTurns(turns, credentials.users(), (name) => findTenantOfName(image, name)?.name);
   const toReport = ({ name, admins, groups = [], clients = [], isClosed, limits }: Tenant): TenantReport => ({
     name,
     admins,

@@ -5,6 +5,8 @@
  * - Records that a fork shares count for the oldest topic of its line that still has them, and for a hidden fork only if no topic has them.
  * - A table counts where its topic's first partition does.
  */
+
+import { filterInTurns, forEachInTurns } from "../../base/collections/in-turns.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { HiddenTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { TopicState } from "../../metadata/entities.ts";
@@ -12,6 +14,7 @@ import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
 import type { TopicCostFields } from "../../protocol/cost-report.ts";
 import type { CommittedRange } from "../../storage/ports.ts";
 import type { ApiServices } from "../services.ts";
+import { startReport } from "./own-service.ts";
 
 export type TopicUsage = { -readonly [Field in Exclude<keyof TopicCostFields, "name">]-?: number };
 
@@ -33,7 +36,11 @@ export function addUsage(sum: TopicUsage, added: TopicUsage): void {
 
 export async function readTableSizes(services: ApiServices): Promise<TableSizes> {
   const { image } = services.metadata;
-  const topics = [...image.topics()].filter(({ topicId }) => TABLE_BINDINGS.get(image, topicId) && countsHere(services, topicId, 0));
+  const topics = await filterInTurns(
+    startReport(services),
+    image.topics(),
+    ({ topicId }) => TABLE_BINDINGS.get(image, topicId) !== undefined && countsHere(services, topicId, 0),
+  );
   if (topics.length === 0 || services.tables === undefined) return new Map();
   const tables = await services.tables.list(topics, () => true, false).catch(keepTrouble);
   if (tables instanceof Trouble) return new Map(topics.map(({ name }) => [name, null]));
@@ -41,17 +48,20 @@ export async function readTableSizes(services: ApiServices): Promise<TableSizes>
 }
 
 /** Also for the names of deleted topics. */
-export function measureTopics(services: ApiServices, tables: TableSizes): ReadonlyMap<string, TopicUsage> {
+export async function measureTopics(services: ApiServices, tables: TableSizes): Promise<ReadonlyMap<string, TopicUsage>> {
   const { storeUsage, metadata, config } = services;
   const { image } = metadata;
   const usages = new Map<string, TopicUsage>();
   const usageOf = (name: string): TopicUsage => usages.getOrInsertComputed(name, newUsage);
   const sharing = new Sharing(services);
-  for (const topic of image.topics()) addStored(services, usageOf(topic.name), sharing.listPaid(topic));
+  const turns = startReport(services);
+  await forEachInTurns(turns, image.topics(), (topic) => sharing.add(topic));
+  await forEachInTurns(turns, image.topics(), (topic) => addStored(services, usageOf(topic.name), sharing.listPaid(topic)));
   if (image.controllerNodeId === config.nodeId)
-    for (const hidden of image.hiddenTopics()) addStored(services, usageOf(hidden.name), sharing.listKept(hidden));
-  for (const [topicId, bytes] of storeUsage.payloadByTopic)
+    await forEachInTurns(turns, image.hiddenTopics(), (hidden) => addStored(services, usageOf(hidden.name), sharing.listKept(hidden)));
+  await forEachInTurns(turns, storeUsage.payloadByTopic, ([topicId, bytes]) => {
     usageOf(storeUsage.topicNames.get(topicId) ?? image.getTopicById(topicId)?.name ?? DELETED_TOPICS).producedBytes += bytes;
+  });
   for (const [name, bytes] of tables) Object.assign(usageOf(name), { tableBytes: bytes ?? 0, unknownTables: Number(bytes === null) });
   return usages;
 }
@@ -89,11 +99,13 @@ class Sharing {
 
   constructor(services: ApiServices) {
     this.#services = services;
-    for (const topic of services.metadata.image.topics()) {
-      const sources = listSources(topic);
-      if (sources.length > 0) this.#sources.set(topic.topicId, sources);
-      for (const source of sources) this.#forks.getOrInsert(source, []).push(topic.topicId);
-    }
+  }
+
+  /** All topics are added before anything is listed. */
+  add(topic: TopicView): void {
+    const sources = listSources(topic);
+    if (sources.length > 0) this.#sources.set(topic.topicId, sources);
+    for (const source of sources) this.#forks.getOrInsert(source, []).push(topic.topicId);
   }
 
   *listPaid(topic: TopicView): Generator<Stored> {

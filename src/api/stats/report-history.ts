@@ -1,32 +1,37 @@
 /** This broker's part of the traffic history of topics, for the console's charts. */
+
+import { forEachInTurns } from "../../base/collections/in-turns.ts";
 import { HISTORY_STEPS, type HistoryFields, type HistorySpan, STEP_MS } from "../../protocol/stats-report.ts";
+import { startReport } from "../own/own-service.ts";
 import type { ApiServices } from "../services.ts";
 import { FINE_STEPS } from "./stats-sampler.ts";
 import type { StatsSources } from "./stats-sources.ts";
 
 /** `isTotal`: the topics are all that exist, and the counts of deleted topics and the latencies are wanted too. */
-export function reportTopicHistory(
+export async function reportTopicHistory(
   { metadata: { image }, clock, config }: ApiServices,
   { sampler, ownershipLog }: StatsSources,
   topicIds: readonly string[],
   isTotal: boolean,
   asked: HistorySpan | undefined,
-): HistoryFields {
+): Promise<HistoryFields> {
   // An earlier release asks for no span, and takes each row for one step.
   const span = asked ?? { endStep: Math.floor(clock.wallMs() / STEP_MS), steps: isTotal ? HISTORY_STEPS : FINE_STEPS };
   const { borders, rows } = isTotal ? sampler.readTotals(span) : sampler.readTopics(topicIds, span);
+  // The changes must be those that have led to this image, so they are read before the first pause.
+  const changes = ownershipLog.list(new Set(topicIds));
   let [partitions, owned] = [0, 0];
-  for (const topicId of topicIds) {
+  await forEachInTurns(startReport({ clock }), topicIds, (topicId) => {
     const count = image.getTopicById(topicId)?.partitionCount ?? 0;
     partitions += count;
     for (let partition = 0; partition < count; partition++) {
       if (image.getPartition(topicId, partition)?.ownerNodeId === config.nodeId) owned++;
     }
-  }
+  });
   return {
     firstStep: asked ? ownershipLog.firstStep : Math.max(ownershipLog.firstStep, borders[0]!),
     rows,
     borders,
-    ownership: { partitions, owned, changes: ownershipLog.list(new Set(topicIds)) },
+    ownership: { partitions, owned, changes },
   };
 }

@@ -1,5 +1,7 @@
 /** Builds the web console's live stats. ACLs are checked before anything is summed, and denials are not logged. */
 
+import { collectInTurns, filterInTurns, forEachInTurns, sortInTurns } from "../../base/collections/in-turns.ts";
+import type { Turns } from "../../base/turns.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import { formatUpgradeCommand, NEWEST_FORMAT } from "../../metadata/cluster-format.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -16,7 +18,7 @@ import {
 } from "../../protocol/stats-report.ts";
 import { type StreamId, streamKey } from "../../storage/types.ts";
 import type { RequestContext } from "../handler.ts";
-import { getVisibility, HIDDEN_TOPICS } from "../own/own-service.ts";
+import { getVisibility, HIDDEN_TOPICS, startReport } from "../own/own-service.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { reportTopicHistory } from "./report-history.ts";
@@ -37,10 +39,16 @@ interface Asked {
   /** Undefined: it is gone or hidden. */
   findById(topicId: string): TopicView | undefined;
   findByName(name: string): TopicView | undefined;
-  survey(): TopicSurvey;
+  survey(): Promise<TopicSurvey>;
 }
 
-export function reportStats(services: ApiServices, stats: StatsSources, context: RequestContext, request: StatsRequest): StatsReport {
+export async function reportStats(
+  services: ApiServices,
+  stats: StatsSources,
+  context: RequestContext,
+  request: StatsRequest,
+): Promise<StatsReport> {
+  const turns = startReport(services);
   const { image } = services.metadata;
   const isVisible = getVisibility(services, context);
   const ifVisible = (topic: TopicView | undefined) => (topic !== undefined && isVisible(topic.name) ? topic : undefined);
@@ -50,7 +58,7 @@ export function reportStats(services: ApiServices, stats: StatsSources, context:
     mayDescribeCluster: isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true),
     findById: (topicId) => ifVisible(image.getTopicById(topicId)),
     findByName: (name) => ifVisible(image.getTopic(name)),
-    survey: () => surveyTopics(services, context.connection, isVisible),
+    survey: () => surveyTopics(services, context.connection, isVisible, turns),
   };
   if (request.group !== undefined && request.span !== undefined) {
     const isShown = (topicId: string): boolean => asked.findById(topicId) !== undefined;
@@ -59,8 +67,8 @@ export function reportStats(services: ApiServices, stats: StatsSources, context:
     return { rates: NO_RATES, tailBytes: 0, topics: [], lagHistory };
   }
   const { rates, latencies } = stats.sampler.readRecent();
-  const tails = countTails(asked);
-  const active = [...new Set([...rates.keys(), ...tails.keys()])].flatMap((topicId) => asked.findById(topicId) ?? []);
+  const tails = await countTails(asked, turns);
+  const active = await collectInTurns(turns, new Set([...rates.keys(), ...tails.keys()]), asked.findById);
   const summed = active.filter(({ isInternal }) => !isInternal);
   const toRow = (topic: TopicView): TopicRowFields => ({
     name: topic.name,
@@ -69,19 +77,22 @@ export function reportStats(services: ApiServices, stats: StatsSources, context:
     tailBytes: tails.get(topic.topicId) ?? 0,
   });
   const bytesOf = ({ topicId }: TopicView): number => (rates.get(topicId)?.[0] ?? 0) + (rates.get(topicId)?.[2] ?? 0);
-  const pickTopics = ({ topics = [], isSurveyed }: StatsRequest): readonly TopicView[] => {
-    if (topics === "all") return isSurveyed ? [...image.topics()].filter(({ name }) => isVisible(name)) : active;
-    if (topics === "busiest") return summed.toSorted((left, right) => bytesOf(right) - bytesOf(left)).slice(0, BUSIEST_TOPICS);
+  const pickTopics = async ({ topics = [], isSurveyed }: StatsRequest): Promise<readonly TopicView[]> => {
+    if (topics === "all") return isSurveyed ? filterInTurns(turns, image.topics(), ({ name }) => isVisible(name)) : active;
+    if (topics === "busiest")
+      return (await sortInTurns(turns, summed, (left, right) => bytesOf(right) - bytesOf(left))).slice(0, BUSIEST_TOPICS);
     return [...new Set(topics)].flatMap((name) => asked.findByName(name) ?? []);
   };
   return {
     rates: summed.reduce((sum, { topicId }) => addTo(sum, rates.get(topicId) ?? NO_RATES), [...NO_RATES] as number[]),
     tailBytes: summed.reduce((sum, { topicId }) => sum + (tails.get(topicId) ?? 0), 0),
-    topics: pickTopics(request)
-      .map(toRow)
-      .filter((row) => row.rates !== NO_RATES || row.uploadedBytes + row.tailBytes > 0),
-    summaries: request.hasSummaries ? summarizeTopics(services, context, pickTopics({ ...request, isSurveyed: true })) : undefined,
-    survey: request.isSurveyed && request.topics !== "all" ? reportSurvey(asked) : undefined,
+    topics: (await collectInTurns(turns, await pickTopics(request), toRow)).filter(
+      (row) => row.rates !== NO_RATES || row.uploadedBytes + row.tailBytes > 0,
+    ),
+    summaries: request.hasSummaries
+      ? await summarizeTopics(services, context, await pickTopics({ ...request, isSurveyed: true }), turns)
+      : undefined,
+    survey: request.isSurveyed && request.topics !== "all" ? await reportSurvey(asked) : undefined,
     vitals: asked.mayDescribeCluster
       ? {
           ...stats.getVitals(),
@@ -91,16 +102,16 @@ export function reportStats(services: ApiServices, stats: StatsSources, context:
           oldFormat: request.isSurveyed ? findOldFormat(asked) : undefined,
         }
       : undefined,
-    history: request.history === undefined ? undefined : reportHistory(asked, request.history, request.span),
+    history: request.history === undefined ? undefined : await reportHistory(asked, request.history, request.span),
   };
 }
 
 /** By topic id. */
-function countTails({ services, stats }: Asked): ReadonlyMap<string, number> {
+async function countTails({ services, stats }: Asked, turns: Turns): Promise<ReadonlyMap<string, number>> {
   const tails = new Map<string, number>();
-  for (const { topicId, stream } of services.partitions.listOpen()) {
+  await forEachInTurns(turns, services.partitions.listOpen(), ({ topicId, stream }) => {
     if (stream.nextOffset > stream.committedEndOffset) tails.set(topicId, (tails.get(topicId) ?? 0) + stats.getTailBytes(stream.id));
-  }
+  });
   return tails;
 }
 
@@ -121,21 +132,21 @@ function findOldFormat({ services }: Asked): VitalFields["oldFormat"] {
   return level < NEWEST_FORMAT ? { level, upgradeCommand: formatUpgradeCommand(NEWEST_FORMAT) } : undefined;
 }
 
-function reportSurvey({ services: { metadata, admin }, survey }: Asked): SurveyFields {
-  const { topicIds, partitions: byOwner, uploadedBytes } = survey();
+async function reportSurvey({ services: { metadata, admin }, survey }: Asked): Promise<SurveyFields> {
+  const { topicIds, partitions: byOwner, uploadedBytes } = await survey();
   const leaders = metadata.image.brokers().filter((broker) => isRunning(broker) && !admin.isDown(broker.nodeId));
   const partitions = [...byOwner.values()].reduce((sum, count) => sum + count, 0);
   const offlinePartitions = leaders.reduce((left, { nodeId }) => left - (byOwner.get(nodeId) ?? 0), partitions);
   return { clusterId: metadata.image.clusterId, topics: topicIds.length, partitions, offlinePartitions, uploadedBytes };
 }
 
-function reportHistory(asked: Asked, name: string | null, span: HistorySpan | undefined): HistoryFields | undefined {
+async function reportHistory(asked: Asked, name: string | null, span: HistorySpan | undefined): Promise<HistoryFields | undefined> {
   const report = (topicIds: readonly string[], isTotal = false) => reportTopicHistory(asked.services, asked.stats, topicIds, isTotal, span);
   if (name !== null) {
     const topic = asked.findByName(name);
     return topic && report([topic.topicId]);
   }
-  const { topicIds, hasHidden } = asked.survey();
+  const { topicIds, hasHidden } = await asked.survey();
   // The totals also contain topics that were deleted, so they belong to the cluster.
   if (!hasHidden && asked.mayDescribeCluster) return report(topicIds, true);
   return topicIds.length === 0 || topicIds.length > SUMMED_TOPICS_MAX ? undefined : report(topicIds);

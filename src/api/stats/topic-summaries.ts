@@ -3,7 +3,9 @@
  * opens no partition.
  */
 
+import { collectInTurns } from "../../base/collections/in-turns.ts";
 import { countRecords } from "../../base/collections/offset-gaps.ts";
+import type { Turns } from "../../base/turns.ts";
 import { getEffectiveTopicSetting } from "../../config/topic-settings.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findGaps } from "../../partition/offset-gap.ts";
@@ -13,20 +15,23 @@ import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
 /** Topics without a partition at this broker are left out. */
-export function summarizeTopics(services: ApiServices, context: RequestContext, topics: readonly TopicView[]): TopicSummaryFields[] {
+export function summarizeTopics(
+  services: ApiServices,
+  context: RequestContext,
+  topics: readonly TopicView[],
+  turns: Turns,
+): Promise<TopicSummaryFields[]> {
   const { config, metadata, partitions } = services;
-  const openLogs = Map.groupBy(partitions.listOpen(), ({ topicId }) => topicId);
-  return topics.flatMap(({ name, topicId, partitionCount, configs }) => {
-    const logs = new Map(openLogs.get(topicId)?.map((log) => [log.partition, log]));
+  return collectInTurns(turns, topics, ({ name, topicId, partitionCount, configs }) => {
     let [owned, records] = [0, 0n];
     for (let partition = 0; partition < partitionCount; partition++) {
       const view = metadata.image.getPartition(topicId, partition);
       if (view?.ownerNodeId !== config.nodeId) continue;
       owned++;
-      const log = logs.get(partition);
+      const log = partitions.getOpen(topicId, partition);
       records += BigInt(countRecords(view.logStartOffset, log?.highWatermark ?? view.committedEndOffset, findGaps(log, view)));
     }
-    if (owned === 0) return [];
+    if (owned === 0) return undefined;
     const mayDescribe = isAllowed(services, context, PERMISSIONS[32].topic, name, true);
     const cleanupPolicy = mayDescribe ? getEffectiveTopicSetting(config, configs, "cleanup.policy") : null;
     return { name, partitions: owned, records: String(records), cleanupPolicy };

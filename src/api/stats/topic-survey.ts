@@ -1,4 +1,6 @@
 /** Counts and sizes of the topics that one client may describe. It is computed again only when the metadata log has changed. */
+
+import type { Turns } from "../../base/turns.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { ApiServices } from "../services.ts";
 
@@ -30,12 +32,18 @@ export function countUploadedBytes({ ranges }: Surveyed, { topicId, partitionCou
   return bytes;
 }
 
-export function surveyTopics(services: Surveyed, connection: object, isVisible: (name: string) => boolean): TopicSurvey {
+export async function surveyTopics(
+  services: Surveyed,
+  connection: object,
+  isVisible: (name: string) => boolean,
+  turns: Turns,
+): Promise<TopicSurvey> {
   const { image } = services.metadata;
   const known = surveys.get(connection);
   if (known?.slot === image.slot) return known;
   const survey = { slot: image.slot, topicIds: [] as string[], hasHidden: false, uploadedBytes: 0, partitions: new Map<number, number>() };
   for (const topic of image.topics()) {
+    if (turns.isOver) await turns.next();
     if (topic.isInternal) continue;
     if (!isVisible(topic.name)) {
       survey.hasHidden = true;

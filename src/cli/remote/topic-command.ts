@@ -14,6 +14,7 @@ import { findZoneWarning } from "../../client/admin/topic-zones.ts";
 import { listRestoring } from "../../client/admin/topics/topic-restore.ts";
 import { sumTopics } from "../../client/admin/topics/topic-summaries.ts";
 import { EARLIEST, LATEST } from "../../client/consumer.ts";
+import { startListing } from "../../client/start-listing.ts";
 import { describeRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import { writeLine } from "../terminal.ts";
@@ -27,7 +28,7 @@ export async function listTopics({ client, output, print }: BrokerSession, showI
   const all = await client.retrying(() => client.topics(null));
   const topics = all.filter((topic) => showInternal || !topic.isInternal).sort((left, right) => (left.name < right.name ? -1 : 1));
   const asked = await askBrokersById(client, { topics: "all", hasSummaries: true }).catch(ignoreTrouble);
-  const summarize = sumTopics(asked?.reports.values() ?? []);
+  const summarize = await sumTopics(startListing(client.options), asked?.reports.values() ?? []);
   const rows = topics.map(({ name, partitions: { length }, topicId }) => ({
     name,
     partitions: length,

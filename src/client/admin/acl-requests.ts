@@ -18,6 +18,7 @@ import { expectNone, expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
+import { startListing } from "../start-listing.ts";
 
 /** `onAdded` is also called if another ACL fails, and again after a retry. */
 export async function createAcls(client: KafkaClient, acls: readonly Acl[], onAdded?: (acl: Acl) => void): Promise<void> {
@@ -34,7 +35,8 @@ export async function createAcls(client: KafkaClient, acls: readonly Acl[], onAd
 
 /** Each ACL once, also where several filters find it. */
 export async function findAcls(client: KafkaClient, filters: readonly AclFilter[]): Promise<readonly Acl[]> {
-  const found = new Map<string, Acl>();
+  const found: Acl[] = [];
+  const keys = new Set<string>();
   for (const filter of filters) {
     const answer = await client.retrying(async () => {
       const request = newDescribeAclsRequest(toRequest(filter));
@@ -42,15 +44,17 @@ export async function findAcls(client: KafkaClient, filters: readonly AclFilter[
       expectSuccess(described, task("ACLs cannot be listed", "see roles and ACLs", ["DESCRIBE", "cluster"]));
       return described;
     });
+    const turns = startListing(client.options);
     for (const { acls, ...pattern } of answer.resources) {
       for (const { permissionType, principal, host, operation } of acls) {
         const { resourceType, resourceName, patternType } = pattern;
         const acl = { resourceType, resourceName, patternType, principal, host, operation, permission: permissionType };
-        found.set(JSON.stringify(acl), acl);
+        if (filters.length === 1 || keys.add(JSON.stringify(acl)).size > found.length) found.push(acl);
+        if (turns.isOver) await turns.next();
       }
     }
   }
-  return [...found.values()];
+  return found;
 }
 
 /** Answers those that were deleted. */

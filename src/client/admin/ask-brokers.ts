@@ -7,6 +7,7 @@ import { STATS_CALL, type StatsReport, type StatsRequest } from "../../protocol/
 import type { ClientConnection } from "../client-connection.ts";
 import { expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
+import { startListing } from "../start-listing.ts";
 
 const ANSWER_WITHIN_MS = 1_500;
 const NO_ANSWER = "it does not respond, or runs an earlier release";
@@ -45,7 +46,7 @@ export async function askBrokers(kafka: KafkaClient, question: StatsRequest, fin
   const connection = await kafka.any();
   const homeId = findHome(connection.place.host);
   const first = await ask(connection, question);
-  const home = STATS_CALL.answer.read(first);
+  const home = await STATS_CALL.answer.readInTurns(first, startListing(kafka.options));
   if (home === undefined) throw new Trouble({ code: "no-figures", message: `broker ${homeId} reports no stats`, retryable: true });
   if (first.throttleTimeMs > 0) await clock.sleep(first.throttleTimeMs);
   const otherIds = first.brokers.map(({ brokerId }) => brokerId).filter((id) => id !== homeId);
@@ -55,7 +56,7 @@ export async function askBrokers(kafka: KafkaClient, question: StatsRequest, fin
   const missing: MissingBroker[] = [];
   for (const [at, id] of otherIds.entries()) {
     const answer = answers[at];
-    const report = answer && STATS_CALL.answer.read(answer);
+    const report = answer && (await STATS_CALL.answer.readInTurns(answer, startListing(kafka.options)));
     if (report === undefined) missing.push({ id, reason: answer === undefined ? NO_ANSWER : NO_STATS });
     else reports.set(id, report);
   }

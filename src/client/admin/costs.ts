@@ -23,7 +23,8 @@ export async function readFromAllBrokers<Report>(client: KafkaClient, call: OwnC
 /** It needs DESCRIBE on the cluster. */
 export const readCostReports = (client: KafkaClient) => readFromAllBrokers(client, COSTS_CALL, "costs");
 
-export function sumCosts(reports: readonly CostReportFields[]) {
+/** With `onlyTopic`, the rows and the storage are those of that topic, and zones are left out. */
+export function sumCosts(reports: readonly CostReportFields[], onlyTopic?: string) {
   const sum = (read: (report: CostReportFields) => number): number => reports.reduce((total, report) => total + read(report), 0);
   const spend = (kind: "writes" | "reads", countOf = ({ requests }: CostReportFields): number => requests[kind]): Spent => {
     const dollarsOf = (report: CostReportFields): number => (countOf(report) / 1_000) * report.prices[kind];
@@ -41,6 +42,7 @@ export function sumCosts(reports: readonly CostReportFields[]) {
   const topics = new Map<string, { producedBytes: number; objectBytes: number; tableBytes: number; storageDollars: number }>();
   for (const { topics: ofBroker, objectShare, prices } of reports) {
     for (const { name, producedBytes, storedBytes, objectBytes = storedBytes * objectShare, tableBytes = 0 } of ofBroker) {
+      if (name !== (onlyTopic ?? name)) continue;
       const topic = topics.getOrInsertComputed(name, () => ({ producedBytes: 0, objectBytes: 0, tableBytes: 0, storageDollars: 0 }));
       topic.producedBytes += producedBytes;
       topic.objectBytes += Math.round(objectBytes);
@@ -58,7 +60,7 @@ export function sumCosts(reports: readonly CostReportFields[]) {
   }));
   rows.sort((left, right) => right.dollarsPerMonth - left.dollarsPerMonth || left.name.localeCompare(right.name));
   const storageDollars = [...topics.values()].reduce((total, topic) => total + topic.storageDollars, 0);
-  const zones = sumZoneCosts(reports);
+  const zones = onlyTopic === undefined ? sumZoneCosts(reports) : undefined;
   const service = reports.find((report) => report.service !== undefined)?.service;
   return {
     ...(service === undefined ? {} : { service }),

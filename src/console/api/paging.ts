@@ -1,15 +1,24 @@
 /** Searches, sorts and paginates the lists of the HTTP API. */
+
+import { collectInTurns, filterInTurns, sortInTurns } from "../../base/collections/in-turns.ts";
+import type { Turns } from "../../base/turns.ts";
 import type { PageQuery } from "./api-router.ts";
 
 type Key = string | number | bigint | null;
 
 /** Stable. Null comes last in both orders. */
-export function sortBy<Item>(items: readonly Item[], keyOf: (item: Item) => Key, order: "asc" | "desc"): Item[] {
+export async function sortBy<Item>(
+  turns: Turns,
+  items: Iterable<Item>,
+  keyOf: (item: Item) => Key,
+  order: "asc" | "desc",
+): Promise<Item[]> {
   const sign = order === "asc" ? 1 : -1;
-  return items
-    .map((item) => ({ item, key: keyOf(item) }))
-    .sort(({ key: a }, { key: b }) => (a === b ? 0 : a === null ? 1 : b === null ? -1 : a < b ? -sign : sign))
-    .map(({ item }) => item);
+  const keyed = await collectInTurns(turns, items, (item) => ({ item, key: keyOf(item) }));
+  const sorted = await sortInTurns(turns, keyed, ({ key: a }, { key: b }) =>
+    a === b ? 0 : a === null ? 1 : b === null ? -1 : a < b ? -sign : sign,
+  );
+  return collectInTurns(turns, sorted, ({ item }) => item);
 }
 
 export function matches(search: string | undefined): (text: string) => boolean {
@@ -21,10 +30,10 @@ export function takePage<Item>(items: readonly Item[], { skip, limit }: { readon
   return items.slice(skip, skip + limit);
 }
 
-/** One page of a list that is small enough to be read whole. `textsOf`: what is searched, and what the rows are sorted by. */
-export function searchPage<Row>(rows: readonly Row[], query: PageQuery, textsOf: (row: Row) => readonly string[]) {
+/** One page of a list that is read whole. `textsOf`: what is searched, and what the rows are sorted by. */
+export async function searchPage<Row>(turns: Turns, rows: Iterable<Row>, query: PageQuery, textsOf: (row: Row) => readonly string[]) {
   const keyOf = (row: Row): string => textsOf(row).join("\0").toLowerCase();
   const isFound = matches(query.search);
-  const found = rows.filter((row) => isFound(keyOf(row)));
-  return { items: takePage(sortBy(found, keyOf, "asc"), query), total: found.length };
+  const found = await filterInTurns(turns, rows, (row) => !query.search || isFound(keyOf(row)));
+  return { items: takePage(await sortBy(turns, found, keyOf, "asc"), query), total: found.length };
 }

@@ -1,8 +1,12 @@
 /** The REST Proxy's metadata routes that producer libraries need: the cluster's id, its brokers, topics and partitions. */
 import type { Context, Hono } from "hono";
+import { collectInTurns } from "../../base/collections/in-turns.ts";
+import { encodeJsonInTurns } from "../../base/text/json-in-turns.ts";
 import { Trouble } from "../../base/trouble.ts";
+import type { Turns } from "../../base/turns.ts";
 import { readConfigs, topicResource } from "../../client/admin/configs.ts";
 import type { TopicInfo, TopicPartitionInfo } from "../../client/kafka-client.ts";
+import { startListing } from "../../client/start-listing.ts";
 import { readConsoleUrl } from "../../config/security/console-url.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { findOwnUrl } from "../own-url.ts";
@@ -24,7 +28,15 @@ async function listTopics(call: ProxyCall) {
   const { kafka } = call;
   const { topics } = await kafka.retrying(() => kafka.metadata(null));
   const listed = topics.filter(({ errorCode, isInternal }) => errorCode === ErrorCodes.NONE && !isInternal);
-  return listed.map(({ name, partitions }) => ({ name: showTopicName(call, name ?? ""), partitions }));
+  return collectInTurns(startListing(call.services), listed, ({ name, partitions }) => ({
+    name: showTopicName(call, name ?? ""),
+    partitions,
+  }));
+}
+
+/** As `Response.json`. */
+async function respondInTurns(turns: Turns, value: object): Promise<Response> {
+  return new Response(await encodeJsonInTurns(turns, value), { headers: { "content-type": "application/json;charset=utf-8" } });
 }
 
 const toPartition = ({ partition, leaderId, replicas, isr }: TopicPartitionInfo) => ({
@@ -70,7 +82,11 @@ function addV3Routes(app: Hono<ProxyEnv>, clusters: `${(typeof V3_ROOTS)[number]
     return {
       cluster: { ...toResource("KafkaCluster", "", ""), topics: { related: `${base}/${clusterId}/topics` } },
       toList: (kind: string, path: string | undefined, data: readonly object[]) =>
-        Response.json({ kind, metadata: { self: path === undefined ? base : `${base}/${clusterId}${path}`, next: null }, data }),
+        respondInTurns(startListing(services), {
+          kind,
+          metadata: { self: path === undefined ? base : `${base}/${clusterId}${path}`, next: null },
+          data,
+        }),
       toTopic: (name: string, isInternal: boolean, partitions: number, replicas = 1) => ({
         ...toResource("KafkaTopic", `/topics/${name}`, `/topic=${name}`),
         topic_name: name,
@@ -88,7 +104,9 @@ function addV3Routes(app: Hono<ProxyEnv>, clusters: `${(typeof V3_ROOTS)[number]
   app.get(`${clusters}/:cluster/topics`, async (context) => {
     const { toList, toTopic } = open(context);
     const topics = await listTopics(context.env);
-    const data = topics.map(({ name, partitions }) => toTopic(name, false, partitions.length, partitions[0]?.replicaNodes.length));
+    const data = await collectInTurns(startListing(context.env.services), topics, ({ name, partitions }) =>
+      toTopic(name, false, partitions.length, partitions[0]?.replicaNodes.length),
+    );
     return toList("KafkaTopicList", "/topics", data);
   });
   app.get(`${clusters}/:cluster/topics/:topic`, async (context) => {

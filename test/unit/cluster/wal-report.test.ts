@@ -35,7 +35,8 @@ function show(specs: readonly Spec[], store = "s3://bucket/weir?region=us-east-1
       const { side, attempt, retiredSlot } = at(Number(walId.slice("wal-".length)));
       return side && { side: { number: 3, place: side }, attempt, retiredSlot };
     },
-    topics: () => [{ partitions }],
+    wals: () => new Map(partitions.map(({ ownerNodeId: nodeId, ownerWalId: walId }) => [walId, { nodeId, walId }])).values(),
+    countPartitionsOf: (walId: string) => partitions.filter(({ ownerWalId }) => ownerWalId === walId).length,
   } as unknown as ReportedImage;
   const reports = brokers.map((broker) => {
     const { condition = "serving", walRemote } = at(broker.nodeId);

@@ -1,10 +1,13 @@
-/** The lag of many groups. The number of its requests depends on the brokers, and on the groups only behind a gap. */
+/** The lag of many groups. The number of its requests depends on the brokers and partitions, and on the groups only behind a gap. */
+
+import { collectInTurns, forEachInTurns } from "../../../base/collections/in-turns.ts";
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { codeOf } from "../../../base/trouble.ts";
 import { describeShareGroupOffsetsApi } from "../../../protocol/messages/describe-share-group-offsets.ts";
 import type { ClientConnection } from "../../client-connection.ts";
 import { expectNone } from "../../client-troubles.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
+import { startListing } from "../../start-listing.ts";
 import { type Committed, fetchOffsets, flattenCommitted, readRecordLags } from "./committed-offsets.ts";
 import type { Listing } from "./group-listing.ts";
 import { keyOf } from "./group-view.ts";
@@ -35,7 +38,12 @@ export function sumLag(parts: readonly { readonly lag: bigint | null }[]): bigin
 
 /** In the order of `listings`. */
 export async function readLags(client: KafkaClient, listings: readonly Listing[], onMissing: OnMissing): Promise<readonly GroupLag[]> {
-  const entries = listings.map((listing): Entry => ({ listing, topics: [], committed: [], lag: null, lagMs: null, committedAtMs: null }));
+  const turns = startListing(client.options);
+  const entries = await collectInTurns(
+    turns,
+    listings,
+    (listing): Entry => ({ listing, topics: [], committed: [], lag: null, lagMs: null, committedAtMs: null }),
+  );
   const work = [...Map.groupBy(entries, ({ listing }) => listing.coordinator)].map(async ([nodeId, own]) => {
     const coordinator = await client.broker(nodeId);
     const { shared = [], committing = [] } = Object.groupBy(own, (entry) => (isShare(entry) ? "shared" : "committing"));
@@ -48,10 +56,11 @@ export async function readLags(client: KafkaClient, listings: readonly Listing[]
   await Promise.all(work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))));
   const bounds = await readBounds(
     client,
-    entries.flatMap(({ committed }) => committed),
+    entries.values().flatMap(({ committed }) => committed),
     onMissing,
   );
   await forEachAtOnce(entries, GROUPS_AT_ONCE, async (entry) => {
+    if (turns.isOver) await turns.next();
     const { listing, committed } = entry;
     const isKnown = committed.every((each) => bounds.ends.has(keyOf(each)) || !bounds.topics.has(each.topic));
     if (!isShare(entry) && isKnown)
@@ -71,16 +80,16 @@ function noteUnlessRefused(error: unknown, onMissing: OnMissing): void {
 
 async function fillTimes(coordinator: ClientConnection, entries: readonly Entry[]): Promise<void> {
   const lags = await readGroupLags(coordinator, idsOf(entries));
-  for (const entry of entries) {
+  await forEachInTurns(startListing(coordinator), entries, (entry) => {
     const { lagMs = null, committedAtMs = null } = lags.get(entry.listing.groupId) ?? {};
     Object.assign(entry, { lagMs, committedAtMs });
-  }
+  });
 }
 
 async function fillCommitted(coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
   if (entries.length === 0) return;
   const answers = await fetchOffsets(coordinator, idsOf(entries));
-  for (const [index, { groupId, errorCode, topics }] of answers.entries()) {
+  await forEachInTurns(startListing(coordinator), answers, ({ groupId, errorCode, topics }, index) => {
     const entry = entries[index]!;
     try {
       expectNone(errorCode, `committed offsets of group ${groupId}`);
@@ -89,13 +98,14 @@ async function fillCommitted(coordinator: ClientConnection, entries: readonly En
     } catch (error) {
       noteUnlessRefused(error, onMissing);
     }
-  }
+  });
 }
 
 async function fillShared(coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
   if (entries.length === 0) return;
   const groups = idsOf(entries).map((groupId) => ({ groupId, topics: null }));
-  for (const [index, answer] of (await coordinator.request(describeShareGroupOffsetsApi, { groups })).groups.entries()) {
+  const response = await coordinator.request(describeShareGroupOffsetsApi, { groups });
+  await forEachInTurns(startListing(coordinator), response.groups, (answer, index) => {
     const entry = entries[index]!;
     entry.topics = answer.topics.map(({ topicName }) => topicName);
     try {
@@ -103,5 +113,5 @@ async function fillShared(coordinator: ClientConnection, entries: readonly Entry
     } catch (error) {
       noteUnlessRefused(error, onMissing);
     }
-  }
+  });
 }

@@ -1,10 +1,12 @@
 /** Lists the groups of all brokers, and deletes one. */
 
+import { collectInTurns } from "../../../base/collections/in-turns.ts";
 import { deleteGroupsApi, newDeleteGroupsRequest } from "../../../protocol/messages/delete-groups.ts";
 import { type ListedGroup, listGroupsApi, newListGroupsRequest } from "../../../protocol/messages/list-groups.ts";
 import { expectNone, expectSuccess } from "../../client-troubles.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { task } from "../../plain-errors.ts";
+import { startListing } from "../../start-listing.ts";
 import { noteMissing, type OnMissing } from "./partition-bounds.ts";
 
 export interface Listing extends ListedGroup {
@@ -17,7 +19,7 @@ export async function readListings(client: KafkaClient, onMissing: OnMissing): P
     try {
       const { errorCode, groups } = await (await client.broker(nodeId)).request(listGroupsApi, newListGroupsRequest());
       expectNone(errorCode, "groups cannot be listed");
-      return groups.map((group) => ({ ...group, coordinator: nodeId }));
+      return await collectInTurns(startListing(client.options), groups, (group) => ({ ...group, coordinator: nodeId }));
     } catch (error) {
       noteMissing(error, onMissing);
       return [];

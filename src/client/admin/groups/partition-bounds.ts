@@ -1,10 +1,16 @@
-/** Reads the start and end offsets of many topics, with one ListOffsets request for each broker and timestamp. */
+/** Reads the start and end offsets of many topics, with few ListOffsets requests. */
+
+import { forEachInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { kafkaTrouble } from "../../client-troubles.ts";
 import { EARLIEST, LATEST, listOffsets } from "../../consumer.ts";
 import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
+import { startListing } from "../../start-listing.ts";
 import { type AssignedPartition, keyOf } from "./group-view.ts";
+
+/** A request of this size is built and encoded in about a millisecond. */
+const PARTITIONS_PER_REQUEST = 2_000;
 
 /** Receives the reason why something is missing. Undefined: nothing may be, and the first Trouble is thrown. */
 export type OnMissing = ((trouble: Trouble) => void) | undefined;
@@ -23,8 +29,8 @@ export function noteMissing(error: unknown, onMissing: OnMissing): void {
 }
 
 /** Reads all partitions of the topics that `wanted` names. A topic that was deleted is left out. */
-export async function readBounds(client: KafkaClient, wanted: readonly AssignedPartition[], onMissing: OnMissing): Promise<Bounds> {
-  const named = [...new Set(wanted.map(({ topic }) => topic))];
+export async function readBounds(client: KafkaClient, wanted: Iterable<AssignedPartition>, onMissing: OnMissing): Promise<Bounds> {
+  const named = [...(await groupInTurns(startListing(client.options), wanted, ({ topic }) => topic)).keys()];
   const found = named.length === 0 ? [] : (await client.metadata(named)).topics;
   // A member of a classic group can be assigned any text as a topic.
   const absent: readonly number[] = [ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, ErrorCodes.INVALID_TOPIC_EXCEPTION];
@@ -45,15 +51,23 @@ export async function readPlaces(
   onMissing: OnMissing,
 ): Promise<ReadonlyMap<string, bigint>> {
   const offsets = new Map<string, bigint>();
-  const all = topics.flatMap(({ name, partitions }) => partitions.map(({ partition, leaderId }) => ({ topic: name, partition, leaderId })));
-  const work = [...Map.groupBy(all, ({ leaderId }) => leaderId)].map(async ([leaderId, led]) => {
+  const turns = startListing(client.options);
+  const all = topics
+    .values()
+    .flatMap(({ name, partitions }) => partitions.map(({ partition, leaderId }) => ({ topic: name, partition, leaderId })));
+  const work = [...(await groupInTurns(turns, all, ({ leaderId }) => leaderId))].map(async ([leaderId, led]) => {
     if (leaderId < 0) {
-      for (const each of led) noteMissing(kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${keyOf(each)}`), onMissing);
+      await forEachInTurns(turns, led, (each) =>
+        noteMissing(kafkaTrouble(ErrorCodes.LEADER_NOT_AVAILABLE, `partition ${keyOf(each)}`), onMissing),
+      );
       return;
     }
-    for (const row of (await listOffsets(client, leaderId, led, timestamp)).rows) {
-      if (row.errorCode === ErrorCodes.NONE) offsets.set(keyOf(row), row.offset);
-      else noteMissing(kafkaTrouble(row.errorCode, `offsets of ${row.topic}-${row.partition}`), onMissing);
+    for (let at = 0; at < led.length; at += PARTITIONS_PER_REQUEST) {
+      const { rows } = await listOffsets(client, leaderId, led.slice(at, at + PARTITIONS_PER_REQUEST), timestamp);
+      await forEachInTurns(turns, rows, (row) => {
+        if (row.errorCode === ErrorCodes.NONE) offsets.set(keyOf(row), row.offset);
+        else noteMissing(kafkaTrouble(row.errorCode, `offsets of ${row.topic}-${row.partition}`), onMissing);
+      });
     }
   });
   await Promise.all(work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))));

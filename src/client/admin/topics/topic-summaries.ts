@@ -1,4 +1,7 @@
 /** The number of records and the cleanup policy of topics, for their lists. It takes one request to each broker, and opens no partition. */
+
+import { groupInTurns } from "../../../base/collections/in-turns.ts";
+import type { Turns } from "../../../base/turns.ts";
 import type { StatsReport } from "../../../protocol/stats-report.ts";
 
 export interface TopicSummary {
@@ -9,11 +12,9 @@ export interface TopicSummary {
 }
 
 /** `reports`: one for each broker, requested with `hasSummaries`. */
-export function sumTopics(reports: Iterable<StatsReport>): (name: string, partitions: number) => TopicSummary {
-  const byName = Map.groupBy(
-    [...reports].flatMap(({ summaries = [] }) => summaries),
-    ({ name }) => name,
-  );
+export async function sumTopics(turns: Turns, reports: Iterable<StatsReport>): Promise<(name: string, partitions: number) => TopicSummary> {
+  const all = Iterator.from(reports).flatMap(({ summaries = [] }) => summaries);
+  const byName = await groupInTurns(turns, all, ({ name }) => name);
   return (name, partitions) => {
     const shares = byName.get(name) ?? [];
     // A partition that moves can be reported twice, or not at all.

@@ -4,6 +4,7 @@ import { readAddressedNode } from "../../../api/http-user-addresses.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";
 import { readAttention } from "../../../client/admin/read-attention.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import { addTo } from "../../../protocol/stats-report.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { addTopics, estimateLatency, nameRates } from "../stats/add-stats.ts";
@@ -47,7 +48,7 @@ export async function readOverview(kafka: KafkaClient, { clock, version, commit 
       connections: brokers ? sum(ofBrokers.map(({ connections }) => connections)) : null,
     },
     wal: fullest ? { usedBytes: fullest.walUsedBytes, capacityBytes: fullest.walCapacityBytes } : null,
-    busiestTopics: Array.from(addTopics(shares), ([name, stats]) => ({ name, ...stats }))
+    busiestTopics: Array.from(await addTopics(startListing({ clock }), shares), ([name, stats]) => ({ name, ...stats }))
       .filter((topic) => bytesOf(topic) > 0)
       .sort((left, right) => bytesOf(right) - bytesOf(left))
       .slice(0, BUSIEST_TOPICS),

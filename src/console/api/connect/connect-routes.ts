@@ -3,6 +3,7 @@
 import { createRoute } from "@hono/zod-openapi";
 import { logAction } from "../../../api/audit.ts";
 import { Trouble } from "../../../base/trouble.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import { readConnectSettings } from "../../../config/security/connect-settings.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
@@ -71,8 +72,9 @@ function addReads(api: ApiRouter, authorize: Authorize): void {
       const query = context.req.valid("query");
       const isFound = matches(query.search);
       const found = (await readConnectors(context.var)).filter(({ name }) => isFound(name));
-      const byName = sortBy(found, ({ name }) => name, "asc");
-      const sorted = sortBy(byName, (each) => Number(hasFailure(each)), "desc");
+      const turns = startListing(context.var.services);
+      const byName = await sortBy(turns, found, ({ name }) => name, "asc");
+      const sorted = await sortBy(turns, byName, (each) => Number(hasFailure(each)), "desc");
       return context.json({ items: await readRows(context.var, takePage(sorted, query)), total: found.length }, 200);
     },
   );

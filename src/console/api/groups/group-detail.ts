@@ -15,6 +15,7 @@ import {
 import { explainLag, type LagCause } from "../../../client/admin/groups/lag-causes.ts";
 import { readShareRows } from "../../../client/admin/groups/share-offsets.ts";
 import { kafkaTrouble } from "../../../client/client-troubles.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { STUCK_MS, weighTransaction } from "../../../protocol/lag/lag-report.ts";
 import { Operation } from "../../../security/authorizer.ts";
@@ -63,7 +64,12 @@ export async function listPartitions(scope: Scope, groupId: string, query: Parti
   const isFound = matches(query.search);
   const found = rows.filter(({ topic }) => isFound(topic));
   const { sort, order } = query;
-  const sorted = sort !== "partition" ? sortBy(found, (row) => row[sort], order) : order === "asc" ? found : found.reverse();
+  const sorted =
+    sort !== "partition"
+      ? await sortBy(startListing(scope.services), found, (row) => row[sort], order)
+      : order === "asc"
+        ? found
+        : found.reverse();
   return { items: takePage(sorted, query).map(toPartition), total: found.length, isComplete };
 }
 
@@ -96,7 +102,7 @@ export async function listMembers(scope: Scope, groupId: string, query: PageQuer
   const { members } = await readVisibleGroup(scope, groupId);
   const isFound = matches(query.search);
   const found = members.filter(({ member, instance, client, host }) => [member, instance ?? "", client, host].some(isFound));
-  const sorted = sortBy(found, ({ member }) => member, "asc");
+  const sorted = await sortBy(startListing(scope.services), found, ({ member }) => member, "asc");
   return { items: takePage(sorted, query).map(toMember), total: found.length };
 }
 

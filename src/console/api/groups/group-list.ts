@@ -1,11 +1,13 @@
-/** Lists groups for the HTTP API. The number of Kafka requests depends on the brokers, and not on the groups. */
+/** Lists groups for the HTTP API. The number of Kafka requests depends on the brokers and partitions, and not on the groups. */
 
+import { collectInTurns, filterInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import { type GroupLag, readLags } from "../../../client/admin/groups/group-lags.ts";
 import { type Listing, readListings } from "../../../client/admin/groups/group-listing.ts";
 import { DESCRIBERS, type Described, type GroupType, type GroupView } from "../../../client/admin/groups/group-view.ts";
 import { noteMissing, type OnMissing } from "../../../client/admin/groups/partition-bounds.ts";
 import type { ClientConnection } from "../../../client/client-connection.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import { DecodeError } from "../../../protocol/codec-error.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { toInt64 } from "../api-router.ts";
@@ -30,16 +32,19 @@ export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<
   };
   const { type, state, topic, sort, order } = query;
   const isFound = matches(query.search);
+  const turns = startListing(scope.services);
   // A group that moves can be listed by two brokers.
-  const listed = new Map((await readListings(scope.kafka, onMissing)).map((listing) => [listing.groupId, listing]));
-  const entries = [...listed.values()]
-    .filter(({ groupId, groupState }) => isFound(groupId) && (state === undefined || groupState.toLowerCase() === state.toLowerCase()))
-    .map((listing): Entry => ({ listing, type: typeOf(listing), topics: new Set(), members: null, measured: undefined }))
-    .filter((entry) => type === undefined || entry.type === type);
+  const listed = await groupInTurns(turns, await readListings(scope.kafka, onMissing), ({ groupId }) => groupId);
+  const entries = await collectInTurns(turns, listed.values(), (same): Entry | undefined => {
+    const listing = same.at(-1)!;
+    const hasState = state === undefined || listing.groupState.toLowerCase() === state.toLowerCase();
+    const isWanted = isFound(listing.groupId) && hasState && (type === undefined || typeOf(listing) === type);
+    return isWanted ? { listing, type: typeOf(listing), topics: new Set(), members: null, measured: undefined } : undefined;
+  });
   const needsAll = topic !== undefined || !["name", "type", "state"].includes(sort);
   if (needsAll) await fill(scope, entries, onMissing);
   const found = entries.filter(({ topics }) => topic === undefined || topics.has(topic));
-  const page = takePage(sortBy(sortBy(found, SORT_KEYS.name, "asc"), SORT_KEYS[sort], order), query);
+  const page = takePage(await sortBy(turns, await sortBy(turns, found, SORT_KEYS.name, "asc"), SORT_KEYS[sort], order), query);
   if (!needsAll) await fill(scope, page, onMissing);
   return { items: page.map(toRow), total: found.length, isComplete };
 }
@@ -79,7 +84,8 @@ function toRow({ listing, type, members, topics, measured }: Entry): GroupRow {
 }
 
 async function fill(scope: Scope, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
-  const allowed = entries.filter(({ listing }) => mayOnGroup(scope, Operation.DESCRIBE, listing.groupId));
+  const turns = startListing(scope.services);
+  const allowed = await filterInTurns(turns, entries, ({ listing }) => mayOnGroup(scope, Operation.DESCRIBE, listing.groupId));
   const work = [...Map.groupBy(allowed, ({ listing }) => listing.coordinator)].map(async ([nodeId, own]) =>
     fillMembers(scope, await scope.kafka.broker(nodeId), own, onMissing),
   );
@@ -89,6 +95,7 @@ async function fill(scope: Scope, entries: readonly Entry[], onMissing: OnMissin
     ...work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))),
   ]);
   for (const [index, entry] of allowed.entries()) {
+    if (turns.isOver) await turns.next();
     entry.measured = lags[index];
     for (const topic of entry.measured?.topics ?? []) entry.topics.add(topic);
   }
@@ -99,7 +106,9 @@ const idsOf = (entries: readonly Entry[]): string[] => entries.map(({ listing })
 async function fillMembers(scope: Scope, coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
   for (const [type, ofType] of Map.groupBy(entries, (entry) => entry.type)) {
     const answers = await DESCRIBERS[type](coordinator, idsOf(ofType));
+    const turns = startListing(scope.services);
     for (const [index, entry] of ofType.entries()) {
+      if (turns.isOver) await turns.next();
       const view = tryView(answers[index], onMissing);
       if (view === undefined) continue;
       entry.members = view.members.length;

@@ -1,6 +1,7 @@
 /** The HTTP routes that show cluster links. Each page of a list includes its link, so that one status request serves a whole view. */
 
 import { createRoute } from "@hono/zod-openapi";
+import { startListing } from "../../../client/start-listing.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiRouter, answers, PageQuery, PROBLEMS } from "../api-router.ts";
 import { matches, takePage } from "../paging.ts";
@@ -78,7 +79,7 @@ function addLists(api: ApiRouter): void {
     }),
     async (context) => {
       const { status, link } = await readLink(context.var, context.req.valid("param").link);
-      return context.json({ ...pageTopics(status, context.req.valid("query")), link }, 200);
+      return context.json({ ...(await pageTopics(startListing(context.var.services), status, context.req.valid("query"))), link }, 200);
     },
   );
 
@@ -93,7 +94,7 @@ function addLists(api: ApiRouter): void {
     }),
     async (context) => {
       const { status, link } = await readLink(context.var, context.req.valid("param").link);
-      return context.json({ ...pageGroups(status, context.req.valid("query")), link }, 200);
+      return context.json({ ...(await pageGroups(startListing(context.var.services), status, context.req.valid("query"))), link }, 200);
     },
   );
 

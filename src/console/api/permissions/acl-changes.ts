@@ -1,6 +1,8 @@
 /** Adds or removes ACLs as the HTTP user, or reports in a dry run what would change. */
 
+import { filterInTurns } from "../../../base/collections/in-turns.ts";
 import { createAcls, deleteAcls, everythingOf, findAcls, rowOf } from "../../../client/admin/acl-requests.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { allows } from "../../../metadata/cluster-format.ts";
 import { type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
@@ -13,7 +15,7 @@ import { narrowToTenant } from "../../../security/tenants/tenant-acls.ts";
 import { toWho } from "../../users/http-user.ts";
 import { ApiProblem } from "../problems.ts";
 import { mayOnCluster, type Scope } from "../scope.ts";
-import { findOwnLoss } from "./own-loss.ts";
+import { findOwnLoss, mayDecideLoss } from "./own-loss.ts";
 import type { AclChange, AclRow } from "./permission-schemas.ts";
 
 /** Stored ACLs have only known numbers. */
@@ -38,9 +40,10 @@ export async function changeAcls(
   { kind, dryRun }: { readonly kind: "add" | "remove"; readonly dryRun: boolean },
   choose: (present: readonly Acl[]) => readonly Acl[],
 ): Promise<AclChange> {
-  const before = await findAcls(scope.kafka, [everythingOf(null)]);
+  const present = await findAcls(scope.kafka, [everythingOf(null)]);
   const tenants = mayOnCluster(scope, Operation.ALTER) ? [] : scope.services.authorizer.listAdministered(toWho(scope.user));
-  const changed = tenants.length === 0 ? choose(before) : choose(before).map((acl) => keepInside(tenants, kind, acl));
+  const changed = tenants.length === 0 ? choose(present) : choose(present).map((acl) => keepInside(tenants, kind, acl));
+  const before = await filterInTurns(startListing(scope.services), present, (acl) => mayDecideLoss(acl, changed));
   const after = kind === "add" ? [...before, ...changed] : before.filter((acl) => !changed.some((gone) => matchesAcl(gone, acl)));
   const settings = readAuthorizerSettings(scope.services.config);
   // No ACL takes anything from a tenant's administrator.

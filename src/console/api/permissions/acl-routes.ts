@@ -2,6 +2,7 @@
 
 import { createRoute, type z } from "@hono/zod-openapi";
 import { describe, findAcls } from "../../../client/admin/acl-requests.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import { type Acl, matchesAcl, PatternType, Permission } from "../../../security/acl.ts";
 import { findAclHostError } from "../../../security/acl-host.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../security/authorizer.ts";
@@ -32,8 +33,14 @@ export function addAclRoutes(api: ApiRouter): void {
         operation: Operation[query.operation ?? "ANY"],
         permission: Permission[query.permission ?? "ANY"],
       };
-      const rows = (await findAcls(context.var.kafka, [filter])).map(toRow);
-      const page = searchPage(rows, query, (row) => [row.principal, row.resource, row.name, row.operation, row.host]);
+      const rows = (await findAcls(context.var.kafka, [filter])).values().map(toRow);
+      const page = await searchPage(startListing(context.var.services), rows, query, (row) => [
+        row.principal,
+        row.resource,
+        row.name,
+        row.operation,
+        row.host,
+      ]);
       return context.json(page, 200);
     },
   );

@@ -14,6 +14,12 @@ export interface AclStep {
   readonly changed: readonly Acl[];
 }
 
+/** False if the ACL shares no resource with the changed ones. `findOwnLoss` then gives the same result without it. */
+export function mayDecideLoss({ resourceType, resourceName: name }: AclPattern, changed: readonly AclPattern[]): boolean {
+  const overlaps = (other: string): boolean => name === WILDCARD || other === WILDCARD || name.startsWith(other) || other.startsWith(name);
+  return changed.some((acl) => acl.resourceType === resourceType && overlaps(acl.resourceName));
+}
+
 /** With `authorizer.log.only` the response is what will happen once ACLs are enforced. */
 export function findOwnLoss(who: Who, settings: Omit<AuthorizerSettings, "isLogOnly">, step: AclStep): AclChange["ownLoss"] {
   const own = [who.principal, ...(who.groups ?? [])];

@@ -4,6 +4,7 @@ import { createRoute } from "@hono/zod-openapi";
 import { expectNone } from "../../../client/client-troubles.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { task } from "../../../client/plain-errors.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { alterClientQuotasApi, newAlterClientQuotasRequest } from "../../../protocol/messages/alter-client-quotas.ts";
 import { describeClientQuotasApi, newDescribeClientQuotasRequest } from "../../../protocol/messages/describe-client-quotas.ts";
@@ -32,7 +33,8 @@ export function addQuotaRoutes(api: ApiRouter): void {
     }),
     async (context) => {
       const namesOf = ({ entity }: Quota) => Object.values(entity).map((name) => name ?? "");
-      return context.json(searchPage(await readQuotas(context.var.kafka), context.req.valid("query"), namesOf), 200);
+      const quotas = await readQuotas(context.var.kafka);
+      return context.json(await searchPage(startListing(context.var.services), quotas, context.req.valid("query"), namesOf), 200);
     },
   );
 

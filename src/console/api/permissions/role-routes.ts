@@ -1,12 +1,14 @@
 /** The HTTP routes that list, grant and revoke roles. A role is a named set of ACLs. */
 
 import { createRoute } from "@hono/zod-openapi";
+import { groupInTurns } from "../../../base/collections/in-turns.ts";
 import { everythingOf, findAcls, findMissingScope, findRoleTenant, planGrant } from "../../../client/admin/acl-requests.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import { type AclPattern, PatternType } from "../../../security/acl.ts";
 import { AclResource, nameOf } from "../../../security/authorizer.ts";
 import { findForeignType, listRevocations, summarizeRoles } from "../../../security/roles.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
-import { searchPage } from "../paging.ts";
+import { searchPage, sortBy } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { changeAcls } from "./acl-changes.ts";
 import { AclChange, RoleEdit, RoleRow } from "./permission-schemas.ts";
@@ -22,8 +24,17 @@ export function addRoleRoutes(api: ApiRouter): void {
       responses: { 200: answers(pageOf(RoleRow), "One page of roles, in order of principal and role."), ...PROBLEMS },
     }),
     async (context) => {
-      const rows = summarizeRoles(await findAcls(context.var.kafka, [everythingOf(null)]));
-      const page = searchPage(rows, context.req.valid("query"), (row) => [row.principal, row.role ?? "~", ...row.topics, ...row.groups]);
+      const acls = await findAcls(context.var.kafka, [everythingOf(null)]);
+      const turns = startListing(context.var.services);
+      const byPrincipal = await groupInTurns(turns, acls, ({ principal }) => principal);
+      const ordered = await sortBy(turns, byPrincipal, ([principal]) => principal, "asc");
+      const rows = ordered.values().flatMap(([, held]) => summarizeRoles(held));
+      const page = await searchPage(turns, rows, context.req.valid("query"), (row) => [
+        row.principal,
+        row.role ?? "~",
+        ...row.topics,
+        ...row.groups,
+      ]);
       return context.json(page, 200);
     },
   );

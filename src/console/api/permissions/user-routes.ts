@@ -1,9 +1,11 @@
 /** The HTTP routes for users with SCRAM credentials. A password is hashed off the event loop, and only the hash reaches the handler. */
 
 import { createRoute } from "@hono/zod-openapi";
+import { collectInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
 import { everythingOf, findAcls } from "../../../client/admin/acl-requests.ts";
 import { deleteUser, readUsers, setPassword } from "../../../client/admin/users.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { summarizeRoles } from "../../../security/roles.ts";
@@ -28,7 +30,10 @@ export function addUserRoutes(api: ApiRouter): void {
       responses: { 200: answers(pageOf(UserRow), "One page of results, in order of name."), ...PROBLEMS },
     }),
     async (context) => {
-      const { items, total } = searchPage(await readUsers(context.var.kafka, null), context.req.valid("query"), ({ name }) => [name]);
+      const users = await readUsers(context.var.kafka, null);
+      const { items, total } = await searchPage(startListing(context.var.services), users, context.req.valid("query"), ({ name }) => [
+        name,
+      ]);
       return context.json({ items: await addPermissions(context.var, items), total }, 200);
     },
   );
@@ -96,9 +101,10 @@ async function readUser(kafka: KafkaClient, name: string): Promise<User> {
 async function addPermissions(scope: Scope, users: readonly User[]): Promise<UserRow[]> {
   const settings = readAuthorizerSettings(scope.services.config);
   const acls = settings === undefined ? [] : await findAcls(scope.kafka, [everythingOf(null)]);
-  const held = Map.groupBy(acls, ({ principal }) => principal);
+  const turns = startListing(scope.services);
+  const held = await groupInTurns(turns, acls, ({ principal }) => principal);
   const superUsers = mayOnCluster(scope, Operation.DESCRIBE_CONFIGS) ? settings?.superUsers : undefined;
-  return users.map((user) => ({
+  return collectInTurns(turns, users, (user) => ({
     ...user,
     roles: summarizeRoles(held.get(`User:${user.name}`) ?? []).flatMap(({ role }) => role ?? []),
     isSuperUser: superUsers?.has(`User:${user.name}`),

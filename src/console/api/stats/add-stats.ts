@@ -1,4 +1,7 @@
 /** Sums the throughput, size and latency stats that the brokers report. It does no IO. */
+
+import { forEachInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
+import type { Turns } from "../../../base/turns.ts";
 import { addTo, type RateFields, type StatsReport } from "../../../protocol/stats-report.ts";
 import type { Latency, Rates, TopicStats } from "./stats-schemas.ts";
 
@@ -10,14 +13,14 @@ export function nameRates(rates: RateFields): Rates {
 }
 
 /** By name. Every broker knows all that is uploaded, and only its own tails. */
-export function addTopics(reports: Iterable<StatsReport>): Map<string, TopicStats> {
-  const rows = [...reports].flatMap(({ topics }) => topics);
+export async function addTopics(turns: Turns, reports: Iterable<StatsReport>): Promise<Map<string, TopicStats>> {
+  const rows = Iterator.from(reports).flatMap(({ topics }) => topics);
   const topics = new Map<string, TopicStats>();
-  for (const [name, shares] of Map.groupBy(rows, (row) => row.name)) {
+  await forEachInTurns(turns, await groupInTurns(turns, rows, (row) => row.name), ([name, shares]) => {
     const rates = shares.reduce<number[]>((sum, share) => addTo(sum, share.rates), []);
     const storedBytes = shares.reduce((sum, { tailBytes }) => sum + tailBytes, shares[0]!.uploadedBytes);
     topics.set(name, { ...nameRates(rates), storedBytes });
-  }
+  });
   return topics;
 }
 

@@ -1,10 +1,12 @@
 /** Collects stats and time series from all brokers for the HTTP API. They contain only what the user may describe. */
 
 import { readAddressedNode } from "../../../api/http-user-addresses.ts";
+import { groupInTurns } from "../../../base/collections/in-turns.ts";
 import { askBrokers } from "../../../client/admin/ask-brokers.ts";
 import { sumTopics } from "../../../client/admin/topics/topic-summaries.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askBroker } from "../../../client/own-calls.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import { tryReadTenantName } from "../../../metadata/maps/tenants.ts";
 import { DAY_STEPS, HISTORY_STEPS, type HistorySpan, STATS_CALL, STEP_MS } from "../../../protocol/stats-report.ts";
 import { addHistories } from "./add-histories.ts";
@@ -31,8 +33,9 @@ export async function readTopicStats(kafka: KafkaClient, names?: readonly string
     { topics: names ?? "all", isSurveyed: names === undefined, hasSummaries: true },
     readAddressedNode,
   );
-  const topics = addTopics(reports.values());
-  const sum = sumTopics(reports.values());
+  const turns = startListing(kafka.options);
+  const topics = await addTopics(turns, reports.values());
+  const sum = await sumTopics(turns, reports.values());
   const summarize = (name: string, partitions: number) => {
     const { records, cleanupPolicy } = sum(name, partitions);
     return { records: records?.toString() ?? null, cleanupPolicy };
@@ -43,7 +46,8 @@ export async function readTopicStats(kafka: KafkaClient, names?: readonly string
 /** `get` takes the name of a tenant, and answers the sum of its topics. */
 export async function readTenantStats(kafka: KafkaClient): Promise<StatsOfTopics> {
   const { reports, missing } = await askBrokers(kafka, { topics: "all", isSurveyed: true }, readAddressedNode);
-  const byTenant = Map.groupBy(addTopics(reports.values()), ([name]) => tryReadTenantName(name));
+  const turns = startListing(kafka.options);
+  const byTenant = await groupInTurns(turns, await addTopics(turns, reports.values()), ([name]) => tryReadTenantName(name));
   const get = (tenant: string): TopicStats => {
     const sum = { ...IDLE };
     for (const [, topic] of byTenant.get(tenant) ?? []) {

@@ -3,6 +3,8 @@
  * partition.
  */
 
+import { filterInTurns } from "../../../base/collections/in-turns.ts";
+import { startListing } from "../../../client/start-listing.ts";
 import type { TopicView } from "../../../metadata/cluster-metadata.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { matches, sortBy, takePage } from "../paging.ts";
@@ -14,19 +16,20 @@ export async function listTopics(scope: Scope, query: TopicQuery): Promise<Topic
   const { search, sort, order, internal } = query;
 
   const isFound = matches(search);
-  const found: TopicView[] = [];
-  for (const topic of scope.services.metadata.image.topics()) {
-    const isWanted = (internal === "true" || !topic.isInternal) && isFound(topic.name);
-    if (isWanted && mayOnTopic(scope, Operation.DESCRIBE, topic.name)) found.push(topic);
-  }
+  const turns = startListing(scope.services);
+  const found = await filterInTurns(
+    turns,
+    scope.services.metadata.image.topics(),
+    ({ name, isInternal }) => (internal === "true" || !isInternal) && isFound(name) && mayOnTopic(scope, Operation.DESCRIBE, name),
+  );
   const ofAll = sort === "name" || sort === "partitions" ? undefined : await readTopicStats(scope.kafka);
   const keyOf = ({ name, partitionCount }: TopicView) => {
     if (sort === "records") return Number(ofAll!.summarize(name, partitionCount).records ?? -1);
     return sort === "name" ? name : sort === "partitions" ? partitionCount : ofAll!.get(name)[sort];
   };
   // Topics with the same key are in the order of their names.
-  found.sort((left, right) => (left.name < right.name ? -1 : 1));
-  const page = takePage(sortBy(found, keyOf, order), query);
+  const byName = sort === "name" ? found : await sortBy(turns, found, ({ name }) => name, "asc");
+  const page = takePage(await sortBy(turns, byName, keyOf, order), query);
   if (page.length === 0) return { items: [], total: found.length, missing: [] };
   const names = page.map(({ name }) => name);
   const stats = ofAll ?? (await readTopicStats(scope.kafka, names));

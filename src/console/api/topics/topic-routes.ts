@@ -119,7 +119,7 @@ function addReads(api: ApiRouter): void {
     async (context) => {
       const { kafka } = context.var;
       const { name } = await readTopic(kafka, context.req.valid("param").topic);
-      const { topics, elapsedSeconds, service } = sumCosts(await kafka.retrying(() => readCostReports(kafka)));
+      const { topics, elapsedSeconds, service } = sumCosts(await kafka.retrying(() => readCostReports(kafka)), name);
       const { dollarsPerMonth = 0, objectBytes = 0 } = topics.find((topic) => topic.name === name) ?? {};
       return context.json({ dollarsPerMonth, service, objectBytes, measuredSeconds: elapsedSeconds }, 200);
     },

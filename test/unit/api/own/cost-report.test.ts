@@ -6,18 +6,18 @@ import { getZoneBucketPrices, parseZoneBucketPrices } from "../../../../src/conf
 import { EXPRESS_PRICES } from "../../../../src/objectstore/store-usage.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
-test("a broker without a zone reports nothing about zones", () => {
-  expect(reportCosts(new ApiHarness().services, () => true)).not.toHaveProperty("zones");
+test("a broker without a zone reports nothing about zones", async () => {
+  expect(await reportCosts(new ApiHarness().services, () => true)).not.toHaveProperty("zones");
 });
 
-test("hidden topics are one row of the report on zones, which needs no more parcels than all topics", () => {
+test("hidden topics are one row of the report on zones, which needs no more parcels than all topics", async () => {
   const harness = new ApiHarness({ "broker.rack": "a", "zone.price": "0.01", "zone.relay": "reads" });
   const { metadata, services } = harness;
   for (const name of ["open", "secret-1", "secret-2", "idle"]) metadata.addTopic(name, 1);
   for (const topic of metadata.image.topics()) {
     if (topic.name !== "idle") services.zoneTraffic.topics.countFetched({ ...harness.context(12), relayed: {} }, topic, 100);
   }
-  expect(reportCosts(services, (name) => !name.startsWith("secret")).zones).toMatchObject({
+  expect((await reportCosts(services, (name) => !name.startsWith("secret"))).zones).toMatchObject({
     zone: "a",
     price: 0.01,
     topics: [
@@ -27,7 +27,7 @@ test("hidden topics are one row of the report on zones, which needs no more parc
   });
 });
 
-test("cost.zone.buckets changes the prices that it names, and refuses what it does not know", () => {
+test("cost.zone.buckets changes the prices that it names, and refuses what it does not know", async () => {
   expect(parseZoneBucketPrices(new ApiHarness().services.config.get("cost.zone.buckets"))).toEqual(EXPRESS_PRICES);
   expect(parseZoneBucketPrices("crossed=0.01, put=2")).toEqual({ ...EXPRESS_PRICES, crossedGb: 0.01, writes: 2 });
   for (const text of ["cross=1", "put=-1", "put=", "put=1,put=2", "0.01"])
@@ -39,11 +39,11 @@ test.each([
   ["gs://lake", "Cloud Storage", 0.01, false],
   ["az://lake?account=weir", "Blob Storage", 0, false],
   ["oss://lake?region=cn-hangzhou", "OSS", 0, false],
-])("a broker on %s reports the prices of %s, and compares express: only where it exists", (store, service, zonePrice, hasExpress) => {
+])("a broker on %s reports the prices of %s, and compares express: only where it exists", async (store, service, zonePrice, hasExpress) => {
   const { services } = new ApiHarness({ "broker.rack": "a" });
   const objectStore = parseObjectStore(store, "the test");
   const config = Object.create(services.config, { objectStore: { value: objectStore } });
-  const { zones, ...report } = reportCosts({ ...services, config }, () => true);
+  const { zones, ...report } = await reportCosts({ ...services, config }, () => true);
   expect([report.service, zones?.price, zones?.expressWal !== undefined]).toEqual([service, zonePrice, hasExpress]);
   expect(getZoneBucketPrices(config).writes).toBe(hasExpress ? EXPRESS_PRICES.writes : objectStore.prices.writes);
 });

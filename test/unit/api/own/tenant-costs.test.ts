@@ -52,7 +52,7 @@ const TOPICS = { "shop.orders": 1, "shop.carts": 2, "bank.loans": 4, shop: 1, "s
 test("the rows of the tenants and of no tenant sum to the cost of the cluster, also with an idle broker", async () => {
   const brokers = [await startBroker(TOPICS), await startBroker({ "shop.orders": 0 })];
   const costs = sumTenantCosts(await Promise.all(brokers.map(async ({ ask }) => (await ask("root")).report!)));
-  const { dollarsPerMonth } = sumCosts(brokers.map(({ whole }) => whole));
+  const { dollarsPerMonth } = sumCosts(await Promise.all(brokers.map(({ whole }) => whole)));
   for (const kind of ["requests", "storage", "total"] as const) expect(costs.dollarsPerMonth[kind]).toBeCloseTo(dollarsPerMonth[kind], 4);
   expect(costs.tenants).toMatchObject([
     { name: null, producedBytes: 3e9, objectBytes: 2e9 },

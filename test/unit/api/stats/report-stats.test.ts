@@ -45,21 +45,22 @@ test("the histories and the moves tell nothing of a hidden topic, even with DESC
     const context = { ...harness.context(2), connection: { ...harness.connection } };
     return reportStats({ ...harness.services, clock, authorizer }, stats, context, question);
   };
-  const bytesOf = (allowed: readonly string[], history: string | null) => ask(allowed, { history }).history?.rows.map((row) => row[1]);
+  const bytesOf = async (allowed: readonly string[], history: string | null) =>
+    (await ask(allowed, { history })).history?.rows.map((row) => row[1]);
   new Flow(idOf("open"), flows).countProduced(10, 1);
   new Flow(idOf("secret"), flows).countProduced(700, 1);
   const lagOf = (topic: string, lag: number) => ({ groupId: "billing", topic, topicId: idOf(topic), lag, lagMs: lag * 2 });
   stats.lagHistory.record([lagOf("open", 9), lagOf("secret", 900)], clock.wallMs());
   await clock.advance(STEP_MS);
   const ofGroup = { group: "billing", span: { endStep: clock.wallMs() / STEP_MS, steps: HISTORY_STEPS } };
-  expect(ask(["open", "secret", "billing"], ofGroup).lagHistory?.cells).toMatchObject([{ lag: 909, lagMs: 1800 }]);
-  expect(ask(["open", "billing"], ofGroup).lagHistory?.cells).toMatchObject([{ lag: 9, lagMs: 18, isPartial: false }]);
-  expect(ask(["open", "secret", CLUSTER_NAME], ofGroup).lagHistory).toBeUndefined();
-  expect(bytesOf(["open", "secret", CLUSTER_NAME], null)).toEqual([710]);
-  expect(bytesOf(["open", CLUSTER_NAME], null)).toEqual([10]);
-  expect(bytesOf(["open", CLUSTER_NAME], "secret")).toBeUndefined();
-  expect(bytesOf([], null)).toBeUndefined();
-  expect(ask(["open", CLUSTER_NAME], { hasMoves: true, topics: "all", isSurveyed: true })).toMatchObject({
+  expect((await ask(["open", "secret", "billing"], ofGroup)).lagHistory?.cells).toMatchObject([{ lag: 909, lagMs: 1800 }]);
+  expect((await ask(["open", "billing"], ofGroup)).lagHistory?.cells).toMatchObject([{ lag: 9, lagMs: 18, isPartial: false }]);
+  expect((await ask(["open", "secret", CLUSTER_NAME], ofGroup)).lagHistory).toBeUndefined();
+  expect(await bytesOf(["open", "secret", CLUSTER_NAME], null)).toEqual([710]);
+  expect(await bytesOf(["open", CLUSTER_NAME], null)).toEqual([10]);
+  expect(await bytesOf(["open", CLUSTER_NAME], "secret")).toBeUndefined();
+  expect(await bytesOf([], null)).toBeUndefined();
+  expect(await ask(["open", CLUSTER_NAME], { hasMoves: true, topics: "all", isSurveyed: true })).toMatchObject({
     rates: [1, 0.1, 0, 0],
     topics: [{ name: "open" }],
     vitals: { moves: [{ state: "waiting", partitions: [{ topic: "open" }, { topic: HIDDEN_TOPICS }] }] },

@@ -70,13 +70,13 @@ class Cluster {
   }
 
   /** The last points. A partial one is a string. */
-  read(count: number, steps = HISTORY_STEPS, more: readonly HistoryFields[] = []) {
+  async read(count: number, steps = HISTORY_STEPS, more: readonly HistoryFields[] = []) {
     const { clock, metadata } = this;
     const span = { endStep: clock.wallMs() / STEP_MS, steps };
     const histories = [...this.brokers].map(([nodeId, { stats }]) =>
       reportTopicHistory({ clock, metadata, config: { nodeId } } as unknown as ApiServices, stats, [this.topicId], false, span),
     );
-    const reports = [...histories, ...more].map((history) => ({ rates: [], tailBytes: 0, topics: [], history }));
+    const reports = [...(await Promise.all(histories)), ...more].map((history) => ({ rates: [], tailBytes: 0, topics: [], history }));
     const { producedBytes, isPartial } = addHistories(reports, span, true);
     return producedBytes.map((rate, at) => (isPartial[at] && rate !== null ? `${rate}+` : rate)).slice(-count);
   }
@@ -91,7 +91,7 @@ test("a history begins with its topic, is 0 without traffic, and does not show m
   cluster.move(0, 3);
   await cluster.run(1, [0, 1]);
   await cluster.run(1, []);
-  expect(cluster.read(7)).toEqual([null, 2, 2, 2, 2, 2, 0]);
+  expect(await cluster.read(7)).toEqual([null, 2, 2, 2, 2, 2, 0]);
 });
 
 test("what a lost broker has counted is a gap, not 0", async () => {
@@ -100,7 +100,7 @@ test("what a lost broker has counted is a gap, not 0", async () => {
   cluster.brokers.delete(1);
   cluster.move(0, 2);
   await cluster.run(2, [0]);
-  expect(cluster.read(4)).toEqual([null, null, 1, 1]);
+  expect(await cluster.read(4)).toEqual([null, null, 1, 1]);
 });
 
 test("the share of the other brokers is marked as partial after a restart, and is a gap where it is 0", async () => {
@@ -112,7 +112,7 @@ test("the share of the other brokers is marked as partial after a restart, and i
   await cluster.run(1, [1]);
   cluster.startBroker(2);
   await cluster.run(3, [0, 1]);
-  expect(cluster.read(6)).toEqual(["1+", "1+", null, "2+", 2, 2]);
+  expect(await cluster.read(6)).toEqual(["1+", "1+", null, "2+", 2, 2]);
 });
 
 test("added partitions and the restart of a broker without a share leave the past complete", async () => {
@@ -121,14 +121,14 @@ test("added partitions and the restart of a broker without a share leave the pas
   cluster.startBroker(2);
   await cluster.metadata.createPartitions([{ topicId: cluster.topicId, totalCount: 2 }]);
   await cluster.run(2, [0, 1]);
-  expect(cluster.read(4)).toEqual([1, 1, 2, 2]);
+  expect(await cluster.read(4)).toEqual([1, 1, 2, 2]);
 });
 
 test("a steady rate is the same in cells of every length, also in the one that the topic was created in", async () => {
   const cluster = await Cluster.start(1);
   await cluster.run(750, [0]);
-  expect(new Set(cluster.read(360))).toEqual(new Set([1]));
-  expect(cluster.read(26, DAY_STEPS)).toEqual([null, ...Array(25).fill(1)]);
+  expect(new Set(await cluster.read(360))).toEqual(new Set([1]));
+  expect(await cluster.read(26, DAY_STEPS)).toEqual([null, ...Array(25).fill(1)]);
 });
 
 test("the steps of an earlier release are added", async () => {
@@ -136,7 +136,7 @@ test("the steps of an earlier release are added", async () => {
   cluster.move(1, 3);
   await cluster.run(4, [0]);
   const now = cluster.clock.wallMs() / STEP_MS;
-  expect(cluster.read(2, HISTORY_STEPS, [{ firstStep: now - 2, rows: [[now - 1, 50, 1, 0, 0]] }])).toEqual(["1+", 6]);
+  expect(await cluster.read(2, HISTORY_STEPS, [{ firstStep: now - 2, rows: [[now - 1, 50, 1, 0, 0]] }])).toEqual(["1+", 6]);
 });
 
 test("the step in which a topic was created is partial too, if one of its first owners is lost", async () => {
@@ -144,5 +144,5 @@ test("the step in which a topic was created is partial too, if one of its first 
   await cluster.metadata.createPartitions([{ topicId: cluster.topicId, totalCount: 2, owners: [2] }]);
   await cluster.run(1, [0, 1]);
   cluster.brokers.delete(2);
-  expect(cluster.read(2)).toEqual([null, "1+"]);
+  expect(await cluster.read(2)).toEqual([null, "1+"]);
 });

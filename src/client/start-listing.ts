@@ -1,0 +1,5 @@
+/** The console runs this client on a broker's event loop, so work on lists that grow with the cluster is split into turns. */
+import type { Clock } from "../base/clock.ts";
+import { Turns } from "../base/turns.ts";
+
+export const startListing = ({ clock }: { readonly clock: Clock }): Turns => new Turns(clock, "a listing over HTTP");
