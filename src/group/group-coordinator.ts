@@ -8,8 +8,8 @@
 
 import { PeriodicTasks } from "../base/periodic.ts";
 import { type Random, randomUuid } from "../base/random.ts";
-import { runSteps, type Steps } from "../base/work/steps.ts";
 import { Turns } from "../base/turns.ts";
+import { runSteps, type Steps } from "../base/work/steps.ts";
 import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
 import { LogRewrites } from "../coordinator/log-rewrite.ts";
 import type { MarkerResult } from "../coordinator/marker-writer.ts";

@@ -60,7 +60,10 @@ export const TENANT_SERVICE: OwnService<TenantRequest, TenantAnswer> = {
   isBare: true,
   async answer(services, request, context) {
     if (request.verb === "list")
-      return { ...(await report(services, listVisible(services, context))), member: services.authorizer.findTenant(context.connection)?.name };
+      return {
+        ...(await report(services, listVisible(services, context))),
+        member: services.authorizer.findTenant(context.connection)?.name,
+      };
     if (!isAllowedOnCluster(services, context, CHANGE_TENANTS)) return refusalOf(CHANGE_TENANTS);
     const error = findRequestError(request);
     if (error !== undefined) return error;

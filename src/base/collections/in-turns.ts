@@ -1,12 +1,11 @@
 /**
  * Loops over long lists that pause whenever their turn is over (`base/turns.ts`). Anything else may run between two items.
+ * They are for async functions. Work that must end synchronously when it is short uses `base/work/steps.ts`.
  *
  * An item is taken and visited in the same turn. So a loop over a Map or a Set never visits an item that was removed during a pause.
  */
 import type { Turns } from "../turns.ts";
-
-/** So many items are sorted or merged in one step. */
-const STEP_ITEMS = 256;
+import { sortInSteps } from "../work/steps.ts";
 
 export async function forEachInTurns<Item>(turns: Turns, items: Iterable<Item>, visit: (item: Item, index: number) => void): Promise<void> {
   let index = 0;
@@ -40,30 +39,16 @@ export async function groupInTurns<Item, Key>(turns: Turns, items: Iterable<Item
   return groups;
 }
 
-/** As `toSorted`. */
-export function sortInTurns<Item>(turns: Turns, items: readonly Item[], compare: (left: Item, right: Item) => number): Promise<Item[]> {
-  return runInTurns(turns, sortInSteps(items, compare));
-}
-
-/** Runs a generator that yields wherever it may be paused. */
-export async function runInTurns<Result>(turns: Turns, steps: Generator<undefined, Result>): Promise<Result> {
+/** As `toSorted`. `items` must not change meanwhile. */
+export async function sortInTurns<Item>(
+  turns: Turns,
+  items: readonly Item[],
+  compare: (left: Item, right: Item) => number,
+): Promise<Item[]> {
+  const steps = sortInSteps(items, compare);
   for (;;) {
     const step = steps.next();
     if (step.done) return step.value;
     if (turns.isOver) await turns.next();
   }
-}
-
-/** A stable merge sort. `items` must not change meanwhile. */
-export function* sortInSteps<Item>(items: readonly Item[], compare: (left: Item, right: Item) => number): Generator<undefined, Item[]> {
-  if (items.length <= STEP_ITEMS) return items.toSorted(compare);
-  const middle = items.length >>> 1;
-  const left = yield* sortInSteps(items.slice(0, middle), compare);
-  const right = yield* sortInSteps(items.slice(middle), compare);
-  const merged: Item[] = [];
-  for (let atLeft = 0, atRight = 0; merged.length < items.length; ) {
-    const isLeft = atRight === right.length || (atLeft < left.length && compare(left[atLeft]!, right[atRight]!) <= 0);
-    if (merged.push(isLeft ? left[atLeft++]! : right[atRight++]!) % STEP_ITEMS === 0) yield;
-  }
-  return merged;
 }

@@ -74,17 +74,22 @@ export function* visitInSteps<Element>(elements: Iterable<Element>, visit: (elem
   }
 }
 
-/** So many names are sorted or merged in one step. */
+/** So many items are sorted or merged in one step. */
 const SORTED_IN_STEP = 128;
 
-/** A merge sort with the order of `toSorted()`. */
-export function* sortInSteps(names: readonly string[]): Steps<string[]> {
-  if (names.length <= SORTED_IN_STEP) return names.toSorted();
-  const left = yield* sortInSteps(names.slice(0, names.length >> 1));
-  const right = yield* sortInSteps(names.slice(names.length >> 1));
-  const merged: string[] = [];
-  for (let leftAt = 0, rightAt = 0; merged.length < names.length; ) {
-    const isLeft = rightAt === right.length || (leftAt < left.length && left[leftAt]! <= right[rightAt]!);
+const compareNames = <Name>(left: Name, right: Name): number => (left < right ? -1 : left > right ? 1 : 0);
+
+/** A stable merge sort. Without `compare`, strings get the order of `toSorted()`. */
+export function* sortInSteps<Item>(
+  items: readonly Item[],
+  compare: (left: Item, right: Item) => number = compareNames,
+): Generator<undefined, Item[], undefined> {
+  if (items.length <= SORTED_IN_STEP) return items.toSorted(compare);
+  const left = yield* sortInSteps(items.slice(0, items.length >> 1), compare);
+  const right = yield* sortInSteps(items.slice(items.length >> 1), compare);
+  const merged: Item[] = [];
+  for (let leftAt = 0, rightAt = 0; merged.length < items.length; ) {
+    const isLeft = rightAt === right.length || (leftAt < left.length && compare(left[leftAt]!, right[rightAt]!) <= 0);
     if (merged.push(isLeft ? left[leftAt++]! : right[rightAt++]!) % SORTED_IN_STEP === 0) yield;
   }
   return merged;

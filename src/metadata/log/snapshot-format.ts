@@ -12,8 +12,8 @@
  * |          |          | key string (below the cluster's folder), size varint, xxHash64 of its bytes u64; to be read in this order  |
  */
 
-import { sortInSteps } from "../../base/collections/in-turns.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { sortInSteps } from "../../base/work/steps.ts";
 import { type ByteReader, ByteWriter, DamagedBytes } from "../byte-codec.ts";
 import type { CowMap } from "../cow-map.ts";
 import { countRangesOf, ENTITY, type Entity, type ObjectState, type PartitionState, type TopicState } from "../entities.ts";
@@ -134,7 +134,7 @@ function* encodeCluster({ parts }: ClusterImage): Generator<undefined, ByteWrite
   if (removedNodeId > 0) writeEntity(writer, ENTITY.removedNodeId, removedNodeId);
   // The order is that of the texts TYPE:NAME.
   for (const [, ofType] of [...parts.configs].sort(([left], [right]) => (`${left}:` < `${right}:` ? -1 : 1))) {
-    for (const name of yield* sortInSteps([...ofType.keys()], (left, right) => (left < right ? -1 : 1))) {
+    for (const name of yield* sortInSteps([...ofType.keys()])) {
       writeEntity(writer, ENTITY.config, ofType.get(name)!);
       yield;
     }

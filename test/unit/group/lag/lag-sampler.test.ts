@@ -3,6 +3,7 @@ import { declareLagMetrics } from "../../../../src/group/lag/lag-metrics.ts";
 import { GROUP_LAG_CALL } from "../../../../src/protocol/lag/lag-report.ts";
 import { PrometheusMetrics } from "../../../../src/telemetry/prometheus-metrics.ts";
 import type { FakeStream } from "../../support/fake-storage.ts";
+import { PausingClock } from "../../support/pausing-clock.ts";
 import { LagWorld, MINUTE_MS } from "./lag-world.ts";
 
 const HOUR_MS = 60 * MINUTE_MS;
@@ -123,4 +124,34 @@ test("of too many series, those that lag longest are exposed", async () => {
   expect(text).toContain('weir_group_lag_records{consumergroup="g2",topic="t"} 7\n');
   expect(text.includes('"g1"')).toBe(false);
   expect(text).toContain("weir_group_topic_lags_omitted 2\n");
+});
+
+test("a long round pauses, and its listeners receive each group once", async () => {
+  const clock = new PausingClock();
+  const world = await LagWorld.start({}, clock);
+  await world.produce(0);
+  for (let group = 0; group < 210; group++) await world.commit(0, `g${group}`);
+  const { sampler } = world.lag;
+  const heard: (typeof sampler.lags)[] = [];
+  sampler.onSample((lags) => heard.push(lags));
+  await sampler.sample();
+  expect(heard.map(({ length }) => length)).toEqual([200, 10]);
+  expect(heard.flat()).toEqual([...sampler.lags]);
+  expect(clock.pauses).toBeGreaterThan(210);
+});
+
+test("a sampler that is closed at any pause of a round exposes no lag", async () => {
+  let pause = 0;
+  for (let wasClosed = true; wasClosed; ) {
+    const clock = new PausingClock();
+    const world = await LagWorld.start({ "offsets.topic.num.partitions": "1" }, clock);
+    await world.produce(0);
+    await world.commit(0);
+    pause++;
+    clock.onPause = () => clock.pauses === pause && world.lag.sampler.close();
+    await world.lag.sampler.sample();
+    wasClosed = clock.pauses >= pause;
+    expect(world.lag.sampler.lags).toHaveLength(wasClosed ? 0 : 1);
+  }
+  expect(pause).toBeGreaterThan(5);
 });

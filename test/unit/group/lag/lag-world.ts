@@ -2,6 +2,7 @@
 import { expect } from "bun:test";
 import { OWN_SERVICES } from "../../../../src/api/own/own-calls.ts";
 import type { ApiServices, LagSources } from "../../../../src/api/services.ts";
+import type { Clock } from "../../../../src/base/clock.ts";
 import { LagSampler, SAMPLE_MS } from "../../../../src/group/lag/lag-sampler.ts";
 import type { PartitionLog } from "../../../../src/partition/partition-log.ts";
 import { produceApi } from "../../../../src/protocol/messages/produce.ts";
@@ -22,17 +23,18 @@ export class LagWorld {
   readonly lag: LagSources;
   readonly topicId: string;
 
-  private constructor(h: ApiHarness) {
+  private constructor(h: ApiHarness, clock: Clock = h.clock) {
     this.h = h;
     this.topicId = h.metadata.image.getTopic("t")!.topicId;
-    const { services, clock } = h;
+    const { services } = h;
     const common = { ...services, clock, nodeId: services.config.nodeId, peers: NO_PEERS, onBug };
     const sampler = new LagSampler({ ...common, shareOwners: new FakeShareOwners(), listShards: () => services.groups.listShards() });
     this.lag = { sampler, transactions: new OpenTransactions(common) };
   }
 
-  static async start(settings: Readonly<Record<string, string>> = {}): Promise<LagWorld> {
-    return new LagWorld(await makeHarness({ "transaction.state.log.num.partitions": "1", ...settings }));
+  /** `samplerClock` replaces the clock of the sampler only. */
+  static async start(settings: Readonly<Record<string, string>> = {}, samplerClock?: Clock): Promise<LagWorld> {
+    return new LagWorld(await makeHarness({ "transaction.state.log.num.partitions": "1", ...settings }), samplerClock);
   }
 
   get log(): PartitionLog {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { findOwnLoss } from "../../../../../src/console/api/permissions/own-loss.ts";
+import { findOwnLoss, mayDecideLoss } from "../../../../../src/console/api/permissions/own-loss.ts";
 import { type Acl, PatternType, Permission } from "../../../../../src/security/acl.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "../../../../../src/security/authorizer.ts";
 
@@ -17,7 +17,11 @@ const ALTER: Acl = { ...READ, resourceType: AclResource.CLUSTER, resourceName: C
 function lossOf(before: readonly Acl[], after: readonly Acl[], { isAllowedWithoutAcl = false, superUser = "" } = {}) {
   const changed = [...new Set(before).symmetricDifference(new Set(after))];
   const settings = { superUsers: new Set([superUser]), isAllowedWithoutAcl };
-  return findOwnLoss({ principal: "User:me", host: "10.0.0.1" }, settings, { before, after, changed });
+  const who = { principal: "User:me", host: "10.0.0.1" };
+  const loss = findOwnLoss(who, settings, { before, after, changed });
+  const narrow = (acls: readonly Acl[]) => acls.filter((acl) => mayDecideLoss(acl, changed));
+  expect(findOwnLoss(who, settings, { before: narrow(before), after: narrow(after), changed })).toBe(loss);
+  return loss;
 }
 
 test("a removal is a loss unless another ACL allows the same", () => {
