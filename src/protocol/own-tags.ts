@@ -27,13 +27,16 @@ export interface OwnField<Value> {
   read(message: Tagged): Value | undefined;
   /** As `write` and `read`, for values that grow with the cluster. */
   writeInTurns(value: Value, turns: Turns): Promise<UnknownTaggedField[]>;
-  readInTurns(message: Tagged, turns: Turns): Promise<Value | undefined>;
+  readInTurns(message: Tagged, startTurns: () => Turns): Promise<Value | undefined>;
 }
 
 export interface OwnCall<Request, Answer> {
   readonly request: OwnField<Request>;
   readonly answer: OwnField<Answer>;
 }
+
+/** So much JSON is parsed at once. */
+const SHORT_JSON_BYTES = 64 * 1024;
 
 const declared = new Set<number>();
 
@@ -56,9 +59,10 @@ function makeField<Value>(tag: number, { encode, decode }: TagCodec<Value>): Own
       return data && decode(data);
     },
     writeInTurns: async (value, turns) => [{ tag, data: encode === encodeJson ? await encodeJsonInTurns(turns, value) : encode(value) }],
-    async readInTurns(message, turns) {
+    async readInTurns(message, startTurns) {
       const data = findData(message);
-      return data && (decode === decodeJson ? ((await parseJsonInTurns(turns, data)) as Value) : decode(data));
+      const isLong = data !== undefined && data.length > SHORT_JSON_BYTES && decode === decodeJson;
+      return isLong ? ((await parseJsonInTurns(startTurns(), data)) as Value) : data && decode(data);
     },
   };
 }

@@ -42,7 +42,6 @@ function* listParts(value: unknown): Generator<string> {
 export async function parseJsonInTurns(turns: Turns, data: Uint8Array): Promise<unknown> {
   // The memory of a response may be reused during a pause, so this is a copy.
   const bytes = Buffer.from(data);
-  if (bytes.length <= PIECE_BYTES) return JSON.parse(bytes.toString());
   const arrays: unknown[][] = [];
   let [outline, outlineStart] = ["", 0];
   for (let at = 0; at < bytes.length; at++) {

@@ -44,12 +44,12 @@ function serve(answer: LinkAnswer | Error) {
     retries: 1,
     retryBackoffMs: 1,
   };
-  const kafka = { options, any: async () => ({ request }), retrying: KafkaClient.prototype.retrying };
+  const kafka = { options, any: async () => ({ request, clock: options.clock }), retrying: KafkaClient.prototype.retrying };
   const api = makeRouter();
   api.use((context, next) => {
     context.set("kafka", kafka as never);
     context.set("user", { principal: "User:a", remoteAddress: "127.0.0.1:1" } as never);
-    context.set("services", { authorizer: { isAllowed: () => false } } as never);
+    context.set("services", { clock: options.clock, authorizer: { isAllowed: () => false } } as never);
     return next();
   });
   addLinkRoutes(api);
