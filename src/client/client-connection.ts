@@ -12,8 +12,11 @@ import type { Random } from "../base/random.ts";
 import type { ClientTls, Transport, TransportConnection } from "../base/transport.ts";
 import { keepTrouble, messageOf, nonRetryable, Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
+import { runSteps, type Steps, whenDone } from "../base/work/steps.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
+import { READ_IN_STEPS_FROM_BYTES } from "../protocol/lists/read-lists.ts";
+import { writeInSteps } from "../protocol/lists/write-lists.ts";
 import { type ApiVersionsResponse, apiVersionsApi, newApiVersionsRequest } from "../protocol/messages/api-versions.ts";
 import { readResponseHeader, writeRequestHeader } from "../protocol/messages/headers.ts";
 import { STORED_NAMES } from "../protocol/tenants/name-prefix.ts";
@@ -116,6 +119,9 @@ export class ClientConnection {
   /** In their order; undefined while no login is in progress. */
   #held: Held[] | undefined;
 
+  /** Settles when the last request that had to wait for an encoding in turns is ready. Later requests must not overtake it. */
+  #encoding: Promise<unknown> | undefined;
+
   private constructor(place: Place, options: ConnectionOptions) {
     this.place = place;
     this.#options = options;
@@ -166,8 +172,25 @@ export class ClientConnection {
     const version = this.pickVersion(api, bounds);
     const body = typeof message === "function" ? (message as (version: number) => Request)(version) : message;
     const correlationId = this.#nextCorrelationId();
-    const frame = await this.#exchange(encode(api, version, body, correlationId, this.#options), extraWaitMs, sendInTurn);
+    const frame = await whenDone(this.#encode(api, version, body, correlationId), (sent) => this.#exchange(sent, extraWaitMs, sendInTurn));
     return this.#decode(api, version, frame, correlationId);
+  }
+
+  #encode<Request>(
+    api: ApiDefinition<Request, unknown>,
+    version: number,
+    message: Request,
+    correlationId: number,
+  ): Uint8Array | Promise<Uint8Array> {
+    const frame = runSteps(this.#options.clock, api.name, encode(api, version, message, correlationId, this.#options));
+    if (this.#encoding === undefined && !(frame instanceof Promise)) return frame;
+    const inOrder = Promise.allSettled([this.#encoding, frame]).then(() => frame);
+    const forget = (): void => {
+      if (this.#encoding === inOrder) this.#encoding = undefined;
+    };
+    this.#encoding = inOrder;
+    inOrder.then(forget, forget);
+    return inOrder;
   }
 
   /**
@@ -176,8 +199,9 @@ export class ClientConnection {
    */
   async sendOnly<Request, Response>(api: ApiDefinition<Request, Response>, message: Request, bounds: VersionBounds = {}): Promise<void> {
     const version = this.pickVersion(api, bounds);
+    const encoded = this.#encode(api, version, message, this.#nextCorrelationId());
+    const frame = encoded instanceof Promise ? await encoded : encoded;
     if (this.#isClosed) throw connectionTrouble(formatPlace(this.place), "the connection is closed");
-    const frame = encode(api, version, message, this.#nextCorrelationId(), this.#options);
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     const send = (): void => {
       this.#send(frame);
@@ -279,10 +303,12 @@ export class ClientConnection {
       const message = newApiVersionsRequest({ clientSoftwareName: "weir", clientSoftwareVersion: softwareVersion });
       if (!usesShortNames && version >= apiVersionsApi.flexibleFrom) message.unknownTaggedFields = STORED_NAMES.write(null);
       const correlationId = this.#nextCorrelationId();
-      const frame = await this.#exchange(encode(apiVersionsApi, version, message, correlationId, this.#options), 0, ({ send }) => send());
+      const frame = await whenDone(this.#encode(apiVersionsApi, version, message, correlationId), (sent) =>
+        this.#exchange(sent, 0, ({ send }) => send()),
+      );
       const isUnsupported = frame.length >= 6 && ((frame[4] ?? 0) << 8) + (frame[5] ?? 0) === ErrorCodes.UNSUPPORTED_VERSION;
       if (isUnsupported && version !== 0) continue;
-      const answer = this.#decode(apiVersionsApi, version, frame, correlationId);
+      const answer = await this.#decode(apiVersionsApi, version, frame, correlationId);
       if (answer.errorCode === ErrorCodes.NONE) return answer;
       throw connectionTrouble(formatPlace(this.place), `the ApiVersions response has error code ${answer.errorCode}`);
     }
@@ -311,14 +337,24 @@ export class ClientConnection {
     }
   }
 
-  #decode<Request, Response>(api: ApiDefinition<Request, Response>, version: number, frame: Uint8Array, correlationId: number): Response {
+  #decode<Response>(
+    api: ApiDefinition<unknown, Response>,
+    version: number,
+    frame: Uint8Array,
+    correlationId: number,
+  ): Response | Promise<Response> {
+    return runSteps(this.#options.clock, api.name, this.#read(api, version, frame, correlationId));
+  }
+
+  *#read<Response>(api: ApiDefinition<unknown, Response>, version: number, frame: Uint8Array, correlationId: number): Steps<Response> {
     try {
       const { namePrefix = "" } = this.#options;
       const reader = openReader(frame, namePrefix);
       const header = readResponseHeader(reader, api.responseHeaderVersion(version));
       if (header.correlationId !== correlationId)
         throw new Error(`expected correlation id ${correlationId}, received ${header.correlationId}`);
-      return prefixResponse(api.key, api.readResponse(reader, version), namePrefix);
+      const steps = frame.length < READ_IN_STEPS_FROM_BYTES ? undefined : api.readResponseInSteps?.(reader, version);
+      return prefixResponse(api.key, steps === undefined ? api.readResponse(reader, version) : yield* steps, namePrefix);
     } catch (error) {
       const detail = messageOf(error);
       this.close();
@@ -418,18 +454,17 @@ export class ClientConnection {
 const frameLength = (bytes: Uint8Array): number =>
   ((bytes[0] ?? 0) << 24) | ((bytes[1] ?? 0) << 16) | ((bytes[2] ?? 0) << 8) | (bytes[3] ?? 0);
 
-function encode<Request, Response>(
+function* encode<Request, Response>(
   api: ApiDefinition<Request, Response>,
   version: number,
   message: Request,
   correlationId: number,
   { clientId, namePrefix = "" }: ConnectionOptions,
-): Uint8Array {
+): Steps<Uint8Array> {
   const writer = openWriter(namePrefix);
   const header = { requestApiKey: api.key, requestApiVersion: version, correlationId, clientId };
   writeRequestHeader(writer, header, api.requestHeaderVersion(version));
-  api.writeRequest(writer, shortenRequest(api.key, message, namePrefix), version);
-  const body = writer.toBytes();
+  const body = yield* writeInSteps(writer, api.writeRequest, shortenRequest(api.key, message, namePrefix), version);
   const frame = Buffer.allocUnsafe(4 + body.length);
   frame.writeInt32BE(body.length, 0);
   frame.set(body, 4);
