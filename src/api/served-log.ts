@@ -81,14 +81,16 @@ export function codeOfUnavailable(why: Unavailable): number {
   return why === "unknown-partition" ? ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION : ErrorCodes.NOT_LEADER_OR_FOLLOWER;
 }
 
-/** As `findServedLog` for a reader, without a promise if the log is open. */
+/** As `findServedLog` for a reader, without a promise unless the log has to be opened. */
 export function findLogToRead(
   services: Pick<ApiServices, "partitions" | "logger">,
   topic: TopicView | undefined,
   partition: number,
-): PartitionLog | Promise<PartitionLog | NotServed> {
-  const open = topic === undefined || isRestoring(topic) ? undefined : services.partitions.find(topic.topicId, partition);
-  return open instanceof PartitionLog ? open : findServedLog(services, topic, partition);
+): PartitionLog | NotServed | Promise<PartitionLog | NotServed> {
+  if (topic === undefined) return { errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, isTrouble: false };
+  const found = isRestoring(topic) ? undefined : services.partitions.find(topic.topicId, partition);
+  if (found === undefined) return findServedLog(services, topic, partition);
+  return found instanceof PartitionLog ? found : { errorCode: codeOfUnavailable(found), isTrouble: false };
 }
 
 /** `topic`: as the image has it; undefined when it has none. `isAppending`: waits while the partition is frozen. Never rejects. */

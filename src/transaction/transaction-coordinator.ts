@@ -10,6 +10,7 @@
 
 import { compilePattern } from "../base/linear-pattern.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
+import { runSteps, visitInSteps } from "../base/work/steps.ts";
 import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
 import { LogRewrites, type LogRewritesOptions } from "../coordinator/log-rewrite.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
@@ -263,19 +264,19 @@ export class TransactionCoordinator implements TransactionGate {
   }
 
   /** All transactional ids of this broker that pass the filter. */
-  list(filter: ListFilter): TransactionListing | TransactionError {
+  async list(filter: ListFilter): Promise<TransactionListing | TransactionError> {
     if (this.#shards.isClosed) return "not-available";
     if (this.#countLoading() > 0) return "loading";
     const includes = makeFilter(filter, this.#options.clock.wallMs());
     if (includes === undefined) return "invalid-pattern";
     const transactions: ListedTransaction[] = [];
-    for (const shard of this.#shards.all()) {
-      for (const entry of shard.entries()) {
-        const { transactionalId } = entry;
-        const { producerId, state } = entry.fields;
-        if (includes(entry)) transactions.push({ transactionalId, producerId, state });
-      }
-    }
+    // The entries are taken at once, so that a shard that moves between two turns is listed completely.
+    const entries = [...this.#shards.all()].flatMap((shard) => [...shard.entries()]);
+    const steps = visitInSteps(entries, (entry) => {
+      const { producerId, state } = entry.fields;
+      if (includes(entry)) transactions.push({ transactionalId: entry.transactionalId, producerId, state });
+    });
+    await runSteps(this.#options.clock, "ListTransactions", steps);
     return { unknownStateNames: filter.stateNames.filter((name) => !isState(name)), transactions };
   }
 

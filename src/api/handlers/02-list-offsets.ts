@@ -92,7 +92,7 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, Lazy<Lis
     }
     const found = findLogToRead(this.services, topic, partitionIndex);
     if (found instanceof PartitionLog) return this.#findInLog(topic!, found, partition, isReadCommitted);
-    return found.then((opened) => {
+    return whenDone(found, (opened) => {
       if (opened instanceof PartitionLog) return this.#findInLog(topic!, opened, partition, isReadCommitted);
       const view = topic === undefined ? undefined : this.services.metadata.image.getPartition(topic.topicId, partitionIndex);
       return describeError(partitionIndex, codeForEpoch(opened.errorCode, partition.currentLeaderEpoch, view));

@@ -24,8 +24,8 @@ export class ListTransactionsHandler extends BaseHandler<ListTransactionsRequest
   readonly minVersion = 0;
   readonly maxVersion = 2;
 
-  handle(request: ListTransactionsRequest, context: RequestContext): Lazy<ListTransactionsResponse> {
-    const listed = this.services.transactions.list({
+  async handle(request: ListTransactionsRequest, context: RequestContext): Promise<Lazy<ListTransactionsResponse>> {
+    const listed = await this.services.transactions.list({
       producerIds: new Set(request.producerIdFilters.map(toProducerId)),
       stateNames: request.stateFilters,
       durationMs: Number(request.durationFilter),

@@ -75,16 +75,20 @@ test("listing filters by state, producer, duration and pattern, and names states
   const h = start();
   const { who } = await begin(h);
   const all = { producerIds: new Set<number>(), stateNames: [] as string[], durationMs: -1, pattern: undefined };
-  const list = (filter: Partial<Parameters<typeof h.services.transactions.list>[0]>) => {
-    const listed = h.services.transactions.list({ ...all, ...filter });
+  const list = async (filter: Partial<Parameters<typeof h.services.transactions.list>[0]>) => {
+    const listed = await h.services.transactions.list({ ...all, ...filter });
     return typeof listed === "string" ? listed : [listed.transactions.length, ...listed.unknownStateNames];
   };
-  expect(list({})).toEqual([1]);
-  expect([list({ stateNames: ["Ongoing", "Nonsense"] }), list({ stateNames: ["Nonsense"] })]).toEqual([
+  expect(await list({})).toEqual([1]);
+  expect([await list({ stateNames: ["Ongoing", "Nonsense"] }), await list({ stateNames: ["Nonsense"] })]).toEqual([
     [1, "Nonsense"],
     [0, "Nonsense"],
   ]);
-  expect([list({ producerIds: new Set([who.producerId]) }), list({ producerIds: new Set([-2]) })]).toEqual([[1], [0]]);
-  expect([list({ pattern: "x|y" }), list({ pattern: "xy" }), list({ pattern: "(" })]).toEqual([[1], [0], "invalid-pattern"]);
-  expect([list({ durationMs: 0 }), list({ durationMs: 1_000_000 })]).toEqual([[0], [0]]);
+  expect([await list({ producerIds: new Set([who.producerId]) }), await list({ producerIds: new Set([-2]) })]).toEqual([[1], [0]]);
+  expect([await list({ pattern: "x|y" }), await list({ pattern: "xy" }), await list({ pattern: "(" })]).toEqual([
+    [1],
+    [0],
+    "invalid-pattern",
+  ]);
+  expect([await list({ durationMs: 0 }), await list({ durationMs: 1_000_000 })]).toEqual([[0], [0]]);
 });
