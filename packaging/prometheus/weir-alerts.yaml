@@ -339,6 +339,14 @@ groups:
           summary: "The balancer has moved partitions in {{ $value }} of the last 24 periods of five minutes"
           runbook: docs/alerts.md#balancer-churn
 
+      - alert: WeirEventLoopBusy
+        expr: avg_over_time(weir_event_loop_busy_ratio[5m]) > 0.8
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: the event loop is {{ $value | humanizePercentage }} busy"
+          runbook: docs/alerts.md#event-loop-busy
+
       - alert: WeirBrokerSaturated
         expr: weir_broker_saturated == 1
         labels: { severity: warning }

@@ -10,6 +10,7 @@ export const KAFKA_BEANS: Readonly<Record<string, string>> = {
   weir_connections_accepted_total: "kafka.server:type=socket-server-metrics connection-creation-total",
   weir_connections_closed_by_broker_total: "kafka.server:type=socket-server-metrics connection-close-total",
   weir_controller_reigning: "kafka.controller:type=KafkaController,name=ActiveControllerCount",
+  weir_event_loop_busy_ratio: "kafka.server:type=KafkaRequestHandlerPool,name=RequestHandlerAvgIdlePercent",
   weir_fetch_sessions: "kafka.server:type=FetchSessionCache,name=NumIncrementalFetchSessions",
   weir_fetched_bytes_total: "kafka.server:type=BrokerTopicMetrics,name=BytesOutPerSec",
   weir_group_offset_commits_total: "kafka.server:type=group-coordinator-metrics offset-commit-count",

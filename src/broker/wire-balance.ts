@@ -9,6 +9,7 @@ import { ClusterLoad } from "../cluster/load/cluster-load.ts";
 import { HealthWatch } from "../cluster/load/health-watch.ts";
 import { SURVEY_EVERY_MS } from "../cluster/load/load-report.ts";
 import { LoadReporter } from "../cluster/load/load-reporter.ts";
+import { OverheadMeter } from "../cluster/load/overhead-meter.ts";
 import { OwnMarks } from "../cluster/load/own-marks.ts";
 import { ProducerMeter } from "../cluster/load/producer-meter.ts";
 import { WorkMeter } from "../cluster/load/work-meter.ts";
@@ -30,9 +31,11 @@ export interface BalanceInputs {
   readonly peers: PeerNetwork;
   readonly owned: OwnedPartitions;
   readonly traffic: Pick<ZoneTraffic, "topics">;
-  readonly server: Pick<KafkaServer, "listReached">;
+  readonly server: Pick<KafkaServer, "listReached" | "applications">;
   readonly moves: MoveQueue;
   readonly admin: ClusterAdmin;
+  /** As `LoopBusy.readShare`. */
+  readonly readBusyShare: () => number | undefined;
   /** As in `LoadReport`. */
   readonly getDoubt: () => string | undefined;
 }
@@ -54,7 +57,8 @@ const CORE_CAPACITY = 250_000_000;
 /** With more, the event loop is the limit. A cold read costs it the most for its work (docs/performance.md#throughput-and-cpu-time). */
 const USABLE_CORES = 2;
 
-export function wireBalance({ config, world, metadata, peers, owned, traffic, server, moves, admin, getDoubt }: BalanceInputs): Balance {
+export function wireBalance(inputs: BalanceInputs): Balance {
+  const { config, world, metadata, peers, owned, traffic, server, moves, admin, readBusyShare, getDoubt } = inputs;
   const { clock, logger, metrics, processor, onBug } = world;
   const { nodeId } = config;
   const { wal, storage, ownership, partitions } = owned;
@@ -64,6 +68,12 @@ export function wireBalance({ config, world, metadata, peers, owned, traffic, se
   metadata.placeBy(() => load.getLoads());
   const meter = new WorkMeter({ ...common, ownership, partitions, listReached: () => server.listReached() });
   const producers = new ProducerMeter({ listProduced: () => traffic.topics.listProduced(), clock });
+  const overhead = new OverheadMeter({
+    readBusyShare,
+    getRequestCount: () => server.applications.requestsWithoutRecords,
+    getRecordWorkBytes: () => meter.recordWorkBytes,
+    clock,
+  });
   const watch = new HealthWatch({
     ...world,
     statedCapacity: config.isSet("broker.capacity")
@@ -81,7 +91,7 @@ export function wireBalance({ config, world, metadata, peers, owned, traffic, se
     ...participant.describe(),
     doubt: getDoubt() ?? (world.bandwidth.wasFull ? "its network is full" : undefined),
   });
-  const reporter = new LoadReporter({ ...common, meter, producers, watch, load, isRecovering, describeMoves });
+  const reporter = new LoadReporter({ ...common, meter, overhead, producers, watch, load, isRecovering, describeMoves });
   const marks = new OwnMarks({ ...common, onCleared: () => participant.wantShare() });
   const balancer = new Balancer({ ...common, admin });
   const planner = new Planner({ ...common, load, balancer, windowMs: config.getNumber("scaling.window.ms") });

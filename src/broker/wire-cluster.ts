@@ -18,6 +18,7 @@ import { UploadWatch } from "../cluster/takeover/upload-watch.ts";
 import { TopicUploads } from "../cluster/topic-uploads.ts";
 import { ProcessFencer } from "../machine/process-fencer.ts";
 import type { StreamId } from "../storage/types.ts";
+import { LoopBusy } from "../telemetry/loop-busy.ts";
 import { type Fitness, wireFitness } from "./fitness/wire-fitness.ts";
 import { type RegisteredParts, type ServingParts, toCommonOptions } from "./parts.ts";
 import { RebootedWals } from "./search/rebooted-wals.ts";
@@ -95,12 +96,15 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
   const common = toCommonOptions(parts);
   const moves = new MoveQueue({ ...common, pinMs: config.getNumber("balance.pin.ms") });
   const uploads = new TopicUploads({ ...common, peers });
+  const loop = new LoopBusy(world);
+  const readBusyShare = () => loop.readShare();
   const admin: PeerClusterAdmin = new PeerClusterAdmin({
     ...common,
     peers,
     moves,
     offline: membership.offline,
     build: { version: world.version, commit: world.commit },
+    readBusyShare,
     stance: readAuthorizerMode(config),
     explainSide: () => mirror?.getReason(),
     describeBalance: async (question, deadlineMs) => balance?.planner.describe(question, deadlineMs),
@@ -108,7 +112,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
   });
   const askAuthorizerModes = (deadlineMs: number) => admin.listStances(deadlineMs);
   const access = isShared ? new AccessWatch({ askAuthorizerModes, clock, logger, metrics, onBug }) : undefined;
-  const balance = isShared ? wireBalance({ ...parts, moves, admin, getDoubt: () => fitness.getDoubt() }) : undefined;
+  const balance = isShared ? wireBalance({ ...parts, moves, admin, readBusyShare, getDoubt: () => fitness.getDoubt() }) : undefined;
   const fitness: Fitness = wireFitness(parts, balance && { meter: balance.meter });
   membership.followFitness(fitness.store);
   const giver = { metadata, peers, owned, getWork: (id: StreamId) => balance?.meter.getWork(id) ?? 0, nodeId, logger };
@@ -127,6 +131,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     countRelayed: (bytes, requests) => balance?.meter.countRelayed(bytes, requests),
     start() {
       logRelayObstacles({ config, metadata, isShared, logger });
+      loop.start();
       balance?.start();
       access?.start();
       fitness.start();
@@ -150,6 +155,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     close() {
       membership.close();
       fitness.close();
+      loop.close();
       void leaving.close();
       beginDrain();
     },

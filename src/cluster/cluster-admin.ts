@@ -47,6 +47,8 @@ export interface BrokerReport {
   readonly features: readonly SupportedFeature[] | undefined;
   /** Undefined when it does not answer. */
   readonly build?: BuildReport | undefined;
+  /** The busy share of its event loop. Undefined when it does not answer, or does not know it. */
+  readonly busyShare?: number | undefined;
 }
 
 export interface ClusterAdmin {

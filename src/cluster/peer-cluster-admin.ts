@@ -39,6 +39,8 @@ export interface ClusterAdminOptions extends Pick<ClusterAdmin, "describeBalance
   readonly nodeId: number;
   readonly clock: Clock;
   readonly build: Build;
+  /** As `LoopBusy.readShare`. */
+  readonly readBusyShare: () => number | undefined;
   /** How this broker checks its clients. */
   readonly stance: AuthorizerMode;
   /** As `SideManager.reason`. */
@@ -62,6 +64,8 @@ interface Status {
   readonly auto?: { readonly reason?: string | undefined };
   /** Missing before version 0.2.0. */
   readonly build?: Build;
+  /** Missing before version 0.4.0. */
+  readonly busyShare?: number | undefined;
 }
 
 /** "elsewhere": the partition has another owner by now. */
@@ -158,11 +162,11 @@ export class PeerClusterAdmin implements ClusterAdmin {
       const status = statuses.get(nodeId);
       const walPlace = nameWal(image, broker, this.#options.config.objectStore.vendor, status?.isExpress);
       const condition = conditionOf(broker, status);
-      const { startedAtMs, slot, features } = status ?? {};
+      const { startedAtMs, slot, features, busyShare } = status ?? {};
       const [walRemote, sideReason] = [status && readWalRemote(status), status?.auto?.reason];
       const formatLevel = image.getMember(nodeId)?.formatLevel;
       const build = status && (status.build ?? { version: tryFindEarlyVersion(formatLevel) ?? SOME_EARLY_VERSION, commit: null });
-      return { nodeId, condition, walId, walPlace, formatLevel, walRemote, sideReason, startedAtMs, slot, features, build };
+      return { nodeId, condition, walId, walPlace, formatLevel, walRemote, sideReason, startedAtMs, slot, features, build, busyShare };
     });
   }
 
@@ -206,6 +210,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
       startedAtMs: this.#startedAtMs,
       moves: moves.list(),
       isLeaving,
+      busyShare: this.#options.readBusyShare(),
       stance: this.#options.stance,
       ...this.#describeWalRemote(),
       build: this.#options.build,

@@ -25,7 +25,8 @@ export class SystemProcessor implements Processor {
   /** CPU time alone would hide a loop that a quota or a neighbour holds back. */
   readBusyMs(): number {
     const [runningNs = Number.NaN, waitingNs = Number.NaN] = tryReadFile("/proc/thread-self/schedstat")?.split(" ").map(Number) ?? [];
-    return (runningNs + waitingNs) / 1e6;
+    // A kernel that keeps no such statistics shows zeros.
+    return runningNs === 0 ? Number.NaN : (runningNs + waitingNs) / 1e6;
   }
 
   readUsedMs(): number {

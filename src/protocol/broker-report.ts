@@ -62,6 +62,8 @@ export interface BrokerReportFields extends Partial<WalReport>, Partial<BuildRep
   readonly partitions?: number;
   /** As in `metadata/balance/marks.ts`. Earlier releases have none. */
   readonly marks?: readonly string[];
+  /** The busy share of its event loop, from 0 to 1, or null if that is unknown. Earlier releases do not say it. */
+  readonly busyShare?: number | null;
 }
 
 export const BROKERS_CALL = ownCall(10_100, EMPTY, json<readonly BrokerReportFields[]>());

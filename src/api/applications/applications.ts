@@ -28,6 +28,8 @@ export const MAX_APPLICATIONS = 2_000;
 export const OTHER_CLIENTS = "(further clients)";
 const REPLACED_PER_S = 20;
 const REPLACED_WINDOW_S = 10;
+/** A new connection counts as so many requests, for its handshakes. */
+const CONNECTION_REQUESTS = 4;
 const MAX_CLAIMS = 1_000;
 
 export interface ApplicationsOptions {
@@ -48,6 +50,8 @@ export class Applications {
   readonly options: ApplicationsOptions;
   /** Undefined until the broker has read the metadata log. */
   topics: TopicSource | undefined;
+  /** The answered requests that neither brought nor took records, also those before a login. New connections count too. */
+  requestsWithoutRecords = 0;
   /** By transactional id. */
   readonly claims = new BoundedMap<string, TransactionalClaim>(MAX_CLAIMS);
   readonly #all = new Map<string, Application>();
@@ -72,6 +76,10 @@ export class Applications {
           ),
         ),
     );
+  }
+
+  countConnection(): void {
+    this.requestsWithoutRecords += CONNECTION_REQUESTS;
   }
 
   countErrors(apiName: string, errors: readonly WrittenError[]): void {
@@ -121,6 +129,7 @@ export class Applications {
 
   /** A connection was turned away before it could say who it is. */
   noteRefused(error: "TLS_HANDSHAKE_FAILED" | "CONNECTION_CLOSED", reason: string, listener: string, remote: string): void {
+    this.countConnection();
     const [host, nowMs] = [hostOf(remote), this.options.clock.monotonicMs()];
     const application = this.join(null, null, host, nowMs);
     application.remember(application.listeners, listener);

@@ -75,6 +75,7 @@ export class ClientActivity {
   constructor(applications: Applications, client: ObservedClient) {
     this.#applications = applications;
     this.#client = client;
+    applications.countConnection();
   }
 
   /** The request's frame must still be valid. `openCount`: the connection's requests without a sent response, with this one. */
@@ -82,18 +83,22 @@ export class ClientActivity {
     const { errors, message, handler } = request;
     if (errors !== undefined) this.#applications.countErrors(handler.api.name, errors);
     const application = this.#findApplication(request.isBare === true ? this.#client.clientId : request.clientId, nowMs);
-    if (application === undefined) return;
+    if (application === undefined) {
+      this.#applications.requestsWithoutRecords++;
+      return;
+    }
     application.countRequest(nowMs);
+    let fetchedBytes = 0;
     switch (handler.api.name) {
       case produceApi.name:
         this.#noteProduce(application, request, response as ProduceResponse | undefined, openCount, nowMs);
         break;
       case fetchApi.name:
-        if (response !== undefined) this.#noteFetch(application, message as FetchRequest, response as FetchResponse);
+        if (response !== undefined) fetchedBytes = this.#noteFetch(application, message as FetchRequest, response as FetchResponse);
         break;
       case shareFetchApi.name:
         for (const { topicId, partitions } of (response as ShareFetchResponse | undefined)?.responses ?? [])
-          countFetched(application, topicId, partitions);
+          fetchedBytes += countFetched(application, topicId, partitions);
         break;
       case initProducerIdApi.name:
         this.#noteClaim(message as InitProducerIdRequest, response as InitProducerIdResponse, nowMs);
@@ -101,6 +106,7 @@ export class ClientActivity {
       default:
         if (this.#softwareName !== this.#client.clientSoftwareName) this.#describeClient(application);
     }
+    if (fetchedBytes === 0 && handler.api.name !== produceApi.name) this.#applications.requestsWithoutRecords++;
     if (errors !== undefined) this.#noteErrors(application, handler.api.name, message, response, errors, nowMs);
     this.#leaveIfEnded();
   }
@@ -234,11 +240,13 @@ export class ClientActivity {
     this.#producerId = producerId;
   }
 
-  #noteFetch(application: Application, { maxWaitMs, minBytes }: FetchRequest, { responses, throttleTimeMs }: FetchResponse): void {
+  /** Returns the bytes of the records. */
+  #noteFetch(application: Application, { maxWaitMs, minBytes }: FetchRequest, { responses, throttleTimeMs }: FetchResponse): number {
     let bytes = 0;
     for (const { topic, topicId, partitions } of responses) bytes += countFetched(application, topic === "" ? topicId : topic, partitions);
     if (bytes === 0 && throttleTimeMs === 0 && (maxWaitMs < SHORT_WAIT_MS || minBytes <= 0)) application.habits.emptyFetchCount++;
     if (this.#rack !== this.#client.rack) this.#describeClient(application);
+    return bytes;
   }
 
   /** A producer that only raises its own epoch sends its id. */

@@ -32,7 +32,7 @@ async function reportBrokers({ metadata, admin, clock }: ApiServices): Promise<r
   const reports = await admin.describeBrokers(REPORT_WITHIN_MS);
   const wals = admin.describeWals(reports);
   const counts = await countsOfImage.getOrInsertComputed(metadata.image, (image) => countPartitions(image, startReport({ clock })));
-  return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs, build }) => ({
+  return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs, build, busyShare }) => ({
     id: nodeId,
     rack: racks.get(nodeId) ?? null,
     state: condition,
@@ -44,6 +44,7 @@ async function reportBrokers({ metadata, admin, clock }: ApiServices): Promise<r
     ...wals.get(nodeId),
     version: build?.version ?? null,
     commit: build?.commit ?? null,
+    busyShare: busyShare ?? null,
   }));
 }
 

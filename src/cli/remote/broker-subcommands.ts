@@ -229,7 +229,7 @@ export function addFeatureSubcommands(program: Command, run: Run): void {
 const CLUSTER_EXAMPLES = `
 Examples:
   weir cluster                                  brokers, features, and what needs attention
-  weir cluster brokers                          state, partitions and WAL of each broker
+  weir cluster brokers                          state, partitions, busy share and WAL of each broker
   weir cluster events --broker 3                its starts, stops, failures and failovers
   weir cluster report                           one file for a bug report
   weir cluster profile --broker 2 --seconds 10  where it spends its CPU time

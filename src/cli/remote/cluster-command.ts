@@ -117,16 +117,18 @@ export async function listBrokers({ client, output, print }: BrokerSession): Pro
       since: sinceMs === null ? null : new Date(sinceMs).toISOString(),
       version: report.version ?? null,
       commit: report.commit ?? null,
+      busyShare: report.busyShare ?? null,
     };
   });
   if (output === "json") await print(renderJson(rows));
   else {
     const cells = rows.map(({ id, host, port, rack, partitions, state, wal, since, version, commit, ...row }) => {
       const address = host === null || port === null ? null : formatPlace({ host, port });
-      return [id, address, rack, partitions, row.hasFailed ? "failed" : state, wal, since, ...renderWalCells(row), version, commit];
+      const busy = row.busyShare === null ? null : `${Math.round(row.busyShare * 100)}%`;
+      return [id, address, rack, partitions, row.hasFailed ? "failed" : state, wal, since, ...renderWalCells(row), version, commit, busy];
     });
     await print(
-      renderTable(["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS, "version", "commit"], cells),
+      renderTable(["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS, "version", "commit", "busy"], cells),
     );
     const recent = judgeFailures(failures, reports);
     // Scripts read every line of stdout as a broker.

@@ -30,7 +30,7 @@ export function showBroker(broker: BrokerReportFields) {
     broker;
   const sides = broker.sides?.map((side) => ("place" in side ? { ...side, place: showPlace(side.place) } : side));
   const ofWal = { wal: showPlace(wal), walId, sides, survives, caveat, degraded: degraded && cutBeforeQuote(degraded), takeover, waiting };
-  return { id, rack, state, version, commit, sinceMs, partitions, marks, ...ofWal };
+  return { id, rack, state, version, commit, sinceMs, partitions, marks, busyShare: broker.busyShare, ...ofWal };
 }
 
 const showProblem = ({ code, message }: { readonly code: string; readonly message: string }) => ({

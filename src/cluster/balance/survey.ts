@@ -6,7 +6,8 @@ import { listServing } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { AnyBroker } from "../load/any-broker.ts";
 import { type ClusterStats, FRESH_MS, type LoadReport, SURVEY } from "../load/load-report.ts";
-import { Scaling } from "../load/scaling.ts";
+import { type ScaledBroker, Scaling } from "../load/scaling.ts";
+import { spareBusyBrokers } from "./busy-brokers.ts";
 import { knowsBalancer } from "./election.ts";
 import { assumeSharedLimit } from "./shared-limit.ts";
 import { isStoreTroubled } from "./slow-brokers.ts";
@@ -57,7 +58,7 @@ export class Survey {
 
   /** The serving brokers with a recent report. A dead one would look empty, and attract every move. */
   list(): readonly Surveyed[] {
-    return assumeSharedLimit(this.#listReported());
+    return spareBusyBrokers(assumeSharedLimit(this.#listReported()));
   }
 
   #listReported(): readonly Surveyed[] {
@@ -84,16 +85,24 @@ export class Survey {
     const isComplete = surveyed.length > 0 && !listServing<BrokerState>(image).some(isMissing);
     // One broker with a bad network must not multiply the cluster.
     const isShared = 2 * surveyed.filter(({ measuredShare }) => measuredShare !== undefined).length >= surveyed.length;
-    const scaled = (isShared ? surveyed : this.#listReported()).map(({ work, divisibleWork, relayedWork = 0, marks, ...rest }) => ({
-      ...rest,
-      work: work.short + relayedWork,
-      divisibleWork: divisibleWork + relayedWork,
-      isMarked: marks.length > 0,
-    }));
+    const counted = isShared ? surveyed : this.#listReported();
+    const meanCapacity = counted.reduce((sum, { capacity }) => sum + capacity, 0) / counted.length;
+    const scaled = counted.map((broker) => toScaled(broker, meanCapacity));
     return {
       scaling: isComplete ? this.#scaling.update(scaled, clock.monotonicMs()) : undefined,
       loads: surveyed.map(({ nodeId, work, capacity }) => ({ nodeId, work: work.short, capacity })),
       isStoreTroubled: isStoreTroubled(surveyed),
     };
   }
+}
+
+/**
+ * Autoscalers also count the load that belongs to no partition. Every broker has one event loop, whatever its capacity. So an overhead of 0.3
+ * counts as 30 % of an average broker.
+ */
+function toScaled({ work, divisibleWork, relayedWork = 0, overhead = 0, marks, ...rest }: Surveyed, meanCapacity: number): ScaledBroker {
+  // The overhead fills a broker at most. The lower capacity of a saturated broker allows for it already.
+  const room = Math.max(0, 1 - (work.short + relayedWork) / rest.capacity);
+  const added = relayedWork + Math.min(room, overhead) * meanCapacity;
+  return { ...rest, work: work.short + added, divisibleWork: divisibleWork + added, isMarked: marks.length > 0 };
 }

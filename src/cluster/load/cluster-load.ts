@@ -23,7 +23,8 @@ export class ClusterLoad {
 
   constructor(options: ClusterLoadOptions) {
     this.#options = options;
-    const use = "Load divided by the capacity of the brokers that are not cordoned by a mark";
+    const use =
+      "Load, with relaying and the overhead of requests without records, divided by the capacity of the brokers that are not cordoned by a mark";
     const wanted = "How many average brokers would be 60 % utilized, as the highest number within `scaling.window.ms`";
     this.#export("weir_cluster_use", "weir_zone_use", "use", use);
     this.#export("weir_cluster_brokers_wanted", "weir_zone_brokers_wanted", "brokersWanted", wanted);

@@ -55,6 +55,8 @@ export interface LoadReport extends WorkTotals, Health {
   readonly share: "wanted" | "begun" | "taken";
   /** It drains, or has partitions to move. */
   readonly isMoving: boolean;
+  /** As `OverheadMeter.share`. Earlier releases do not report it. */
+  readonly overhead?: number | undefined;
   /** Why it wants no partitions now, although it may have no mark. Earlier releases do not report it. */
   readonly doubt?: string | undefined;
 }

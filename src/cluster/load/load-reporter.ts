@@ -6,6 +6,7 @@ import type { AnyBroker } from "./any-broker.ts";
 import type { ClusterLoad } from "./cluster-load.ts";
 import type { HealthWatch } from "./health-watch.ts";
 import { INFLOW, type LoadReport, SURVEY, WORK } from "./load-report.ts";
+import type { OverheadMeter } from "./overhead-meter.ts";
 import type { ProducerMeter } from "./producer-meter.ts";
 import type { WorkMeter } from "./work-meter.ts";
 
@@ -13,6 +14,7 @@ export interface LoadReporterOptions {
   readonly metadata: Pick<BrokerMetadata, "image">;
   readonly brokers: Pick<AnyBroker, "handle">;
   readonly meter: WorkMeter;
+  readonly overhead: OverheadMeter;
   readonly producers: ProducerMeter;
   readonly watch: HealthWatch;
   readonly load: Pick<ClusterLoad, "note">;
@@ -32,14 +34,14 @@ export class LoadReporter {
   #relayedWork = 0;
 
   constructor(options: LoadReporterOptions) {
-    const { metadata, brokers, meter, watch, load, isRecovering, describeMoves, clock, metrics } = options;
+    const { metadata, brokers, meter, overhead, watch, load, isRecovering, describeMoves, clock, metrics } = options;
     this.#options = options;
     const recoveryEndMs = clock.monotonicMs() + RECOVERY_LIMIT_MS;
     brokers.handle(SURVEY, async (_from, stats) => {
       load.note(stats);
       if (clock.monotonicMs() < recoveryEndMs && isRecovering()) return null;
       const { health } = watch;
-      return { slot: metadata.image.slot, ...meter.getTotals(health.capacity), ...health, ...describeMoves() };
+      return { slot: metadata.image.slot, ...meter.getTotals(health.capacity), ...health, ...describeMoves(), overhead: overhead.share };
     });
     brokers.handle(WORK, async () => meter.listBusiest());
     brokers.handle(INFLOW, async () => options.producers.listBusiest());
@@ -50,13 +52,19 @@ export class LoadReporter {
     metrics.observedGauge("weir_broker_relayed_work_bytes_per_second", relayedHelp, () => this.#relayedWork);
     metrics.observedGauge("weir_broker_capacity_bytes_per_second", "broker.capacity, or less while this broker is saturated.", getCapacity);
     metrics.observedGauge("weir_broker_use", "Load of this broker divided by its capacity.", () => this.#work / getCapacity());
+    const overheadHelp =
+      "Estimated share of the event loop that requests without records have taken throughout the last minute. Up to 0.1 counts as 0. Absent if the busy share is unknown.";
+    metrics.observedSeries("weir_broker_overhead_ratio", overheadHelp, [], () =>
+      overhead.share === undefined ? [] : [{ labels: {}, value: overhead.share }],
+    );
     const help = "1 while this broker's capacity is lowered, because its event loop, network, volume or WAL could not keep up.";
     metrics.observedGauge("weir_broker_saturated", help, () => Number(watch.health.isSaturated));
   }
 
   sample(): void {
-    const { meter, producers, watch } = this.#options;
+    const { meter, overhead, producers, watch } = this.#options;
     meter.sample();
+    overhead.sample();
     producers.sample();
     const { work, relayedWork = 0 } = meter.getTotals(watch.health.capacity);
     this.#work = work.short;

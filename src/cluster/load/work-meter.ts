@@ -76,6 +76,7 @@ export class WorkMeter {
   /** The averages that have not reached their new owners. Each sample tries again. */
   readonly #retries: (() => void)[] = [];
   #silentSamples = 0;
+  #recordWorkBytes = 0;
   #onTold: ((partitions: readonly PartitionWork[], listeners: readonly string[]) => void) | undefined;
   #onSampled: (() => void) | undefined;
 
@@ -100,6 +101,11 @@ export class WorkMeter {
   /** The samples since a client last wrote or read records of an ordinary topic here. */
   get silentSamples(): number {
     return this.#silentSamples;
+  }
+
+  /** The work of ordinary topics and of relaying from the start to the last sample. The records of coordinators are left out. */
+  get recordWorkBytes(): number {
+    return this.#recordWorkBytes;
   }
 
   /** Called with the partitions of a hand-over to this broker, as their former owner has measured them. */
@@ -133,6 +139,7 @@ export class WorkMeter {
     this.#takeTraffic(idleMs);
     const [shortWeight, longWeight] = [-Math.expm1(-elapsedMs / SHORT_MS), -Math.expm1(-elapsedMs / LONG_MS)];
     this.#relayed.short += ((this.#relayed.counted * 1000) / elapsedMs - this.#relayed.short) * shortWeight;
+    this.#recordWorkBytes += this.#relayed.counted;
     this.#relayed.counted = 0;
     for (const entry of this.#all) {
       const work = (entry.counted * 1000) / elapsedMs;
@@ -160,8 +167,9 @@ export class WorkMeter {
       entry.counted = counted;
       entry.uses = log.traffic.takeUses();
       entry.hasWaited = log.traffic.hasWaited;
-      if (this.#silentSamples > 0 && entry.uses !== 0 && metadata.image.getTopicById(log.topicId)?.isInternal === false)
-        this.#silentSamples = 0;
+      if (metadata.image.getTopicById(log.topicId)?.isInternal !== false) continue;
+      this.#recordWorkBytes += counted;
+      if (entry.uses !== 0) this.#silentSamples = 0;
     }
   }
 

@@ -13,6 +13,7 @@ testIf(canBrowse, browserMissing)(
     const { page } = tab;
     await page.goto("/brokers");
     await page.getByText("This cluster has one broker").waitFor();
+    await page.locator(".brokers-gauge", { hasText: /^Event loop.*\d.*busy$/ }).waitFor();
     expect(await page.getByRole("button", { name: /drain/i }).count()).toBe(0);
     expect(await tab.findAxeViolations()).toEqual([]);
     await tab.screenshot("brokers-one");

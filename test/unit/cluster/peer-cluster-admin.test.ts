@@ -55,7 +55,7 @@ class Stage {
         const handler = this.#handlers.get(`${toNodeId} ${kind}`);
         if (handler === undefined || (toNodeId === 2 && !this.isTwoReachable)) throw unreachable(toNodeId, "refused");
         const answer = await handler(nodeId, body);
-        return (kind === "status" && this.isTwoEarly ? { ...(answer as object), build: undefined } : answer) as never;
+        return (kind === "status" && this.isTwoEarly ? { ...(answer as object), build: undefined, busyShare: undefined } : answer) as never;
       },
     };
     return new PeerClusterAdmin({
@@ -73,6 +73,7 @@ class Stage {
         objectStore: parseObjectStore("memory:", "the test"),
         walRemote: nodeId === 2 ? { kind: "peer" } : undefined,
       },
+      readBusyShare: () => nodeId / 10,
       stance: nodeId === 1 ? "open" : "acls",
     });
   }
@@ -180,4 +181,12 @@ test("a broker that reports no build is named by its format, and one that does n
   expect(await readBuilds()).toEqual([own, { version: "0.2.0", commit: "commit-2" }, undefined]);
   stage.isTwoEarly = true;
   expect(await readBuilds()).toEqual([own, { version: "0.1.3", commit: null }, undefined]);
+});
+
+test("each broker reports its own busy share, and that of an earlier release is unknown", async () => {
+  const stage = new Stage();
+  const readShares = async () => (await stage.one.describeBrokers(DEADLINE_MS)).map(({ busyShare }) => busyShare);
+  expect(await readShares()).toEqual([0.1, 0.2, undefined]);
+  stage.isTwoEarly = true;
+  expect(await readShares()).toEqual([0.1, undefined, undefined]);
 });

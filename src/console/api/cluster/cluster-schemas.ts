@@ -122,6 +122,10 @@ export const Broker = z
     rates: orNull(Rates),
     latency: Latency.nullable(),
     connections: Count.nullable(),
+    busyShare: z
+      .number()
+      .nullable()
+      .describe("The share of the last 10 to 15 s in which the event loop was busy, from 0 to 1. Versions before 0.4.0 report none."),
     load: z
       .object({ workBytes: z.number(), capacityBytes: z.number(), use: z.number(), isSaturated: z.boolean() })
       .nullable()

@@ -81,6 +81,7 @@ function describeBroker(listed: ListedBroker, image: ImageView, report?: StatsRe
     rates: report ? nameRates(report.rates) : null,
     latency: vitals ? estimateLatency(vitals.latencyBoundsMs, vitals.latencies) : null,
     connections: vitals?.connections ?? null,
+    busyShare: listed.busyShare ?? null,
     load: work === null || capacity === null || use === null ? null : { workBytes: work, capacityBytes: capacity, use, isSaturated },
     wal: {
       id: listed.walId,

@@ -107,6 +107,9 @@ export function BrokerCard({ broker, list, onChange }: { broker: Broker; list: B
             ]}
           />
         )}
+        {state !== "left" && (
+          <Gauge label="Event loop" share={broker.busyShare} text={broker.busyShare === null ? "not reported" : "busy"} />
+        )}
         {load && (
           <Gauge
             label={load.isSaturated ? "Load (saturated)" : "Load"}
@@ -178,7 +181,7 @@ function Lines({ lines }: { lines: readonly (readonly [string, string])[] }) {
   );
 }
 
-function Gauge({ label, share, text }: { label: string; share: number; text: string }) {
+function Gauge({ label, share, text }: { label: string; share: number | null; text: string }) {
   return (
     <div class="brokers-gauge">
       <div class="row small">
@@ -186,7 +189,7 @@ function Gauge({ label, share, text }: { label: string; share: number; text: str
         <span class="grow">{formatPercent(share)}</span>
         <span class="muted">{text}</span>
       </div>
-      <Meter share={share} tone={share >= 0.95 ? "danger" : share >= 0.8 ? "warning" : "info"} />
+      {share !== null && <Meter share={share} tone={share >= 0.95 ? "danger" : share >= 0.8 ? "warning" : "info"} />}
     </div>
   );
 }

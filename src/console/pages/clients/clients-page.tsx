@@ -7,6 +7,7 @@ import {
   formatByteRate,
   formatCount,
   formatInteger,
+  formatRate,
   LinkButton,
   NameLink,
   PagedTable,
@@ -44,6 +45,7 @@ const COLUMNS: readonly Column<ClientApplication>[] = [
   { title: "Connections", numeric: true, wide: true, cell: ({ connections }) => formatInteger(connections) },
   { title: "Produced", numeric: true, wide: true, cell: ({ rates }) => renderRate(rates.producedBytes) },
   { title: "Consumed", numeric: true, wide: true, cell: ({ rates }) => renderRate(rates.fetchedBytes) },
+  { title: "Requests", numeric: true, wide: true, cell: ({ rates }) => formatRate(rates.requests) },
 ];
 
 const SHOWN = [

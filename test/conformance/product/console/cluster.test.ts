@@ -45,6 +45,7 @@ check("each broker adds up the stats of all, and names their real addresses", as
   expect(brokers).toMatchObject(
     IDS.map((id) => ({ id, zone: `zone-${id}`, addresses: [{ address: cluster.get(id).bootstrap }], partitions: 2 })),
   );
+  expect(brokers.map(({ busyShare }) => typeof busyShare)).toEqual(["number", "number", "number"]);
   expect(brokers.map(({ rates }) => rates!.producedRecords > 0 && rates!.producedRecords < 60)).toEqual([true, true, true]);
 });
 

@@ -143,7 +143,7 @@ testIf(hasWeir, weirMissing)(
     while (brokers[1].state === "stopped") brokers = JSON.parse(await mustRunTool(list));
     expect(brokers).toMatchObject([
       { partitions: 2, state: "serving" },
-      { partitions: 0, state: "left" },
+      { partitions: 0, state: "left", busyShare: null },
     ]);
     expect(await one.stop()).toBe(0);
   },

@@ -3,8 +3,17 @@ import { MAX_APPLICATIONS, OTHER_CLIENTS } from "../../../../src/api/application
 import { MAX_EXAMINED_ERRORS } from "../../../../src/api/applications/error-subjects.ts";
 import { refuseLateAppend, type VerifiedAppend } from "../../../../src/api/produce/produce-verification.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
+import {
+  fetchApi,
+  newFetchableTopicResponse,
+  newFetchRequest,
+  newFetchResponse,
+  newPartitionData,
+} from "../../../../src/protocol/messages/fetch.ts";
+import { heartbeatApi, newHeartbeatRequest, newHeartbeatResponse } from "../../../../src/protocol/messages/heartbeat.ts";
 import { newPartitionProduceResponse } from "../../../../src/protocol/messages/produce.ts";
 import { saslAuthenticateApi } from "../../../../src/protocol/messages/sasl-authenticate.ts";
+import { newSaslHandshakeRequest, newSaslHandshakeResponse, saslHandshakeApi } from "../../../../src/protocol/messages/sasl-handshake.ts";
 import { Rig, SMALL_BATCH } from "./rig.ts";
 
 const { NONE, MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION, REQUEST_TIMED_OUT } = ErrorCodes;
@@ -203,4 +212,21 @@ describe("bounds", () => {
     }
     expect(JSON.stringify(rig.applications.report()).length).toBeLessThan(20_000);
   });
+});
+
+test("empty fetches, heartbeats and logins count as requests without records, and a connection as four", () => {
+  const rig = new Rig();
+  const client = rig.connect("shop").produce();
+  const fetch = (records: Uint8Array | null): void => {
+    const responses = [newFetchableTopicResponse({ topic: "orders", partitions: [newPartitionData({ records })] })];
+    client.answer(fetchApi, newFetchRequest(), newFetchResponse({ responses }), { version: 12 });
+  };
+  fetch(SMALL_BATCH);
+  expect(rig.applications.requestsWithoutRecords).toBe(4);
+  fetch(null);
+  client.answer(heartbeatApi, newHeartbeatRequest(), newHeartbeatResponse());
+  rig.connect("new", { login: { isDone: false } }).answer(saslHandshakeApi, newSaslHandshakeRequest(), newSaslHandshakeResponse());
+  expect(rig.applications.requestsWithoutRecords).toBe(11);
+  rig.applications.noteRefused("TLS_HANDSHAKE_FAILED", "too late", "OUTSIDE", "10.0.0.2:5000");
+  expect(rig.applications.requestsWithoutRecords).toBe(15);
 });

@@ -70,6 +70,8 @@ export class ModelBroker {
   isRefused = false;
   handOverCount = 0;
   busyShare = 0;
+  /** Those without records. */
+  requestsPerSecond = 0;
   commitMs = 2;
   balance: Balance | undefined;
   moves!: MoveQueue;
@@ -327,12 +329,23 @@ export class ModelCluster {
       peers,
       owned: { ...owned, ownership },
       traffic: { topics: { listProduced: () => broker.produced } },
-      server: { listReached: () => [] },
+      server: { listReached: () => [], applications: makeApplications(broker, clock) },
+      readBusyShare: () => (Number.isNaN(broker.busyShare) ? undefined : broker.busyShare),
       moves: broker.moves,
       admin,
       getDoubt: () => broker.doubt,
     } as unknown as BalanceInputs);
   }
+}
+
+function makeApplications(broker: ModelBroker, clock: ManualClock) {
+  let last = { atMs: clock.monotonicMs(), count: 0 };
+  return {
+    get requestsWithoutRecords(): number {
+      last = { atMs: clock.monotonicMs(), count: last.count + (broker.requestsPerSecond * (clock.monotonicMs() - last.atMs)) / 1_000 };
+      return last.count;
+    },
+  };
 }
 
 /** Each sample of the event loop also stands for some commits of the WAL. */

@@ -1,0 +1,54 @@
+/**
+ * Measures the busy share of the event loop: the part of the last 10 to 15 s in which its thread ran or waited for a core. For example, a
+ * loop that uses up a quota of half a core is 100 % busy. The kernel keeps that count, so a turn of the loop pays nothing for it.
+ */
+import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
+import type { Metrics } from "./telemetry.ts";
+
+export interface LoopBusyOptions extends PeriodicOptions {
+  /** As `Processor` of `machine/processor.ts`. */
+  readonly processor: { readBusyMs(): number };
+  readonly metrics: Metrics;
+}
+
+const SAMPLE_EVERY_MS = 5_000;
+const KEPT_SAMPLES = 3;
+
+export class LoopBusy {
+  readonly #options: LoopBusyOptions;
+  readonly #tasks: PeriodicTasks;
+  /** The oldest comes first. */
+  readonly #samples: { readonly atMs: number; readonly busyMs: number }[] = [];
+
+  constructor(options: LoopBusyOptions) {
+    this.#options = options;
+    this.#tasks = new PeriodicTasks(options);
+    const help =
+      "Share of the last 10 to 15 s in which the event loop ran or waited for a core, from 0 to 1. Kafka reports the idle share instead. Absent if the kernel does not report it.";
+    options.metrics.observedSeries("weir_event_loop_busy_ratio", help, [], () => {
+      const value = this.readShare();
+      return value === undefined ? [] : [{ labels: {}, value }];
+    });
+  }
+
+  start(): void {
+    const { clock, processor } = this.#options;
+    this.#tasks.nowAndEvery(SAMPLE_EVERY_MS, () => {
+      if (this.#samples.push({ atMs: clock.monotonicMs(), busyMs: processor.readBusyMs() }) > KEPT_SAMPLES) this.#samples.shift();
+    });
+  }
+
+  /** From 0 to 1. Undefined: the kernel does not say it, or no time has passed since `start`. */
+  readShare(): number | undefined {
+    const { clock, processor } = this.#options;
+    const [oldest] = this.#samples;
+    if (oldest === undefined) return undefined;
+    const share = (processor.readBusyMs() - oldest.busyMs) / (clock.monotonicMs() - oldest.atMs);
+    // The kernel updates its count in steps, so the quotient can be a little above 1.
+    return Number.isFinite(share) ? Math.min(1, Math.round(share * 1_000) / 1_000) : undefined;
+  }
+
+  close(): void {
+    this.#tasks.close();
+  }
+}
