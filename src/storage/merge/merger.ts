@@ -16,7 +16,6 @@ import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs, RunningJob } from "../../base/jobs.ts";
 import type { Pacer } from "../../base/rates/pacer.ts";
-import { Turns } from "../../base/turns.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { MemoryBudget } from "../cache/memory-budget.ts";
@@ -48,6 +47,8 @@ import {
   type RunSizes,
   sizeOf,
 } from "./merge-plan.ts";
+import { sortInTurns } from "../../base/collections/in-turns.ts";
+import { Turns } from "../../base/turns.ts";
 
 export interface MergerOptions {
   readonly store: ObjectStore;
@@ -375,7 +376,7 @@ export class Merger {
 
   async *#plan(streams: readonly MergeStream[], pass: Pass): AsyncGenerator<PlannedRun> {
     const turns = new Turns(this.#options.clock, "merging");
-    for (const stream of [...streams].sort((left, right) => compareStreams(left.stream, right.stream))) {
+    for (const stream of await sortInTurns(turns, streams, (left, right) => compareStreams(left.stream, right.stream))) {
       if (turns.isOver) await turns.next();
       yield* this.#planStream(stream, pass);
     }
