@@ -18,6 +18,15 @@ export interface ChangedResource {
   readonly after: ResourceConfig | undefined;
 }
 
+/** What each inner Map was copied from, and the resources that have changed since. The original is not kept alive. */
+const copies = new WeakMap<object, { readonly original: WeakSet<object>; readonly changed: Set<string> }>();
+
+/** The names of the resources that may differ between two results of `getConfigsToken`. Undefined: that is not known. */
+export function tryListChangedResources(before: object, after: object): Iterable<string> | undefined {
+  const copy = copies.get(after);
+  return copy?.original.has(before) ? copy.changed : undefined;
+}
+
 /**
  * Sets or removes one setting in `current`, the settings of the metadata image that is being built. `base` has the previous image's
  * settings and must not be modified. So the settings of a resource type are copied at their first change, and later changes in the same log
@@ -35,6 +44,8 @@ export function changeResource(
   else settings.set(name, value);
   const after = settings.size === 0 ? undefined : { resourceType, resourceName, configs: settings };
   const own = ofType === undefined || ofType === base.get(resourceType) ? new Map(ofType) : (ofType as Map<string, ResourceConfig>);
+  if (ofType !== undefined && own !== ofType) copies.set(own, { original: new WeakSet([ofType]), changed: new Set() });
+  copies.get(own)?.changed.add(resourceName);
   if (after === undefined) own.delete(resourceName);
   else own.set(resourceName, after);
   const configs = new Map(current);

@@ -11,7 +11,8 @@
  */
 import { assert } from "../base/assert.ts";
 import { isInNetwork, tryParseAddress } from "../base/ip-address.ts";
-import type { ResourceSource } from "../metadata/maps/metadata-map.ts";
+import type { MapSource } from "../metadata/maps/metadata-map.ts";
+import { tryListChangedResources } from "../metadata/resource-configs.ts";
 import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "./acl.ts";
 import { type AclHost, parseAclHost } from "./acl-host.ts";
 import { ACLS, parseEntry, parsePattern } from "./acl-store.ts";
@@ -67,6 +68,8 @@ export class AclIndex {
   /** How many ACLs each group has. */
   readonly #groupCounts = new Map<string, number>();
   #hostCount = 0;
+  /** Of the ACLs that were followed last. */
+  #token: object = {};
 
   constructor(acls: Iterable<Acl> = []) {
     for (const acl of acls) this.#add(acl);
@@ -88,7 +91,15 @@ export class AclIndex {
   }
 
   /** Takes over what has changed in the metadata image: a resource without changes has the same settings object as before. */
-  follow(source: ResourceSource): void {
+  follow(source: MapSource): void {
+    const before = this.#token;
+    this.#token = ACLS.getToken(source);
+    const changed = tryListChangedResources(before, this.#token);
+    if (changed === undefined) this.#compareAll(source);
+    else for (const resource of changed) this.#readAgain(resource, ACLS.getTexts(source, resource));
+  }
+
+  #compareAll(source: MapSource): void {
     let count = 0;
     for (const resource of ACLS.resources(source)) {
       const configs = ACLS.getTexts(source, resource);
