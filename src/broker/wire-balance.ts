@@ -8,7 +8,7 @@ import { AnyBroker } from "../cluster/load/any-broker.ts";
 import { ClusterLoad } from "../cluster/load/cluster-load.ts";
 import { HealthWatch } from "../cluster/load/health-watch.ts";
 import { SURVEY_EVERY_MS } from "../cluster/load/load-report.ts";
-import { LoadReporter } from "../cluster/load/load-reporter.ts";
+import { LOAD_WORK, LoadReporter } from "../cluster/load/load-reporter.ts";
 import { OverheadMeter } from "../cluster/load/overhead-meter.ts";
 import { OwnMarks } from "../cluster/load/own-marks.ts";
 import { ProducerMeter } from "../cluster/load/producer-meter.ts";
@@ -95,7 +95,7 @@ export function wireBalance(inputs: BalanceInputs): Balance {
   const marks = new OwnMarks({ ...common, onCleared: () => participant.wantShare() });
   const balancer = new Balancer({ ...common, admin });
   const planner = new Planner({ ...common, load, balancer, windowMs: config.getNumber("scaling.window.ms") });
-  const tasks = new PeriodicTasks(common, "sampling load");
+  const tasks = new PeriodicTasks(common, LOAD_WORK);
   return {
     meter,
     load,

@@ -196,7 +196,8 @@ export class Balancer {
     };
   }
 
-  #plan(situation: Situation, isDue: IsDue, isHomeDue: IsHomeDue, gapZones: readonly string[]): Promise<LoadPlan> {
+  async #plan(situation: Situation, isDue: IsDue, isHomeDue: IsHomeDue, gapZones: readonly string[]): Promise<LoadPlan> {
+    await situation.prepare(new Turns(this.#options.clock, "the balancer"));
     return situation.plan({
       isDue,
       isHomeDue,

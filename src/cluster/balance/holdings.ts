@@ -1,4 +1,7 @@
 /** Which broker leads which partitions in one metadata image, and which of them the balancer may move. It is made for one plan. */
+
+import { forEachInTurns } from "../../base/collections/in-turns.ts";
+import type { Turns } from "../../base/turns.ts";
 import { getHomeZone, listHeldZones } from "../../metadata/balance/home-zone.ts";
 import { hasMark } from "../../metadata/balance/marks.ts";
 import { isPinned, isTopicPinned, PINS } from "../../metadata/balance/pins.ts";
@@ -26,22 +29,25 @@ export class Holdings {
   readonly #shelves = new Map<number, { readonly walId: string; readonly ordinary: Shelf; readonly internal: Shelf }>();
   /** By topic id. It lacks topics whose zone has no broker that can own partitions. */
   readonly #homeZones = new Map<string, string>();
+  readonly #heldZones: ReadonlySet<string>;
   readonly #hasPins: boolean;
   readonly #hasAssignments: boolean;
 
-  constructor(image: ClusterImage, wallMs: number) {
+  constructor(image: ClusterImage, wallMs: number, topics = image.topics()) {
     this.#image = image;
     this.#wallMs = wallMs;
     this.#hasPins = PINS.resources(image).some(() => true);
     this.#hasAssignments = ASSIGNMENTS.resources(image).some(() => true);
     const makeShelf = (): Shelf => ({ topics: [], partitions: [] });
     for (const { nodeId, walId } of image.brokers()) this.#shelves.set(nodeId, { walId, ordinary: makeShelf(), internal: makeShelf() });
-    const heldZones = listHeldZones(image);
-    for (const topic of image.topics()) {
-      this.#shelve(topic);
-      const zone = getHomeZone(topic);
-      if (zone !== undefined && heldZones.has(zone)) this.#homeZones.set(topic.topicId, zone);
-    }
+    this.#heldZones = listHeldZones(image);
+    for (const topic of topics) this.#shelve(topic);
+  }
+
+  static async makeInTurns(image: ClusterImage, wallMs: number, turns: Turns): Promise<Holdings> {
+    const holdings = new Holdings(image, wallMs, []);
+    await forEachInTurns(turns, image.topics(), (topic) => holdings.#shelve(topic));
+    return holdings;
   }
 
   /** The zones to which topics are bound. */
@@ -89,6 +95,8 @@ export class Holdings {
   }
 
   #shelve(topic: TopicState): void {
+    const zone = getHomeZone(topic);
+    if (zone !== undefined && this.#heldZones.has(zone)) this.#homeZones.set(topic.topicId, zone);
     for (let partition = 0; partition < topic.partitions.length; partition++) {
       const { ownerNodeId, ownerWalId } = topic.partitions[partition]!;
       const shelves = this.#shelves.get(ownerNodeId);

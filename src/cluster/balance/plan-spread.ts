@@ -19,6 +19,8 @@ export interface SpreadInputs {
   readonly mean: Averages;
   readonly holdings: Holdings;
   readonly spread: ZoneSpread;
+  /** As in `ZoneSpread.listGaps`. */
+  readonly gaps: ReadonlyMap<string, readonly string[]>;
   /** The zones whose gaps may be filled now. */
   readonly zones: readonly string[];
   /** Undefined: the broker does not answer. */
@@ -42,11 +44,10 @@ function getHigherUse(usage: Usage): number {
 }
 
 export async function planSpread(inputs: SpreadInputs): Promise<readonly Batch[]> {
-  const { usages, holdings, spread, zones, askWork } = inputs;
+  const { usages, holdings, spread, gaps, zones, askWork } = inputs;
   const open = usages.filter((usage) => hasRoomForGaps(usage) && zones.some((zone) => zone === usage.zone));
-  const gaps = open.length === 0 ? undefined : spread.listGaps();
-  const takers = open.filter(({ zone }) => gaps?.has(zone!)).map((usage): Taker => ({ usage, gainedUse: 0, gains: new Map() }));
-  const lacking = new Set([...new Set(takers.map(({ usage }) => usage.zone!))].flatMap((zone) => gaps!.get(zone)!));
+  const takers = open.filter(({ zone }) => gaps.has(zone!)).map((usage): Taker => ({ usage, gainedUse: 0, gains: new Map() }));
+  const lacking = new Set([...new Set(takers.map(({ usage }) => usage.zone!))].flatMap((zone) => gaps.get(zone)!));
   if (lacking.size === 0) return [];
   const canGive = ({ nodeId, zone }: Usage): boolean =>
     holdings.listMovable(nodeId, false).some(({ topicId }) => lacking.has(topicId) && spread.isAboveQuota(topicId, zone));

@@ -54,6 +54,7 @@ export class Situation {
   readonly #wallMs: number;
   readonly #localIds: ReadonlySet<string>;
   #holdings: Holdings | undefined;
+  #gaps: ReadonlyMap<string, readonly string[]> | undefined;
 
   /** `isAnswering` is for brokers of earlier releases, which send no reports. `localIds`: as in `local-topics.ts`. */
   constructor(
@@ -82,12 +83,21 @@ export class Situation {
 
   /** As in `ZoneSpread`. It reads every partition of the image. */
   listGaps(): ReadonlyMap<string, readonly string[]> {
-    return this.isByLoad ? new ZoneSpread(this.#image, this.#localIds).listGaps() : new Map();
+    if (!this.isByLoad) return new Map();
+    this.#gaps ??= new ZoneSpread(this.#image, this.#localIds).listGaps();
+    return this.#gaps;
   }
 
   /** The keys of `listGaps`. */
   async findGapZones(turns: Turns): Promise<Iterable<string>> {
-    return (await new ZoneSpread(this.#image, this.#localIds).listGapsInTurns(turns)).keys();
+    this.#gaps ??= await new ZoneSpread(this.#image, this.#localIds).listGapsInTurns(turns);
+    return this.#gaps.keys();
+  }
+
+  /** Reads the partitions in turns, so that `plan` and `listGaps` need not read them at once. */
+  async prepare(turns: Turns): Promise<void> {
+    this.#holdings ??= await Holdings.makeInTurns(this.#image, this.#wallMs, turns);
+    await this.findGapZones(turns);
   }
 
   /** Whether a plan may have moves. It is cheap. */
@@ -117,7 +127,9 @@ export class Situation {
     if (first.length > 0) return { batches: first, obstacles: [] };
     const spread = new ZoneSpread(this.#image, this.#localIds);
     const { gapZones: zones, askWork } = request;
-    const fillings = this.isByLoad ? await planSpread({ usages: this.usages, mean, holdings, spread, zones, askWork }) : [];
+    const fillings = this.isByLoad
+      ? await planSpread({ usages: this.usages, mean, holdings, spread, gaps: this.listGaps(), zones, askWork })
+      : [];
     if (fillings.length > 0) return { batches: fillings, obstacles: [] };
     // A broker that started with the others, or has received a takeover, needs no filling.
     const usages = this.usages.map((usage): Usage => {

@@ -1,5 +1,6 @@
 /** Samples this broker's load, exports it as metrics, and reports it to the balancer. */
 import type { Clock } from "../../base/clock.ts";
+import { runSteps, type Steps } from "../../base/work/steps.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import type { AnyBroker } from "./any-broker.ts";
@@ -21,9 +22,11 @@ export interface LoadReporterOptions {
   /** It has recovered partitions that are not open yet. */
   readonly isRecovering: () => boolean;
   readonly describeMoves: () => Pick<LoadReport, "isBalanced" | "share" | "isMoving" | "doubt">;
-  readonly clock: Pick<Clock, "monotonicMs">;
+  readonly clock: Clock;
   readonly metrics: Metrics;
 }
+
+export const LOAD_WORK = "sampling load";
 
 /** A partition that cannot be opened must not hide the broker's load for good. */
 const RECOVERY_LIMIT_MS = 60_000;
@@ -41,7 +44,8 @@ export class LoadReporter {
       load.note(stats);
       if (clock.monotonicMs() < recoveryEndMs && isRecovering()) return null;
       const { health } = watch;
-      return { slot: metadata.image.slot, ...meter.getTotals(health.capacity), ...health, ...describeMoves(), overhead: overhead.share };
+      const state = { slot: metadata.image.slot, ...health, ...describeMoves(), overhead: overhead.share };
+      return { ...(await runSteps(clock, LOAD_WORK, meter.sumTotals(health.capacity))), ...state };
     });
     brokers.handle(WORK, async () => meter.listBusiest());
     brokers.handle(INFLOW, async () => options.producers.listBusiest());
@@ -61,12 +65,16 @@ export class LoadReporter {
     metrics.observedGauge("weir_broker_saturated", help, () => Number(watch.health.isSaturated));
   }
 
-  sample(): void {
+  sample(): void | Promise<void> {
+    return runSteps(this.#options.clock, LOAD_WORK, this.#sample());
+  }
+
+  *#sample(): Steps<void> {
     const { meter, overhead, producers, watch } = this.#options;
-    meter.sample();
+    yield* meter.sample();
     overhead.sample();
     producers.sample();
-    const { work, relayedWork = 0 } = meter.getTotals(watch.health.capacity);
+    const { work, relayedWork = 0 } = yield* meter.sumTotals(watch.health.capacity);
     this.#work = work.short;
     this.#relayedWork = relayedWork;
     // A saturated relay would otherwise seem to have only the capacity for its own partitions.

@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
+import type { Steps } from "../../base/work/steps.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { INTERNAL_TOPICS } from "../../metadata/topics/internal-topics.ts";
@@ -44,6 +45,8 @@ const GUESS_MS = 2_000;
 const NEGLIGIBLE_WORK = 100;
 /** Bounds an answer. The planner takes the other partitions for idle. */
 const MAX_LISTED = 5_000;
+/** A step takes about 50 µs. So a broker with up to 2,000 busy partitions is sampled without a pause. */
+const ENTRIES_IN_STEP = 500;
 /** Without them the new owner cannot check the move. The attempts outlast a connection that is half open. */
 const TELL = { attempts: 15, withinMs: 2_000 };
 
@@ -130,7 +133,7 @@ export class WorkMeter {
   }
 
   /** Adds the traffic since the last call to the averages. */
-  sample(): void {
+  *sample(): Steps<void> {
     const nowMs = this.#options.clock.monotonicMs();
     const elapsedMs = nowMs - this.#sampledMs;
     if (elapsedMs <= 0) return;
@@ -141,7 +144,10 @@ export class WorkMeter {
     this.#relayed.short += ((this.#relayed.counted * 1000) / elapsedMs - this.#relayed.short) * shortWeight;
     this.#recordWorkBytes += this.#relayed.counted;
     this.#relayed.counted = 0;
-    for (const entry of this.#all) {
+    let count = 0;
+    // A partition that arrives during a pause has no part in this sample.
+    for (const entry of [...this.#all]) {
+      if (++count % ENTRIES_IN_STEP === 0) yield;
       const work = (entry.counted * 1000) / elapsedMs;
       entry.writes = addSample(entry.writes, (entry.uses & Use.WRITE) !== 0);
       entry.reads = addSample(entry.reads, (entry.uses & Use.READ) !== 0);
@@ -151,7 +157,7 @@ export class WorkMeter {
       const earlyWeight = entry.knownMs < LONG_MS ? elapsedMs / entry.knownMs : 0;
       entry.short += (work - entry.short) * Math.max(shortWeight, earlyWeight);
       entry.long += (work - entry.long) * Math.max(longWeight, earlyWeight);
-      if (entry.knownMs >= LONG_MS && Math.max(entry.short, entry.long) < NEGLIGIBLE_WORK) this.#remove(entry);
+      if (entry.knownMs >= LONG_MS && Math.max(entry.short, entry.long) < NEGLIGIBLE_WORK && this.#all.has(entry)) this.#remove(entry);
     }
     this.#onSampled?.();
     for (const retry of this.#retries.splice(0)) retry();
@@ -178,11 +184,13 @@ export class WorkMeter {
     return Math.round((this.#find(id)?.short ?? 0) + IDLE_WORK);
   }
 
-  getTotals(capacity: number): WorkTotals {
+  *sumTotals(capacity: number): Steps<WorkTotals> {
     const idle = this.#countOrdinary() * IDLE_WORK;
     const [work, hottest] = [{ short: idle, long: idle }, { ...NO_WORK }];
     let divisibleWork = idle;
-    for (const { short, long } of this.#all) {
+    let count = 0;
+    for (const { short, long } of [...this.#all]) {
+      if (++count % ENTRIES_IN_STEP === 0) yield;
       work.short += short;
       work.long += long;
       hottest.short = Math.max(hottest.short, short);

@@ -199,8 +199,8 @@ export class Paging {
   *#listStreams(): Generator<StreamId> {
     const { metadata, ownership } = this.#options;
     yield* ownership.list();
-    for (const { topicId, partitions, hidden } of metadata.isController ? metadata.image.topicsAndHidden() : []) {
-      if (hidden !== undefined) for (const partition of partitions.keys()) yield { topicId, partition };
+    for (const { topicId, partitions } of metadata.isController ? metadata.image.hiddenTopics() : []) {
+      for (const partition of partitions.keys()) yield { topicId, partition };
     }
   }
 
