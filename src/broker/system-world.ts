@@ -151,7 +151,7 @@ export function makeSystemWorld(
         transport: meter === undefined ? makePeerTransport() : meterTransport(makePeerTransport(), meter),
       }),
     startHttpServer: (place, sources) => startHttpServer(place, sources, { transport, clock }),
-    renderMetrics: () => metrics.render(new Turns(clock, "a scrape of /metrics")),
+    renderMetrics: () => metrics.renderParts(new Turns(clock, "a scrape of /metrics")),
     metricsContentType: metrics.contentType,
     onBug,
   };

@@ -7,6 +7,7 @@ import { getHttpListener, type HttpListenerName, listHttpListeners } from "../co
 import { HttpAuthenticator, type HttpAuthenticatorOptions } from "../console/http-authenticator.ts";
 import type { HttpHandler, HttpServer } from "../console/http-listener.ts";
 import type { HttpSources } from "../console/http-server.ts";
+import { toScrapeBody } from "../console/scrape-body.ts";
 import { TenantScrapes } from "../console/tenant-scrape.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { Authorizer } from "../security/authorizer.ts";
@@ -60,7 +61,7 @@ export function startHttp(
   status: HttpStatus,
 ): HttpListeners | undefined {
   const servers = new Map<HttpListenerName, HttpServer>();
-  const scrapes = new TenantScrapes(world.clock, () => world.renderMetrics());
+  const scrapes = new TenantScrapes(world.clock, async () => (await world.renderMetrics()).join(""));
   const close = async (): Promise<void> => void (await Promise.all([...servers.values()].map((server) => server.close())));
   try {
     for (const { name, host, port, tls } of listHttpListeners(config)) {
@@ -72,7 +73,8 @@ export function startHttp(
           getReadinessProblems: () => status.getReadinessProblems(),
           getWarnings: () => status.getWarnings(),
           getConsole: () => status.handlers?.[name],
-          renderMetrics: (view) => (view === undefined ? world.renderMetrics() : scrapes.render(view)),
+          renderMetrics: async (view) =>
+            view === undefined ? toScrapeBody(world.clock, await world.renderMetrics()) : scrapes.render(view),
           metricsContentType: world.metricsContentType,
         },
       );

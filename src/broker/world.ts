@@ -111,7 +111,8 @@ export interface World {
   openPeers(config: Config, meter?: MeterPeer): Promise<PeerNetwork>;
   /** Throws a Trouble. undefined in a world without HTTP. */
   startHttpServer: ((place: HttpPlace, sources: HttpSources) => HttpServer) | undefined;
-  renderMetrics(): Promise<string>;
+  /** The text of /metrics, in parts. */
+  renderMetrics(): Promise<readonly string[]>;
   readonly metricsContentType: string;
   /** A bug was found where nobody can be told: ends the process. */
   readonly onBug: (error: unknown) => void;

@@ -40,7 +40,7 @@ export interface HttpSources {
   /** What operators should know although clients are served well. */
   getWarnings(): readonly string[];
   /** With a view, only a tenant's part. */
-  renderMetrics(view?: TenantView): Promise<string>;
+  renderMetrics(view?: TenantView): Promise<string | ReadableStream<Uint8Array>>;
   readonly metricsContentType: string;
   /** All other paths. Undefined until the broker serves. */
   getConsole(): HttpHandler | undefined;

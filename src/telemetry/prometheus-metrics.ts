@@ -71,6 +71,11 @@ export class PrometheusMetrics implements Metrics {
 
   /** The exposition text (Prometheus 0.0.4). Without `turns` it is made at once. */
   async render(turns?: Turns): Promise<string> {
+    return (await this.renderParts(turns)).join("");
+  }
+
+  /** The same text in parts, one for each metric. It can have 20 MB, and then joining it takes long. */
+  async renderParts(turns?: Turns): Promise<string[]> {
     for (const counter of this.#counters.values()) counter.flush();
     const texts = new Map<string, string>();
     for (const [name, { family }] of this.#families) {
@@ -87,7 +92,7 @@ export class PrometheusMetrics implements Metrics {
         if (!texts.has(family.name)) texts.set(family.name, await this.#format(await listSamples(family, turns), turns));
       }
     }
-    return `${[...texts.values()].join("\n\n")}\n`;
+    return Array.from(texts.values(), (text, at) => `${at === 0 ? "" : "\n"}${text}\n`);
   }
 
   async #format(samples: Samples, turns: Turns | undefined): Promise<string> {
@@ -168,10 +173,11 @@ export class PrometheusMetrics implements Metrics {
 /** If series have the same labels, a gauge takes the last value and a counter their sum. */
 async function listSamples({ name, type, help, labelNames, series }: ObservedFamily, turns: Turns | undefined): Promise<Samples> {
   const values = new Map<string, Series & { readonly sharedLabels: Labels }>();
-  for (const [at, { labels, value }] of [...series].entries()) {
+  let at = 0;
+  for (const { labels, value } of series) {
     const key = JSON.stringify(labelNames.map((label) => labels[label]));
     values.set(key, { labels, sharedLabels: NO_LABELS, value: value + (type === "counter" ? (values.get(key)?.value ?? 0) : 0) });
-    if (at % SAMPLES_AT_ONCE === 0 && turns?.isOver === true) await turns.next();
+    if (at++ % SAMPLES_AT_ONCE === 0 && turns?.isOver === true) await turns.next();
   }
   return { name, help, type, values: [...values.values()] };
 }

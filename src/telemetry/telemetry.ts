@@ -1,4 +1,5 @@
 /** Structured log and metrics as the modules see them. A metric is declared beside the code it measures. */
+
 import type { Turns } from "../base/turns.ts";
 import type { EventName } from "./events.ts";
 
@@ -42,6 +43,7 @@ export interface ObservedFamily {
   readonly type: "counter" | "gauge";
   readonly help: string;
   readonly labelNames: readonly string[];
+  /** A scrape may pause between two of them. */
   readonly series: Iterable<Series>;
 }
 

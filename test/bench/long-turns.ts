@@ -21,7 +21,18 @@ import { listPartitions, writeToEach } from "./many-partitions/writes.ts";
 
 const TOPIC = nameTopic(7);
 const API_PATHS = [
-  ...["/cluster", "/cluster/history", "/brokers", "/events", "/clients", "/tenants", "/links", "/tables", "/subjects", "/transactions"],
+  ...[
+    "/cluster",
+    "/cluster/history",
+    "/brokers",
+    "/cluster/events",
+    "/clients",
+    "/tenants",
+    "/links",
+    "/tables",
+    "/subjects",
+    "/transactions",
+  ],
   ...[
     "/topics",
     "/topics?sort=storedBytes",
@@ -84,6 +95,8 @@ const printRow = (name: string, ...cells: (string | number)[]) =>
 async function measure(name: string, work: () => Promise<unknown>, isNeeded = false): Promise<void> {
   if (!new RegExp(options.only).test(name)) return void (isNeeded && (await work()));
   await takeTurns(options.stacks ? "/profile" : "/");
+  // The first sample of a profile can be 200 ms late.
+  if (options.stacks) await Bun.sleep(200);
   const startMs = performance.now();
   await work().catch((error: unknown) => console.log(`${name} has failed: ${error}`));
   const tookMs = Math.round(performance.now() - startMs);
@@ -98,7 +111,7 @@ async function measure(name: string, work: () => Promise<unknown>, isNeeded = fa
 }
 
 async function get(path: string): Promise<void> {
-  const response = await fetch(`http://127.0.0.1:${weir.httpPort}${path}`);
+  const response = await fetch(`http://127.0.0.1:${weir.httpPort}${path}`, { signal: AbortSignal.timeout(60_000) });
   const text = await response.text();
   if (!response.ok) console.log(`${path} responded with ${response.status}: ${text}`);
 }

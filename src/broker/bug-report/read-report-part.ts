@@ -11,7 +11,7 @@ import { pickSeries } from "./pick-series.ts";
 
 /** Undefined: this world has no machine. */
 export async function readReportPart(config: Config, world: World, part: ReportPart): Promise<ReportParts[ReportPart] | undefined> {
-  if (part === "metrics") return pickSeries(await world.renderMetrics());
+  if (part === "metrics") return pickSeries((await world.renderMetrics()).join(""));
   if (part === "connectors") return readConnectors(config, world);
   const { version, commit, describeMachine, recentLog } = world;
   if (describeMachine === undefined || recentLog === undefined) return undefined;

@@ -13,9 +13,11 @@
 
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
+import { sortInTurns } from "../../base/collections/in-turns.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Jobs, RunningJob } from "../../base/jobs.ts";
 import type { Pacer } from "../../base/rates/pacer.ts";
+import { Turns } from "../../base/turns.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { MemoryBudget } from "../cache/memory-budget.ts";
@@ -47,8 +49,6 @@ import {
   type RunSizes,
   sizeOf,
 } from "./merge-plan.ts";
-import { sortInTurns } from "../../base/collections/in-turns.ts";
-import { Turns } from "../../base/turns.ts";
 
 export interface MergerOptions {
   readonly store: ObjectStore;

@@ -174,7 +174,7 @@ export async function startBroker(
     makePeerTransport: () => ({ connect: () => Promise.reject(new Error("there are no peers")) }),
     openPeers: async () => new NoPeers(),
     startHttpServer: undefined,
-    renderMetrics: async () => "",
+    renderMetrics: async () => [],
     metricsContentType: "text/plain",
     onBug: (error) => process.bug(error),
     ...own,

@@ -257,7 +257,7 @@ export function makeSimWorld(parts: WorldParts): SimWorld {
         transport: makePeerTransport(),
       }),
     startHttpServer: undefined,
-    renderMetrics: async () => "",
+    renderMetrics: async () => [],
     metricsContentType: "text/plain",
     onBug: (error) => process.bug(error),
     poisonReused: true,
