@@ -88,6 +88,19 @@ export const CLUSTER_RULES: readonly Mutant[] = [
     tests: ["test/unit/peer"],
   },
   {
+    name: "peer-calls-share-one-queue",
+    harm: "pings wait behind held verifications, so healthy brokers suspect each other",
+    file: "src/peer/inbound-connection.ts",
+    find: "        const body = await handler(this.nodeId, message.body);",
+    replace: `if (this.served++ >= 256) await new Promise<void>((resolve) => this.queue.push(resolve));
+      const body = await handler(this.nodeId, message.body).finally(() => {
+        this.served--;
+        this.queue.shift()?.();
+      });`,
+    also: [{ find: "  private hasGreeted = false;", replace: "private hasGreeted = false; served = 0; queue: (() => void)[] = [];" }],
+    tests: ["test/sim/crowd"],
+  },
+  {
     name: "registered-before-locked",
     harm: "a broker that lives is replaced before anybody has its WAL",
     file: "src/recovery/evacuation.ts",
