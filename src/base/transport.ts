@@ -111,8 +111,8 @@ export interface AcceptEvents {
   /** New connections wait in the backlog, because this process runs out of something: `reason` says of what. */
   paused(reason: string): void;
   resumed(): void;
-  /** The TLS handshake of an accepted connection has failed. Its `ended` follows. */
-  refused?(remoteAddress: string, reason: string): void;
+  /** The TLS handshake of an accepted connection has failed. Its `ended` follows. `isOwnFault`: the broker was too busy for it. */
+  refused?(remoteAddress: string, reason: string, isOwnFault?: boolean): void;
 }
 
 export interface TransportListener {

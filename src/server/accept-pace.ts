@@ -13,8 +13,12 @@ import { closeDescriptor, duplicateDescriptor, replaceDescriptor } from "./libc.
 
 /** A connection with TLS costs about 1 ms. A listener takes one in each turn, and one more for each such time that its last turn lasted. */
 const TURN_MS_FOR_ONE_MORE = 4;
-/** The runtime performs no more handshakes in one turn. */
-const MAX_HANDSHAKES = 5;
+const MAX_GROWTH = 5;
+/**
+ * The runtime reads five handshake messages in a turn, the newest first, and a handshake has two. With more new connections in each turn,
+ * some handshakes would wait until they time out. Those of other brokers share that queue.
+ */
+const MAX_HANDSHAKES = 2;
 /** So many connections without TLS cost as much as one with it. */
 const PLAIN_PER_HANDSHAKE = 8;
 /** A shorter backlog would overflow while connections wait, and a client repeats a dropped attempt only after a second or more. */
@@ -27,7 +31,7 @@ export function canPaceAccepting(backlog: number): boolean {
 
 export class AcceptPace {
   readonly #clock: Clock;
-  readonly #perHandshake: number;
+  readonly #isTls: boolean;
   readonly #nothing = openSync("/dev/null", "r");
   /** Accepted in this turn. */
   #count = 0;
@@ -38,7 +42,12 @@ export class AcceptPace {
 
   constructor(clock: Clock, isTls: boolean) {
     this.#clock = clock;
-    this.#perHandshake = isTls ? 1 : PLAIN_PER_HANDSHAKE;
+    this.#isTls = isTls;
+  }
+
+  /** The whole backlog is accepted in this turn, so a handshake may time out through no fault of its client. */
+  get isLifted(): boolean {
+    return this.#count > 0 && this.#limit === Number.POSITIVE_INFINITY;
   }
 
   /** The listener with this descriptor has accepted a connection. */
@@ -76,7 +85,8 @@ export class AcceptPace {
 
   #beginTurn(): void {
     const nowMs = this.#clock.monotonicMs();
-    this.#limit = this.#perHandshake * Math.min(1 + Math.floor((nowMs - this.#beganMs) / TURN_MS_FOR_ONE_MORE), MAX_HANDSHAKES);
+    const growth = Math.min(1 + Math.floor((nowMs - this.#beganMs) / TURN_MS_FOR_ONE_MORE), MAX_GROWTH);
+    this.#limit = this.#isTls ? Math.min(growth, MAX_HANDSHAKES) : growth * PLAIN_PER_HANDSHAKE;
     this.#beganMs = nowMs;
     this.#clock.defer(() => {
       this.#count = 0;

@@ -257,7 +257,9 @@ class BunListener implements TransportListener {
     const events = this.#events.accept(connection);
     // Turned away: it is closed already, and nothing more comes of it.
     if (connection.isTerminated) return;
-    const timer = this.#transport.clock.schedule(HANDSHAKE_MS, () => this.#refuse(socket, `no TLS handshake within ${HANDSHAKE_MS} ms`));
+    const isCrowded = this.#pace?.isLifted === true;
+    const reason = `no TLS handshake within ${HANDSHAKE_MS} ms${isCrowded ? ", because too many clients connected at once" : ""}`;
+    const timer = this.#transport.clock.schedule(HANDSHAKE_MS, () => this.#refuse(socket, reason, isCrowded));
     socket.data = { events, handshake: { connection, timer } };
   }
 
@@ -282,11 +284,11 @@ class BunListener implements TransportListener {
       state.events.secured?.();
     });
 
-  #refuse(socket: ServerSocket, reason: string): void {
+  #refuse(socket: ServerSocket, reason: string, isOwnFault = false): void {
     const handshake = socket.data?.handshake;
     if (handshake === undefined) return;
     handshake.timer.cancel();
-    this.#events.refused?.(handshake.connection.remoteAddress, reason);
+    this.#events.refused?.(handshake.connection.remoteAddress, reason, isOwnFault);
     socket.terminate();
   }
 

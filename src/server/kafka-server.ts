@@ -399,7 +399,7 @@ export class KafkaServer {
           isGuarded && this.failures.isBanned(socket.remoteAddress, name) ? this.ban(name, socket) : this.accept(name, socket, identity),
         paused: (reason) => this.noteAccepting(`descriptors ${name}`, name, reason),
         resumed: () => this.noteAccepting(`descriptors ${name}`, name, undefined),
-        refused: (remote, reason) => this.refusedByTls(name, remote, reason),
+        refused: (remote, reason, isOwnFault) => this.refusedByTls(name, remote, reason, isOwnFault),
       },
     );
     this.listeners.set(name, opened);
@@ -453,9 +453,9 @@ export class KafkaServer {
     return { data: () => {}, drained: () => {}, ended: () => timer.cancel() };
   }
 
-  private refusedByTls(listener: string, remote: string, reason: string): void {
+  private refusedByTls(listener: string, remote: string, reason: string, isOwnFault = false): void {
     this.closes.get("tls")?.add(1);
-    this.failures.remember(remote, listener);
+    if (!isOwnFault) this.failures.remember(remote, listener);
     this.applications.noteRefused("TLS_HANDSHAKE_FAILED", reason, listener, remote);
     this.options.logger.warn("connection.tls-refused", "the TLS handshake with a client has failed", { reason, remote, listener });
   }

@@ -1,11 +1,14 @@
 /** Real sockets, and a clock whose turns end only when the test says so. */
 import { expect, test } from "bun:test";
+import type { TlsSettings } from "../../../src/base/transport.ts";
+import { AcceptPace } from "../../../src/server/accept-pace.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
+import { TestAuthority } from "../../support/certificates.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
 const SILENT = { data: () => {}, drained: () => {}, ended: () => {} };
 
-async function connectMany(backlog: number) {
+async function connectMany(backlog: number, tls?: TlsSettings) {
   const clock = new ManualClock();
   const transport = new BunTransport((error) => expect.unreachable(String(error)), undefined, clock);
   let accepted = 0;
@@ -14,7 +17,8 @@ async function connectMany(backlog: number) {
     accepted++;
     return { ...SILENT, ended: () => ended++ };
   };
-  const listen = (port: number) => transport.listen({ host: "127.0.0.1", port, backlog }, { accept, paused: () => {}, resumed: () => {} });
+  const listen = (port: number) =>
+    transport.listen({ host: "127.0.0.1", port, backlog, tls }, { accept, paused: () => {}, resumed: () => {} });
   const listener = listen(0);
   const clients = await Promise.all(Array.from({ length: 60 }, () => transport.connect("127.0.0.1", listener.port, SILENT)));
   /** All clients are in the backlog, so the runtime accepts what it can when it next polls. */
@@ -38,6 +42,29 @@ test("a listener accepts few connections in a turn, more after a long turn, and 
     await crowd.clock.endTurn();
   }
   expect(counts).toEqual([8, 16, 32, 60]);
+});
+
+test("a listener with TLS accepts no more connections in a turn than the runtime can shake hands with", async () => {
+  using crowd = await connectMany(4096, {
+    ...new TestAuthority().issue("broker"),
+    clientAuth: "none",
+    minVersion: "TLSv1.2",
+    maxVersion: "TLSv1.3",
+  });
+  const first = await crowd.countAccepted();
+  crowd.clock.standStill(1000);
+  await crowd.clock.endTurn();
+  expect((await crowd.countAccepted()) - first).toBe(2);
+});
+
+test("the limit is lifted for one turn, so later clients answer for their own timeouts", async () => {
+  const clock = new ManualClock();
+  const pace = new AcceptPace(clock, true);
+  pace.lift();
+  expect(pace.isLifted).toBe(true);
+  await clock.endTurn();
+  expect(pace.isLifted).toBe(false);
+  pace.close();
 });
 
 test("a listener that has had its share of a turn can be held, resumed and closed", async () => {
