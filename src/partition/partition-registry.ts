@@ -15,6 +15,7 @@ import type { Crc32c } from "../base/crc32c.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import { Turns } from "../base/turns.ts";
+import { TaskQueue } from "../base/work/task-queue.ts";
 import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, PartitionView } from "../metadata/cluster-metadata.ts";
 import type { CommittedRangesPort } from "../storage/ports.ts";
@@ -73,6 +74,12 @@ interface Hold {
 const HOLD_MS = 1_000;
 /** A partition that comes from another broker is opened before a client asks for it, if its newest record is not older. */
 const BUSY_MS = 10_000;
+/**
+ * If more logs than this are being opened, they take turns. One response of the bucket can bring the checkpoints of a thousand partitions
+ * that have moved here, and pings would wait until all of them are open.
+ */
+const OPENED_AT_ONCE = 32;
+const OPENING = "opening partitions";
 /** Bytes read at once while producer state is rebuilt. */
 const REBUILD_READ_BYTES = 4 * 1024 * 1024;
 
@@ -86,6 +93,8 @@ export class PartitionRegistry {
   readonly #opening = new Map<string, Promise<Lookup>>();
   /** By `streamKey`. */
   readonly #frozen = new Map<StreamKey, Hold>();
+  /** Each log that is being opened has at most one task here. */
+  readonly #openingTurns: TaskQueue<() => void>;
   readonly #arrivals: Arrivals;
   readonly #openedListeners: ((log: PartitionLog) => void)[] = [];
   readonly #failureListeners: ((id: StreamId, offset: number | undefined) => void)[] = [];
@@ -98,12 +107,13 @@ export class PartitionRegistry {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
     this.#copies = new CopyUpkeep(options, this.#tasks);
+    this.#openingTurns = new TaskQueue(options.clock, OPENING, (resume) => resume());
     this.#arrivals = new Arrivals(options);
     options.ownership.onChange(({ gained, lost, newLeaderEpoch }) => {
       this.#closeAll([...lost, ...newLeaderEpoch]);
       // Whoever waits for the end of a freeze is told the new owner now.
       for (const id of lost) this.#frozen.get(streamKey(id))?.end();
-      if (options.hasClients !== false) this.#openBusy(gained);
+      if (options.hasClients !== false && gained.length > 0) this.#openBusy(gained).catch(options.onBug);
     });
     options.metadata.onChange((topicIds) => this.#onMetadataChange(topicIds));
     options.storage.onReleased((streams) => {
@@ -362,6 +372,7 @@ export class PartitionRegistry {
     log.attachStream(stream);
     try {
       const { bytes, forkedEnd } = await this.#readState(id);
+      if (this.#opening.size > OPENED_AT_ONCE) await new Promise<void>((resume) => this.#openingTurns.add(resume));
       const stored = bytes === undefined ? undefined : decodeCheckpoint(bytes, crc32c);
       const checkpoint = stored === undefined || forkedEnd === undefined ? stored : cutCheckpoint(stored, this.#findSharedEnd(id));
       if (this.#lacksOwnCheckpoint(id, checkpoint?.endOffset ?? 0)) log.requireCheckpoint();
@@ -477,10 +488,14 @@ export class PartitionRegistry {
   }
 
   /** Clients wait for them: reading their checkpoints begins while the last owner tells clients where they are. */
-  #openBusy(ids: readonly StreamId[]): void {
+  async #openBusy(ids: readonly StreamId[]): Promise<void> {
     const { ranges, clock } = this.#options;
     const sinceMs = clock.earliestWallMs() - BUSY_MS;
+    const turns = new Turns(clock, OPENING);
     for (const id of ids) {
+      if (turns.isOver) await turns.next();
+      if (this.#isClosed) return;
+      if (this.find(id.topicId, id.partition) !== undefined) continue;
       const committedEnd = ranges.getCommittedEnd(id);
       const newest = ranges.findRange(id, committedEnd - 1);
       if (newest === undefined || newest.maxTimestampMs < sinceMs) continue;

@@ -41,6 +41,21 @@ function harness(): { api: ApiHarness; topicId: string } {
 }
 
 describe("opening", () => {
+  test("hundreds of logs that are asked for together are opened in several turns", async () => {
+    const api = new ApiHarness();
+    const { topicId } = api.metadata.addTopic("t", 200);
+    let openCount = 0;
+    api.partitions.onOpened(() => {
+      openCount++;
+      api.clock.standStill(1);
+    });
+    for (let partition = 0; partition < 200; partition++) void api.partitions.open(topicId, partition);
+    await new Promise(setImmediate);
+    expect(openCount).toBeWithin(1, 50);
+    for (let turn = 0; turn < 200; turn++) await api.clock.endTurn();
+    expect(openCount).toBe(200);
+  });
+
   test("once, however many ask; those that ask meanwhile wait for the same log", async () => {
     const { api, topicId } = harness();
     expect(api.partitions.find(topicId, 0)).toBeUndefined();
