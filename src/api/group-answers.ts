@@ -1,12 +1,13 @@
 /** Maps the group coordinator's errors to Kafka's error codes, with other helpers of the group handlers. */
 import { toJavaAddress } from "../base/ip-address.ts";
+import { type Steps, visitInSteps } from "../base/work/steps.ts";
 import type { Assignment } from "../group/consumer/consumer-group-types.ts";
 import type { GroupError } from "../group/group-types.ts";
 import type { Refusal } from "../group/members/member-types.ts";
 import type { ImageView } from "../metadata/cluster-metadata.ts";
 import { findQueuesFormatError } from "../metadata/features.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
-import { ZERO_UUID } from "../protocol/reader.ts";
+import type { Assignment as DescribedAssignment } from "../protocol/messages/consumer-group-describe.ts";
 import type { RequestContext } from "./handler.ts";
 import type { ApiServices } from "./services.ts";
 
@@ -96,16 +97,12 @@ export function resolveTopic(services: ApiServices, topic: NamedTopic, byId: boo
   return byId ? image.getTopicById(topic.topicId) : image.getTopic(topic.name);
 }
 
-/** The id of a topic that may be unknown. */
-export function topicIdOf(services: ApiServices, name: string): string {
-  return services.metadata.image.getTopic(name)?.topicId ?? ZERO_UUID;
-}
-
 /** Topics that are gone are left out: they have no name. */
-export function describeAssignment(image: ImageView, assignment: Assignment) {
-  const topicPartitions = [...assignment].flatMap(([topicId, partitions]) => {
+export function* describeAssignment(image: ImageView, assignment: Assignment): Steps<DescribedAssignment> {
+  const topicPartitions: DescribedAssignment["topicPartitions"] = [];
+  yield* visitInSteps(assignment, ([topicId, partitions]) => {
     const topic = image.getTopicById(topicId);
-    return topic === undefined ? [] : [{ topicId, topicName: topic.name, partitions: [...partitions] }];
+    if (topic !== undefined) topicPartitions.push({ topicId, topicName: topic.name, partitions: [...partitions] });
   });
   return { topicPartitions };
 }

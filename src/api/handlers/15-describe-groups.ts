@@ -35,7 +35,7 @@ export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, La
     return { ...newDescribeGroupsResponse(), groups };
   }
 
-  async #describe(groupId: string, context: RequestContext): Promise<DescribedGroup> {
+  async #describe(groupId: string, context: RequestContext): Promise<Lazy<DescribedGroup>> {
     const { apiVersion } = context;
     if (!isAllowed(this.services, context, PERMISSIONS[15].group, groupId))
       return newDescribedGroup({ groupId, errorCode: PERMISSIONS[15].group.refusal });
@@ -44,12 +44,9 @@ export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, La
     if (found === "group-not-found") return describeMissing(groupId, apiVersion, `Group ${groupId} not found.`);
     if (typeof found === "string") return newDescribedGroup({ groupId, errorCode: groupErrorCode(found) });
     const show = showEmbeddedTopics(this.services, context, found.protocolType);
-    return newDescribedGroup({
-      groupId,
-      groupState: found.state,
-      protocolType: found.protocolType,
-      protocolData: found.protocolName,
-      members: found.members.map((member) => ({
+    return {
+      ...newDescribedGroup({ groupId, groupState: found.state, protocolType: found.protocolType, protocolData: found.protocolName }),
+      members: lazyList(found.members, (member) => ({
         memberId: member.memberId,
         groupInstanceId: apiVersion >= FIRST_WITH_INSTANCE_IDS ? (member.groupInstanceId ?? null) : null,
         clientId: member.clientId,
@@ -57,7 +54,7 @@ export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, La
         memberMetadata: show("subscription", member.metadata),
         memberAssignment: show("assignment", member.assignment),
       })),
-    });
+    };
   }
 }
 

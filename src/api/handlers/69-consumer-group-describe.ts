@@ -5,8 +5,10 @@
  * GROUP_ID_NOT_FOUND, as in Kafka: tools ask DescribeGroups then.
  */
 
+import { collectSteps, everyInSteps, type Steps } from "../../base/work/steps.ts";
 import type { ConsumerMemberDescription } from "../../group/consumer/consumer-group-types.ts";
 import { isRefusal } from "../../group/members/member-types.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
@@ -21,6 +23,7 @@ import {
 import { addGroupOperations } from "../authorized-operations.ts";
 import { describeAssignment, groupErrorCode, isConsumerProtocolServed } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { runSplit } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 const CLASSIC_MEMBER = 0;
@@ -32,12 +35,13 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
   readonly maxVersion = 1;
 
   handle(request: ConsumerGroupDescribeRequest, context: RequestContext): Lazy<ConsumerGroupDescribeResponse> {
-    const described = lazyList(request.groupIds, (groupId) => this.#describe(groupId, context));
+    const { image } = this.services.metadata;
+    const described = lazyList(request.groupIds, (groupId) => this.#describe(groupId, image, context));
     const groups = request.includeAuthorizedOperations ? addGroupOperations(this.services, context, described) : described;
     return { ...newConsumerGroupDescribeResponse(), groups };
   }
 
-  async #describe(groupId: string, context: RequestContext): Promise<DescribedGroup> {
+  async #describe(groupId: string, image: ImageView, context: RequestContext): Promise<DescribedGroup> {
     if (!isConsumerProtocolServed(this.services)) return newDescribedGroup({ groupId, errorCode: ErrorCodes.UNSUPPORTED_VERSION });
     const { group, topic } = PERMISSIONS[69];
     if (!isAllowed(this.services, context, group, groupId)) return newDescribedGroup({ groupId, errorCode: group.refusal });
@@ -45,20 +49,23 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
     const found = await this.services.groups.ask(groupId, (kinds) => kinds.consumer.describe(groupId));
     if (isRefusal(found))
       return newDescribedGroup({ groupId, errorCode: groupErrorCode(found.error), errorMessage: found.message || null });
+    const { clock } = this.services;
+    const members = collectSteps(found.members, (member) => this.#describeMember(member, image));
     const described = newDescribedGroup({
       groupId: found.groupId,
       groupState: found.state,
       groupEpoch: found.groupEpoch,
       assignmentEpoch: found.assignmentEpoch,
       assignorName: found.assignor,
-      members: found.members.map((member) => this.#describeMember(member)),
+      members: await runSplit(clock, context, members),
     });
-    if ([...listTopics(described)].every((name) => isAllowed(this.services, context, topic, name))) return described;
+    const mayDescribe = everyInSteps(listTopics(described), (name) => isAllowed(this.services, context, topic, name));
+    if (await runSplit(clock, context, mayDescribe)) return described;
     const errorMessage = "The group has described topic(s) that the client is not authorized to describe.";
     return { ...described, errorCode: topic.refusal, errorMessage, members: [] };
   }
 
-  #describeMember(member: ConsumerMemberDescription): Member {
+  *#describeMember(member: ConsumerMemberDescription, image: ImageView): Steps<Member> {
     return {
       memberId: member.memberId,
       instanceId: member.instanceId ?? null,
@@ -68,8 +75,8 @@ export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescr
       clientHost: member.clientHost,
       subscribedTopicNames: [...member.topics],
       subscribedTopicRegex: member.pattern,
-      assignment: describeAssignment(this.services.metadata.image, member.assigned),
-      targetAssignment: describeAssignment(this.services.metadata.image, member.target),
+      assignment: yield* describeAssignment(image, member.assigned),
+      targetAssignment: yield* describeAssignment(image, member.target),
       memberType: member.isClassic ? CLASSIC_MEMBER : CONSUMER_MEMBER,
     };
   }

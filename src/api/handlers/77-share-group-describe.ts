@@ -4,8 +4,11 @@
  * Behaviour: share groups with their members and what each was assigned. A group of another type is GROUP_ID_NOT_FOUND. The client must be allowed
  * to describe every assigned topic. Other topics that it may not describe are left out of subscriptions, where Kafka names them.
  */
+
+import { collectSteps, everyInSteps, type Steps, visitInSteps } from "../../base/work/steps.ts";
 import { isRefusal } from "../../group/members/member-types.ts";
 import type { ShareMember } from "../../group/share/share-group-types.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { getShareLevel } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
@@ -21,6 +24,7 @@ import {
 import { addGroupOperations } from "../authorized-operations.ts";
 import { describeAssignment, describeRefusal, describeUnserved } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import { runSplit } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 
 export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeRequest, Lazy<ShareGroupDescribeResponse>> {
@@ -29,22 +33,25 @@ export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeReq
   readonly maxVersion = 1;
 
   handle(request: ShareGroupDescribeRequest, context: RequestContext): Lazy<ShareGroupDescribeResponse> {
-    const described = lazyList(request.groupIds, (groupId) => this.#describe(groupId, context));
+    const { image } = this.services.metadata;
+    const described = lazyList(request.groupIds, (groupId) => this.#describe(groupId, image, context));
     const groups = request.includeAuthorizedOperations ? addGroupOperations(this.services, context, described) : described;
     return { ...newShareGroupDescribeResponse(), groups };
   }
 
-  async #describe(groupId: string, context: RequestContext): Promise<DescribedGroup> {
-    const { metadata, groups } = this.services;
-    if (getShareLevel(metadata.image) === 0) return newDescribedGroup({ groupId, ...describeUnserved(metadata.image) });
+  async #describe(groupId: string, image: ImageView, context: RequestContext): Promise<DescribedGroup> {
+    const { clock, groups } = this.services;
+    if (getShareLevel(image) === 0) return newDescribedGroup({ groupId, ...describeUnserved(image) });
     const { group, topic } = PERMISSIONS[77];
     if (!isAllowed(this.services, context, group, groupId)) return newDescribedGroup({ groupId, errorCode: group.refusal });
     if (groupId === "") return newDescribedGroup({ groupId, errorCode: ErrorCodes.INVALID_GROUP_ID });
     const found = await groups.ask(groupId, ({ share }) => share.describe(groupId));
     if (isRefusal(found)) return newDescribedGroup({ groupId, ...describeRefusal(found) });
-    const members = found.members.map((member) => this.#describeMember(member, context));
-    const names = members.flatMap(({ assignment }) => assignment.topicPartitions.map(({ topicName }) => topicName));
-    if (![...new Set(names)].every((name) => isAllowed(this.services, context, topic, name))) {
+    const describing = collectSteps(found.members, (member) => this.#describeMember(member, image, context));
+    const members = await runSplit(clock, context, describing);
+    const assigned = members.values().flatMap(({ assignment }) => assignment.topicPartitions);
+    const mayDescribe = everyInSteps(assigned, ({ topicName }) => isAllowed(this.services, context, topic, topicName));
+    if (!(await runSplit(clock, context, mayDescribe))) {
       const errorMessage = "The group has described topic(s) that the client is not authorized to describe.";
       return newDescribedGroup({ groupId, errorCode: topic.refusal, errorMessage });
     }
@@ -52,15 +59,19 @@ export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeReq
     return newDescribedGroup({ groupId, groupState: state, groupEpoch, assignmentEpoch, assignorName: assignor, members });
   }
 
-  #describeMember({ memberId, subscription, progress }: ShareMember, context: RequestContext): Member {
+  *#describeMember({ memberId, subscription, progress }: ShareMember, image: ImageView, context: RequestContext): Steps<Member> {
+    const subscribedTopicNames: string[] = [];
+    yield* visitInSteps(subscription.topics, (name) => {
+      if (isAllowed(this.services, context, PERMISSIONS[77].topic, name, true)) subscribedTopicNames.push(name);
+    });
     return {
       memberId,
       rackId: subscription.rackId ?? null,
       memberEpoch: progress.epoch,
       clientId: subscription.clientId,
       clientHost: subscription.clientHost,
-      subscribedTopicNames: subscription.topics.filter((name) => isAllowed(this.services, context, PERMISSIONS[77].topic, name, true)),
-      assignment: describeAssignment(this.services.metadata.image, progress.assigned),
+      subscribedTopicNames,
+      assignment: yield* describeAssignment(image, progress.assigned),
     };
   }
 }

@@ -40,7 +40,7 @@ export class StreamsGroupDescribeHandler extends BaseHandler<StreamsGroupDescrib
     return { ...newStreamsGroupDescribeResponse(), groups };
   }
 
-  async #describe(groupId: string, request: StreamsGroupDescribeRequest, context: RequestContext): Promise<DescribedGroup> {
+  async #describe(groupId: string, request: StreamsGroupDescribeRequest, context: RequestContext): Promise<Lazy<DescribedGroup>> {
     const services = this.services;
     const fail = (code: number, message?: string): DescribedGroup => newDescribedGroup({ groupId, ...describeError(code, message) });
     const unserved = findStreamsUnserved(services);
@@ -59,7 +59,6 @@ export class StreamsGroupDescribeHandler extends BaseHandler<StreamsGroupDescrib
       groupEpoch: found.groupEpoch,
       assignmentEpoch: found.assignmentEpoch,
       topology: topology === undefined ? null : describeTopology(topology),
-      members: found.members.map(describeMember),
     });
     if (context.apiVersion >= 1) described.assignorName = "sticky";
     if (request.includeAuthorizedOperations) described.authorizedOperations = listAuthorized(services, context, AclResource.GROUP, groupId);
@@ -67,7 +66,7 @@ export class StreamsGroupDescribeHandler extends BaseHandler<StreamsGroupDescrib
       described.topologyDescription = description ?? null;
       described.topologyDescriptionStatus = description === undefined ? DESCRIPTION_NOT_STORED : DESCRIPTION_AVAILABLE;
     }
-    return described;
+    return { ...described, members: lazyList(found.members, describeMember) };
   }
 }
 

@@ -66,6 +66,25 @@ export function whenDone<Value, Result>(
   return value instanceof Promise ? value.then(use) : use(value);
 }
 
+export function* everyInSteps<Element>(elements: Iterable<Element>, test: (element: Element) => boolean): Steps<boolean> {
+  let count = 0;
+  for (const element of elements) {
+    if (!test(element)) return false;
+    if (++count % ELEMENTS_IN_STEP === 0) yield;
+  }
+  return true;
+}
+
+/** For elements that take steps themselves. */
+export function* collectSteps<Element, Result>(elements: Iterable<Element>, make: (element: Element) => Steps<Result>): Steps<Result[]> {
+  const results: Result[] = [];
+  for (const element of elements) {
+    results.push(yield* make(element));
+    yield;
+  }
+  return results;
+}
+
 export function* visitInSteps<Element>(elements: Iterable<Element>, visit: (element: Element) => unknown): Steps<void> {
   let count = 0;
   for (const element of elements) {
