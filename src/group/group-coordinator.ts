@@ -487,13 +487,14 @@ function* pickOffsets(
   const found: TopicOffsets[] = [];
   let count = 0;
   for (const { topic, topicId, partitions } of wanted) {
-    const picked: FetchedOffset[] = [];
-    for (const partition of partitions) {
+    const picked = new Array<FetchedOffset>(partitions.length);
+    for (let at = 0; at < partitions.length; at++) {
+      const partition = partitions[at]!;
       const isUnstable = requireStable && shard.pending.has(groupId, { topic, partition });
       const committed = shard.offsets.get(groupId, { topic, partition });
       const isOfAnother =
         committed !== undefined && topicId !== ZERO_UUID && committed.topicId !== ZERO_UUID && committed.topicId !== topicId;
-      picked.push({ partition, committed: isOfAnother || isUnstable ? undefined : committed, isUnstable });
+      picked[at] = { partition, committed: isOfAnother || isUnstable ? undefined : committed, isUnstable };
       if (++count % OFFSETS_IN_STEP === 0) yield;
     }
     found.push({ topic, partitions: picked });

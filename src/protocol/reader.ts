@@ -86,7 +86,11 @@ export class Reader {
   }
 
   readInt64(): bigint {
-    return this.#takeWide().getBigInt64(0);
+    const view = this.#takeWide();
+    // Each other bigint is a new object. Many requests have -1 or -2 for each partition.
+    if (view.getInt32(0) === -1 && view.getInt32(4) === -1) return -1n;
+    if (view.getInt32(0) === -1 && view.getInt32(4) === -2) return -2n;
+    return view.getBigInt64(0);
   }
 
   readFloat64(): number {

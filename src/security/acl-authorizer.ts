@@ -78,7 +78,7 @@ export class AclAuthorizer implements Authorizer {
 
   isAllowed(who: Who, operation: Operation, type: AclResource, name: string, isQuiet = false, request?: string): boolean {
     const verdict = this.#boundary.judge(who, type, name);
-    if (verdict === "administered" || (verdict === "undecided" && this.#decide(who, operation, type, name))) return true;
+    if (verdict === "administered" || (verdict === "undecided" && this.#decide(who, operation, type, name, isQuiet))) return true;
     if (verdict === "outside" && this.#isShared(who, operation, type, name)) return true;
     return this.#refuse(who, operation, type, name, isQuiet, request, verdict === "outside");
   }
@@ -110,7 +110,7 @@ export class AclAuthorizer implements Authorizer {
     return this.#current().findStated(this.#toCounted(who), operation, type, name, false) !== "denied";
   }
 
-  #decide(who: Who, operation: Operation, type: AclResource, name: string): boolean {
+  #decide(who: Who, operation: Operation, type: AclResource, name: string, isQuiet = false): boolean {
     const { superUsers, isAllowedWithoutAcl } = this.#deps.settings;
     const index = this.#current();
     const named = this.#findNamedGroups(who);
@@ -122,7 +122,8 @@ export class AclAuthorizer implements Authorizer {
     if (known !== undefined) return known;
     const verdict = index.judge(this.#toCounted(who), operation, type, name);
     const isAllowed = verdict === "none" ? isAllowedWithoutAcl : verdict === "allowed";
-    this.#verdicts.set(asker, operation, type, name, isAllowed);
+    // A listing asks quietly about every name. Its verdicts would displace those of producers and consumers.
+    if (!isQuiet || named !== undefined) this.#verdicts.set(asker, operation, type, name, isAllowed);
     return isAllowed;
   }
 

@@ -6,7 +6,8 @@
  *
  * A turn is the event loop's CPU time between two runs of a timer of 1 ms, without collections. It may belong to a periodic task.
  * So the table has the longest turn of the median round, and that of all rounds. CPU and memory are those of the median round.
- * Memory is the rise of the resident memory's peak. It includes garbage, and leaves out free memory of the heap that is used again.
+ * "Held" is the memory without garbage, from one more round (`listings/heap-probe.ts`).
+ * "Resident" is the rise of the resident memory's peak. It includes garbage, and leaves out free memory of the heap that is used again.
  *
  * --stacks takes profiles, and prints what the longest turn did. TEST_WEIR_EXECUTABLE names another executable, or src/main.ts.
  */
@@ -39,7 +40,7 @@ await using weir = await WeirProcess.start({
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     "allow.everyone.if.no.acl.found": "true",
   },
-  environment: { BUN_JSC_logGC: "1", BUN_OPTIONS: `--preload=${import.meta.dir}/long-turns/turn-probe.ts`, TURN_PROBE_SOCKET: socket },
+  environment: { BUN_JSC_logGC: "1", BUN_OPTIONS: `--preload=${import.meta.dir}/listings/heap-probe.ts`, TURN_PROBE_SOCKET: socket },
   wrapper: ["sh", "-c", 'exec "$@" 2>stderr', "sh", ...(weirExecutable.endsWith(".ts") ? [process.execPath] : [])],
   readyTimeoutMs: 120_000,
 });
@@ -60,24 +61,31 @@ async function measure(kafka: KafkaConnection, request: Uint8Array) {
   return { responseMib, memoryMib, cpuMs, turnMs: longest?.cpuMs ?? 1, stack: longest?.stack };
 }
 
+async function measureHeldMib(kafka: KafkaConnection, request: Uint8Array): Promise<number> {
+  const ask = async (path: string) => Number(await (await fetch(`http://localhost${path}`, { unix: `${socket}-heap` })).text());
+  await ask("/start");
+  await kafka.exchange(request);
+  return (await ask("/")) / MIB;
+}
+
 using kafka = await KafkaConnection.open(weir.kafkaPort);
 const count = Number(options.topics);
 await allowEverything(kafka);
 await fillCluster(weir.kafkaPort, count);
 await addListedThings(kafka, weir.kafkaPort, count);
 
-printRow("", ["response, MiB", "memory, MiB", "CPU, ms", "turn, ms", "of all rounds"]);
+printRow("", ["response, MiB", "held, MiB", "resident, MiB", "CPU, ms", "turn, ms", "of all rounds"]);
 for (const [name, request] of listRequests(count)) {
   if (!new RegExp(options.only).test(name)) continue;
   const rounds: Awaited<ReturnType<typeof measure>>[] = [];
   while (rounds.length < Number(options.rounds)) rounds.push(await measure(kafka, request));
-  const medians = (["responseMib", "memoryMib", "cpuMs", "turnMs"] as const).map(
+  const medians = (["memoryMib", "cpuMs", "turnMs"] as const).map(
     (field) => rounds.map((round) => round[field]).sort((left, right) => left - right)[rounds.length >> 1]!,
   );
   const worst = rounds.reduce((left, right) => (right.turnMs > left.turnMs ? right : left));
   printRow(
     name,
-    [...medians, worst.turnMs].map((value) => value.toFixed(1)),
+    [worst.responseMib, await measureHeldMib(kafka, request), ...medians, worst.turnMs].map((value) => value.toFixed(1)),
   );
   if (options.stacks) console.log(`    ${worst.stack ?? ""}`);
 }

@@ -13,7 +13,7 @@ import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { type FoundRecord, findByTimestamp, findMaxTimestamp } from "../../partition/record-search.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { type Lazy, lazyList, type Made } from "../../protocol/lists/lazy-list.ts";
+import { innerList, type Lazy, lazyList, type Made } from "../../protocol/lists/lazy-list.ts";
 import {
   type ListOffsetsPartition,
   type ListOffsetsPartitionResponse,
@@ -64,7 +64,7 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, Lazy<Lis
     const { image } = services.metadata;
     const topics = lazyList(request.topics, ({ name, partitions }) => {
       if (!isAllowed(services, context, right, name))
-        return { name, partitions: lazyList(partitions, ({ partitionIndex }) => describeError(partitionIndex, right.refusal)) };
+        return { name, partitions: innerList(partitions, ({ partitionIndex }) => describeError(partitionIndex, right.refusal)) };
       const topic = image.getTopic(name);
       const repeated = allRepeated.get(name);
       let refused: Set<number> | undefined;
@@ -80,7 +80,7 @@ export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, Lazy<Lis
         refused.add(partitionIndex);
         return describeError(partitionIndex, ErrorCodes.INVALID_REQUEST);
       };
-      return { name, partitions: lazyList(partitions, answer) };
+      return { name, partitions: innerList(partitions, answer) };
     });
     return { ...newListOffsetsResponse(), topics };
   }

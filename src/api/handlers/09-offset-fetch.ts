@@ -52,12 +52,14 @@ export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, Lazy<Off
         ? refuseOffsetFetch(request, context.apiVersion, found)
         : { ...newOffsetFetchResponse(), topics: found };
     }
-    const groups = lazyList(request.groups, async (group): Promise<Lazy<OffsetFetchResponseGroup>> => {
+    const describe = async (group: AskedGroup): Promise<Lazy<OffsetFetchResponseGroup>> => {
       const found = await this.#fetch(group, requireStable, image, context);
       if (typeof found === "number") return { groupId: group.groupId, topics: [], errorCode: found };
       return { groupId: group.groupId, topics: found, errorCode: ErrorCodes.NONE };
-    });
-    return { ...newOffsetFetchResponse(), groups };
+    };
+    // A consumer asks for one group. To wait for it here costs less than a wait within the list.
+    const only = request.groups.length === 1 ? await describe(request.groups[0]!) : undefined;
+    return { ...newOffsetFetchResponse(), groups: lazyList(request.groups, (group) => only ?? describe(group)) };
   }
 
   /** The topics of one group, or its error code. Refused topics come last. */
@@ -78,7 +80,8 @@ export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, Lazy<Off
       else if (!isAllowed(services, context, rights.topic, known.name)) refused.push(refuseTopic(topic, rights.topic.refusal));
       else wanted.push({ topic: known.name, topicId: known.topicId, partitions: topic.partitionIndexes });
     };
-    if (topics !== null) await visitAll(services.clock, context, topics, sort);
+    const sorting = visitAll(services.clock, context, topics ?? [], sort);
+    if (sorting !== undefined) await sorting;
     const found = await services.groups.fetch(
       groupId,
       topics === null ? undefined : wanted,

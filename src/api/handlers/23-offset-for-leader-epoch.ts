@@ -7,7 +7,7 @@ import { whenDone } from "../../base/work/steps.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
+import { innerList, type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type EpochEndOffset,
   newEpochEndOffset,
@@ -37,10 +37,10 @@ export class OffsetForLeaderEpochHandler extends BaseHandler<OffsetForLeaderEpoc
     const topics = lazyList(request.topics, ({ topic: name, partitions }) => {
       const topic = image.getTopic(name);
       const answers = isAllowed(services, context, right, name)
-        ? lazyList(partitions, (asked) =>
+        ? innerList(partitions, (asked) =>
             whenDone(findLogToRead(services, topic, asked.partition), (found) => this.#describe(topic, found, asked)),
           )
-        : lazyList(partitions, ({ partition }) => newEpochEndOffset({ partition, errorCode: right.refusal }));
+        : innerList(partitions, ({ partition }) => newEpochEndOffset({ partition, errorCode: right.refusal }));
       return { topic: name, partitions: answers };
     });
     return { ...newOffsetForLeaderEpochResponse(), topics };

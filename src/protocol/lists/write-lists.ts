@@ -170,7 +170,9 @@ class ListWriter {
     if (this.#errors.length < MAX_KEPT_ERRORS) this.#errors.push({ code, part, within });
     else {
       this.#counted ??= new Map();
-      this.#counted.getOrInsertComputed(code, () => ({ code, part, within, repeats: -1 })).repeats++;
+      const first = this.#counted.get(code);
+      if (first === undefined) this.#counted.set(code, { code, part, within, repeats: 0 });
+      else first.repeats++;
     }
   }
 

@@ -124,7 +124,8 @@ test("a listing needs a confirmation unless all its entries send the client else
   await clock.finish(api.callOverWire(describeGroupsApi, 5, newDescribeGroupsRequest({ groups: NAMES })));
   expect(broker.confirmCount).toBe(0);
   api.metadata.addTopic("t", 2);
-  spyOn(api.partitions, "find").mockReturnValueOnce("not-owner");
+  const find = api.partitions.find.bind(api.partitions);
+  api.partitions.find = (topicId, partition) => (partition === 0 ? "not-owner" : find(topicId, partition));
   const { topics } = await clock.finish(api.callOverWire(listOffsetsApi, 7, newListOffsetsRequest({ topics: [endsOf("t", 2)] })));
   expect(topics[0]!.partitions.map(({ errorCode }) => errorCode)).toEqual([ErrorCodes.NOT_LEADER_OR_FOLLOWER, ErrorCodes.NONE]);
   expect(broker.confirmCount).toBe(1);
