@@ -45,8 +45,8 @@ const GUESS_MS = 2_000;
 const NEGLIGIBLE_WORK = 100;
 /** Bounds an answer. The planner takes the other partitions for idle. */
 const MAX_LISTED = 5_000;
-/** A step takes about 50 µs. So a broker with up to 2,000 busy partitions is sampled without a pause. */
-const ENTRIES_IN_STEP = 500;
+/** The first steps run at once, so a broker with up to 400 busy partitions is sampled without a pause. */
+const ENTRIES_IN_STEP = 100;
 /** Without them the new owner cannot check the move. The attempts outlast a connection that is half open. */
 const TELL = { attempts: 15, withinMs: 2_000 };
 

@@ -1,6 +1,6 @@
 /** The lag of many groups. The number of its requests depends on the brokers and partitions, and on the groups only behind a gap. */
 
-import { collectInTurns, forEachInTurns } from "../../../base/collections/in-turns.ts";
+import { collectInTurns, forEachInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { codeOf } from "../../../base/trouble.ts";
 import { describeShareGroupOffsetsApi } from "../../../protocol/messages/describe-share-group-offsets.ts";
@@ -44,14 +44,13 @@ export async function readLags(client: KafkaClient, listings: readonly Listing[]
     listings,
     (listing): Entry => ({ listing, topics: [], committed: [], lag: null, lagMs: null, committedAtMs: null }),
   );
-  const work = [...Map.groupBy(entries, ({ listing }) => listing.coordinator)].map(async ([nodeId, own]) => {
+  const work = [...(await groupInTurns(turns, entries, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) => {
     const coordinator = await client.broker(nodeId);
-    const { shared = [], committing = [] } = Object.groupBy(own, (entry) => (isShare(entry) ? "shared" : "committing"));
-    await Promise.all([
-      fillCommitted(coordinator, committing, onMissing),
-      fillShared(coordinator, shared, onMissing),
-      fillTimes(coordinator, own),
-    ]);
+    const byKind = await groupInTurns(turns, own, isShare);
+    // The coordinator responds in order anyway. This way no turn builds more than one large request.
+    await fillCommitted(coordinator, byKind.get(false) ?? [], onMissing);
+    await fillTimes(coordinator, own);
+    await fillShared(coordinator, byKind.get(true) ?? [], onMissing);
   });
   await Promise.all(work.map((each) => each.catch((error: unknown) => noteMissing(error, onMissing))));
   const bounds = await readBounds(

@@ -10,7 +10,7 @@ import { startListing } from "../../start-listing.ts";
 import { type AssignedPartition, keyOf } from "./group-view.ts";
 
 /** A request of this size is built and encoded in about a millisecond. */
-const PARTITIONS_PER_REQUEST = 2_000;
+const PARTITIONS_PER_REQUEST = 1_000;
 
 /** Receives the reason why something is missing. Undefined: nothing may be, and the first Trouble is thrown. */
 export type OnMissing = ((trouble: Trouble) => void) | undefined;

@@ -86,7 +86,7 @@ function toRow({ listing, type, members, topics, measured }: Entry): GroupRow {
 async function fill(scope: Scope, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
   const turns = startListing(scope.services);
   const allowed = await filterInTurns(turns, entries, ({ listing }) => mayOnGroup(scope, Operation.DESCRIBE, listing.groupId));
-  const work = [...Map.groupBy(allowed, ({ listing }) => listing.coordinator)].map(async ([nodeId, own]) =>
+  const work = [...(await groupInTurns(turns, allowed, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) =>
     fillMembers(scope, await scope.kafka.broker(nodeId), own, onMissing),
   );
   const listings = allowed.map(({ listing }) => listing);
@@ -104,9 +104,9 @@ async function fill(scope: Scope, entries: readonly Entry[], onMissing: OnMissin
 const idsOf = (entries: readonly Entry[]): string[] => entries.map(({ listing }) => listing.groupId);
 
 async function fillMembers(scope: Scope, coordinator: ClientConnection, entries: readonly Entry[], onMissing: OnMissing): Promise<void> {
-  for (const [type, ofType] of Map.groupBy(entries, (entry) => entry.type)) {
+  const turns = startListing(scope.services);
+  for (const [type, ofType] of await groupInTurns(turns, entries, (entry) => entry.type)) {
     const answers = await DESCRIBERS[type](coordinator, idsOf(ofType));
-    const turns = startListing(scope.services);
     for (const [index, entry] of ofType.entries()) {
       if (turns.isOver) await turns.next();
       const view = tryView(answers[index], onMissing);
