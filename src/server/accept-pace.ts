@@ -10,6 +10,7 @@ import { assert } from "../base/assert.ts";
 import type { Clock } from "../base/clock.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 import { closeDescriptor, duplicateDescriptor, replaceDescriptor } from "./libc.ts";
+import { HANDSHAKE_MS } from "./tls-sockets.ts";
 
 /** A connection with TLS costs about 1 ms. A listener takes one in each turn, and one more for each such time that its last turn lasted. */
 const TURN_MS_FOR_ONE_MORE = 4;
@@ -21,6 +22,8 @@ const MAX_GROWTH = 5;
 const MAX_HANDSHAKES = 2;
 /** So many connections without TLS cost as much as one with it. */
 const PLAIN_PER_HANDSHAKE = 8;
+/** A listener is behind after so many long turns in a row in which it has reached its limit. It stays so while it keeps reaching it. */
+const BEHIND = { afterTurns: 3, forMs: 1_000 } as const;
 /** A shorter backlog would overflow while connections wait, and a client repeats a dropped attempt only after a second or more. */
 const MIN_BACKLOG = 1024;
 
@@ -38,6 +41,10 @@ export class AcceptPace {
   #limit = 0;
   /** When the last turn with a new connection accepted its first one. */
   #beganMs = 0;
+  #longFullTurns = 0;
+  /** 0: it is not behind. */
+  #behindUntilMs = 0;
+  #liftedMs = Number.NEGATIVE_INFINITY;
   #hidden: { readonly descriptor: number; readonly duplicate: number } | undefined;
 
   constructor(clock: Clock, isTls: boolean) {
@@ -45,9 +52,15 @@ export class AcceptPace {
     this.#isTls = isTls;
   }
 
-  /** The whole backlog is accepted in this turn, so a handshake may time out through no fault of its client. */
-  get isLifted(): boolean {
-    return this.#count > 0 && this.#limit === Number.POSITIVE_INFINITY;
+  /** The whole backlog was accepted lately, so a handshake may time out through no fault of its client. */
+  get wasLifted(): boolean {
+    return this.#clock.monotonicMs() < this.#liftedMs + HANDSHAKE_MS;
+  }
+
+  /** TLS connections wait because the turns are long (`read-pace.ts`). */
+  get isBehind(): boolean {
+    if (this.#behindUntilMs !== 0 && this.#clock.monotonicMs() >= this.#behindUntilMs) this.#behindUntilMs = 0;
+    return this.#behindUntilMs !== 0;
   }
 
   /** The listener with this descriptor has accepted a connection. */
@@ -67,6 +80,8 @@ export class AcceptPace {
   lift(): void {
     if (this.#count++ === 0) this.#beginTurn();
     this.#limit = Number.POSITIVE_INFINITY;
+    this.#liftedMs = this.#beganMs;
+    this.#behindUntilMs = this.#beganMs + HANDSHAKE_MS;
   }
 
   /** Gives the descriptor its socket again. It must be called before the descriptor is used or the listener is stopped. */
@@ -89,6 +104,10 @@ export class AcceptPace {
     this.#limit = this.#isTls ? Math.min(growth, MAX_HANDSHAKES) : growth * PLAIN_PER_HANDSHAKE;
     this.#beganMs = nowMs;
     this.#clock.defer(() => {
+      const isFull = this.#isTls && this.#count >= MAX_HANDSHAKES;
+      this.#longFullTurns = isFull && growth === MAX_GROWTH ? this.#longFullTurns + 1 : 0;
+      if (this.#longFullTurns >= BEHIND.afterTurns || (isFull && this.isBehind))
+        this.#behindUntilMs = Math.max(this.#behindUntilMs, nowMs + BEHIND.forMs);
       this.#count = 0;
       this.restore();
     });

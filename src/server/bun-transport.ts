@@ -30,6 +30,7 @@ import { AcceptPace, canPaceAccepting } from "./accept-pace.ts";
 import { buildSourceFilter } from "./bans/source-filter.ts";
 import { ClosePace } from "./close-pace.ts";
 import { attachFilter, closeDescriptor, countDrops, detachFilter, duplicateDescriptor, setBacklog } from "./libc.ts";
+import { ReadPace } from "./read-pace.ts";
 import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
 
 /** Descriptors kept free for object store requests (the runtime makes at most 256 at once), the WAL, files. */
@@ -176,6 +177,7 @@ class BunListener implements TransportListener {
   readonly #transport: BunTransport;
   #active: TCPSocketListener<SocketState | undefined> | undefined;
   readonly #closes: ClosePace;
+  readonly #reads: ReadPace<ServerSocket>;
   readonly #pace: AcceptPace | undefined;
   #tls: TlsSettings | undefined;
   /** Holds the listening socket while accepting is paused; -1 otherwise. */
@@ -192,6 +194,7 @@ class BunListener implements TransportListener {
     this.#events = events;
     this.#transport = transport;
     this.#tls = options.tls;
+    this.#reads = new ReadPace(transport.clock, (socket, chunk) => transport.deliver(socket.data?.events, chunk));
     this.#closes = new ClosePace(transport.clock, options.tls !== undefined);
     this.#active = this.#open();
     this.port = this.#active.port;
@@ -214,9 +217,9 @@ class BunListener implements TransportListener {
       socket: {
         open: (socket) => this.#transport.guard(() => this.#opened(socket)),
         ...(this.#tls === undefined ? {} : { handshake: this.#shaken }),
-        data: (socket, chunk) => this.#transport.deliver(socket.data?.events, chunk),
+        data: (socket, chunk) => this.#reads.take(socket, chunk, this.#pace?.isBehind === true),
         drain: (socket) => this.#transport.guard(() => socket.data?.events.drained()),
-        end: (socket) => this.#transport.guard(() => this.#closes.close(socket)),
+        end: (socket) => this.#transport.guard(() => this.#ended(socket)),
         close: (socket) => this.#transport.guard(() => this.#closed(socket)),
         // A network error is followed by `close`; without a handler the runtime would print it.
         error: () => {},
@@ -257,7 +260,7 @@ class BunListener implements TransportListener {
     const events = this.#events.accept(connection);
     // Turned away: it is closed already, and nothing more comes of it.
     if (connection.isTerminated) return;
-    const isCrowded = this.#pace?.isLifted === true;
+    const isCrowded = this.#pace?.wasLifted === true;
     const reason = `no TLS handshake within ${HANDSHAKE_MS} ms${isCrowded ? ", because too many clients connected at once" : ""}`;
     const timer = this.#transport.clock.schedule(HANDSHAKE_MS, () => this.#refuse(socket, reason, isCrowded));
     socket.data = { events, handshake: { connection, timer } };
@@ -292,7 +295,13 @@ class BunListener implements TransportListener {
     socket.terminate();
   }
 
+  #ended(socket: ServerSocket): void {
+    this.#reads.flush(socket);
+    this.#closes.close(socket);
+  }
+
   #closed(socket: ServerSocket): void {
+    this.#reads.flush(socket);
     const state = socket.data;
     state?.handshake?.timer.cancel();
     socket.data = undefined;

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import type { TlsSettings } from "../../../src/base/transport.ts";
 import { AcceptPace } from "../../../src/server/accept-pace.ts";
 import { BunTransport } from "../../../src/server/bun-transport.ts";
+import { HANDSHAKE_MS } from "../../../src/server/tls-sockets.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 
@@ -57,13 +58,38 @@ test("a listener with TLS accepts no more connections in a turn than the runtime
   expect((await crowd.countAccepted()) - first).toBe(2);
 });
 
-test("the limit is lifted for one turn, so later clients answer for their own timeouts", async () => {
+test("clients answer for their own timeouts again when those of a whole backlog are over", async () => {
   const clock = new ManualClock();
   const pace = new AcceptPace(clock, true);
   pace.lift();
-  expect(pace.isLifted).toBe(true);
   await clock.endTurn();
-  expect(pace.isLifted).toBe(false);
+  expect(pace.wasLifted).toBe(true);
+  clock.standStill(HANDSHAKE_MS);
+  expect(pace.wasLifted).toBe(false);
+  pace.close();
+});
+
+test("a listener is behind from its third long and full turn on, until a second after its last full one", async () => {
+  const clock = new ManualClock();
+  const pace = new AcceptPace(clock, true);
+  const states = [];
+  for (const [turnMs, count] of [
+    [5, 2],
+    [5, 2],
+    [5, 2],
+    [50, 2],
+    [50, 2],
+    [50, 2],
+    [5, 2],
+    [999, 1],
+    [5, 1],
+  ] as const) {
+    clock.standStill(turnMs);
+    for (let index = 0; index < count; index++) pace.noteAccepted(-1);
+    await clock.endTurn();
+    states.push(pace.isBehind);
+  }
+  expect(states).toEqual([false, false, false, false, false, true, true, true, false]);
   pace.close();
 });
 

@@ -1,0 +1,63 @@
+/**
+ * Keeps the turns of the event loop short while new TLS connections wait for a saturated broker (decision 0059). The runtime completes
+ * about two handshakes in a turn, however long it is. With turns of 100 ms, the 2,000 clients of a stopped broker would need 100 s to
+ * connect here, and their groups would expire them.
+ *
+ * Meanwhile small chunks are handled in their order of arrival, for a few milliseconds in each turn. A connection has at most one chunk
+ * here. If a second one arrives or the connection ends, the first is delivered at once. So its bytes stay in order, and none are lost.
+ */
+import type { Clock } from "../base/clock.ts";
+
+/** About twice the time of a turn's handshakes. */
+const TURN_MS = 4;
+/** Larger chunks have records, and are not delayed. */
+const MAX_CHUNK_BYTES = 1024;
+
+export class ReadPace<Connection> {
+  readonly #clock: Clock;
+  readonly #deliver: (connection: Connection, chunk: Uint8Array) => void;
+  /** The oldest first. */
+  readonly #waiting = new Map<Connection, Uint8Array>();
+  #isScheduled = false;
+
+  constructor(clock: Clock, deliver: (connection: Connection, chunk: Uint8Array) => void) {
+    this.#clock = clock;
+    this.#deliver = deliver;
+  }
+
+  take(connection: Connection, chunk: Uint8Array, mayWait: boolean): void {
+    if (this.flush(connection) || !mayWait || chunk.length > MAX_CHUNK_BYTES) {
+      this.#deliver(connection, chunk);
+      return;
+    }
+    this.#waiting.set(connection, chunk);
+    this.#schedule();
+  }
+
+  /** Delivers the connection's chunk now. False: it has none here. */
+  flush(connection: Connection): boolean {
+    const chunk = this.#waiting.size === 0 ? undefined : this.#waiting.get(connection);
+    if (chunk === undefined) return false;
+    this.#waiting.delete(connection);
+    this.#deliver(connection, chunk);
+    return true;
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#waiting.size === 0) return;
+    this.#isScheduled = true;
+    this.#clock.defer(() => void this.#runTurn());
+  }
+
+  async #runTurn(): Promise<void> {
+    const endMs = this.#clock.monotonicMs() + TURN_MS;
+    for (const connection of this.#waiting.keys()) {
+      this.flush(connection);
+      // The handler continues here, so that its time counts for this turn.
+      await undefined;
+      if (this.#clock.monotonicMs() >= endMs) break;
+    }
+    this.#isScheduled = false;
+    this.#schedule();
+  }
+}
