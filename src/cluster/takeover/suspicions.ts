@@ -106,6 +106,11 @@ const BUSY_WAIT_MS = 5_000;
  */
 const FIRST_CONTACT_MS = 1_000;
 /**
+ * A broker that has joined after this one and has no partitions yet may be silent for this much longer. In a large cluster it has long
+ * turns while it sets up its services, and no client waits for its failover.
+ */
+const JOINING_MS = 3_000;
+/**
  * After this broker regains access to the bucket, it waits this long before it suspects other brokers that still report having no access.
  * The outage may have hit all brokers, and the others need a moment to recover.
  */
@@ -303,6 +308,8 @@ export class Suspicions {
     if (contact === "cut-off") return hasRemoteSide && observer.sinceOutageMs >= AFTER_OUTAGE_MS ? 0 : undefined;
     const member = metadata.image.getMember(broker.nodeId);
     if (member !== undefined && (hasRemoteSide ? fencer.isGone(member) : fencer.canReach(member))) return NEIGHBOUR_MS;
+    const isJoining = broker.brokerEpoch > metadata.brokerEpoch && !metadata.image.hasPartitionsOf(broker.walId);
+    if (isJoining && contact !== "lost") return JOINING_MS;
     return contact === "unreached" ? FIRST_CONTACT_MS : 0;
   }
 

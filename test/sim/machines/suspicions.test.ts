@@ -28,6 +28,16 @@ test("a healthy idle cluster writes nothing, and a broker that is busy for 1 s k
   expectNoTakeover(cluster);
 });
 
+test("a new broker without partitions may be busy for 3 s, and is suspected if it stays silent", () => {
+  const cluster = startCluster(onBuckets(2));
+  const joining = cluster.add({ kind: "s3" });
+  cluster.runUntilServing(joining);
+  cluster.brokers.freeze(joining);
+  cluster.run(3_000);
+  expect(listEvents(cluster, "suspicion.opened")).toHaveLength(0);
+  cluster.runUntil("it is suspected", () => listEvents(cluster, "suspicion.opened").length > 0, 3_000);
+});
+
 test("a broker in the minority is taken over, and its next process receives no partitions while the cut lasts", () => {
   const cluster = startCluster(onBuckets(3), ["auto.leader.rebalance.enable=true"]);
   const victim = cluster.hosts[1]!;
