@@ -1,7 +1,7 @@
 /**
  * A company's cluster: three hosts with `auto:` and TLS under many slow applications and an exporter. Needs root, Go and Kafka's tools.
  *
- *   bun test/chaos/company.ts [STEP...] [--applications 1000] [--pace 30] [--earlier EXECUTABLE] [--set KEY=VALUE]...
+ *   bun test/chaos/company.ts [STEP...] [--applications 1000] [--pace 40] [--earlier EXECUTABLE] [--set KEY=VALUE]...
  *
  * describe   Kafka's `kafka-topics.sh --describe` lists all topics.
  * restart    All brokers are restarted, one after the other. With `--earlier`, that is an upgrade.
@@ -21,7 +21,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     applications: { type: "string", default: "1000" },
-    pace: { type: "string", default: "30" },
+    pace: { type: "string", default: "40" },
     earlier: { type: "string" },
     set: { type: "string", multiple: true, default: [] },
   },

@@ -7,6 +7,8 @@ import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
 const EXECUTABLE = join(repositoryRoot, "build", "chaos", "company-clients");
 const COMMAND_TIMEOUT_MS = 300_000;
 
+export type Operation = "transaction" | "offset commit" | "heartbeat" | "scrape";
+
 export interface OperationFigures {
   readonly count: number;
   /** How many applications have succeeded since the last `begin` or `roll-call`. */
@@ -18,7 +20,7 @@ export interface OperationFigures {
 
 export interface ClientFigures {
   /** These four count from the last `begin`. */
-  readonly operations: Readonly<Partial<Record<"transaction" | "offset commit" | "heartbeat" | "scrape", OperationFigures>>>;
+  readonly operations: Readonly<Partial<Record<Operation, OperationFigures>>>;
   readonly requests: Readonly<Record<string, number>>;
   readonly errors: readonly string[];
   readonly handshakes: number;

@@ -53,7 +53,7 @@ async function start(stage: CompanyStage): Promise<void> {
     const wanted = CONNECTIONS_EACH * applications;
     const areConnected = async (): Promise<boolean> => (await stage.countConnections()).reduce((sum, count) => sum + count) >= wanted;
     await waitUntil(`the brokers have ${wanted} connections`, areConnected, PATIENCE);
-    await stage.awaitApplications();
+    await stage.awaitApplications(["heartbeat"]);
   });
 }
 
@@ -66,14 +66,14 @@ function describe(stage: CompanyStage): Promise<void> {
   });
 }
 
-/** The next broker stops as soon as the last one is ready, as in a StatefulSet. */
+/** The next broker stops when the last one is ready, and every member has reached a broker since. */
 function restart(stage: CompanyStage): Promise<void> {
   return stage.step("a rolling restart", async () => {
     for (const host of stage.hosts.all) {
       const [stopped, ready] = [await time(() => host.stop()), await time(() => stage.startBroker(host))];
       stage.options.say(`  broker ${host.member} stopped in ${stopped}, and was ready in ${ready}`);
+      await stage.awaitApplications(["heartbeat"]);
     }
-    await stage.awaitApplications();
   });
 }
 

@@ -8,7 +8,7 @@ import { type Host, KAFKA_PORT, type Settings } from "../hosts/host.ts";
 import { Hosts } from "../hosts/hosts.ts";
 import { DISK } from "../hosts/machine.ts";
 import { describePauses, listHarms } from "./broker-logs.ts";
-import { CompanyClients } from "./clients.ts";
+import { CompanyClients, type Operation } from "./clients.ts";
 
 export const TOPICS_EACH = 10;
 export const PATIENCE = { limitMs: 180_000, everyMs: 500 };
@@ -18,7 +18,7 @@ export const TOOL_SETTINGS = `${DISK}/tool.properties`;
 export interface CompanyOptions {
   /** Each has ten topics, a group, a transactional producer and at least six connections. */
   readonly applications: number;
-  /** The time between two transactions of an application. All other rates but that of heartbeats follow from it. */
+  /** The time between two transactions of an application. All other rates follow from it. */
   readonly paceSeconds: number;
   readonly settings?: Settings;
   /** The brokers run this executable until they are restarted. */
@@ -53,7 +53,12 @@ export class CompanyStage {
   /** No broker runs yet. */
   static async create(options: CompanyOptions): Promise<CompanyStage> {
     const tls = { listeners: `SSL://:${KAFKA_PORT}`, "ssl.keystore.type": "PEM", "ssl.keystore.location": `${DISK}/broker.pem` };
-    const hosts = await Hosts.create({ wal: "auto", settings: { ...tls, ...options.settings } });
+    const heartbeatMs = String(250 * options.paceSeconds);
+    const heartbeats = { "group.consumer.heartbeat.interval.ms": heartbeatMs, "group.consumer.min.heartbeat.interval.ms": heartbeatMs };
+    const hosts = await Hosts.create({
+      wal: "auto",
+      settings: { ...tls, ...heartbeats, ...options.settings },
+    });
     const authority = new TestAuthority();
     const { key, cert } = authority.issue("broker");
     for (let count = 0; count < 3; count++) writeFileSync(join((await hosts.add()).diskPath, "broker.pem"), key + cert);
@@ -84,12 +89,12 @@ export class CompanyStage {
     return counts;
   }
 
-  /** Resolves when every application has ended a transaction and committed offsets since this call. */
-  async awaitApplications(): Promise<void> {
+  /** Resolves when every application has completed these operations since this call. */
+  async awaitApplications(awaited: readonly Operation[] = ["transaction", "offset commit"]): Promise<void> {
     await this.clients.tell("roll-call");
     const haveAll = async (): Promise<boolean> => {
       const { operations } = await this.clients.tell("figures");
-      return [operations.transaction, operations["offset commit"]].every((each) => each?.clients === this.options.applications);
+      return awaited.every((name) => operations[name]?.clients === this.options.applications);
     };
     await waitUntil("every application works", haveAll, PATIENCE);
   }

@@ -2,30 +2,23 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// consume is the only member of its group. It has the default heartbeats and session timeout, and commits what it has read.
+// consume is the only member of its group. It has the default session timeout of 45 s, and commits what it has read.
 func (c *company) consume(group string, topics []string, isClassic bool) {
-	var hasJoined atomic.Bool
 	options := []kgo.Opt{kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...), kgo.DisableAutoCommit(), kgo.FetchMaxWait(*pace / 2),
+		kgo.HeartbeatInterval(*pace / 4),
 		// Otherwise franz-go ignores the leader epoch of a marker, and reports lost records after the next move of its partition.
 		kgo.KeepControlRecords(),
-		kgo.OnPartitionsAssigned(func(context.Context, *kgo.Client, map[string][]int32) { hasJoined.Store(true) }),
-		kgo.OnPartitionsLost(func(context.Context, *kgo.Client, map[string][]int32) {
-			if hasJoined.Swap(false) {
-				c.figures.find("a member lost its partitions", group)
-			}
-		})}
+	}
 	if !isClassic {
 		options = append(options, kgo.ServerSideBalancer())
 	}

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -63,18 +65,31 @@ func (f *figures) beginRollCall() {
 	}
 }
 
-func (f *figures) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+// hooks are those of one client.
+type hooks struct {
+	*figures
+	client string
+}
+
+// franz-go also ends its session when a dead coordinator refuses its connections, and then joins again. That is only a failed poll.
+func (f hooks) OnGroupManageError(err error) {
+	if errors.Is(err, kerr.UnknownMemberID) {
+		f.find("a group has lost its member", f.client)
+	}
+}
+
+func (f hooks) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if err == nil {
 		f.handshakes.Add(1)
 	}
 }
 
-func (f *figures) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, request kgo.BrokerE2E) {
+func (f hooks) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, request kgo.BrokerE2E) {
 	f.Lock()
 	f.requests[kmsg.NameForKey(key)]++
 	f.Unlock()
 	if api := kmsg.Key(key); request.Err() == nil && (api == kmsg.Heartbeat || api == kmsg.ConsumerGroupHeartbeat) {
-		f.note("heartbeat", "", request.DurationE2E())
+		f.note("heartbeat", f.client, request.DurationE2E())
 	}
 }
 

@@ -37,11 +37,11 @@ var (
 	authority        = flag.String("authority", "", "the PEM file of who has signed their certificate")
 	applicationCount = flag.Int("applications", 1000, "each has a group and a transactional producer")
 	topicsEach       = flag.Int("topics-each", 10, "the topics of each application")
-	pace             = flag.Duration("pace", 30*time.Second, "the time between two transactions of an application")
+	pace             = flag.Duration("pace", 40*time.Second, "the time between two transactions of an application")
 )
 
-// An application's transactions write to its first topics, and its group reads them. The bulk producer writes to the others.
-const transactionalTopics = 2
+// An application's transactions write to so many of its topics, and its group reads them. The bulk producer writes to the others.
+const transactionalTopics = 1
 
 var background = context.Background()
 
@@ -94,8 +94,10 @@ func newCompany() *company {
 // connect gives a client one broker to begin with, as a load balancer would. It would otherwise keep a further connection to each.
 func (c *company) connect(name string, options ...kgo.Opt) *kgo.Client {
 	seeds := strings.Split(*bootstrap, ",")
-	common := []kgo.Opt{kgo.SeedBrokers(seeds[rand.IntN(len(seeds))]), kgo.DialTLSConfig(c.tls), kgo.ClientID(name), kgo.WithHooks(c.figures),
-		kgo.DisableClientMetrics(), kgo.ConnIdleTimeout(9 * *pace / 8), kgo.ProducerBatchCompression(kgo.NoCompression()),
+	common := []kgo.Opt{kgo.SeedBrokers(seeds[rand.IntN(len(seeds))]), kgo.DialTLSConfig(c.tls), kgo.ClientID(name), kgo.WithHooks(hooks{c.figures, name}),
+		kgo.DisableClientMetrics(), kgo.ConnIdleTimeout(9 * time.Minute), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		// This is librdkafka's timeout, and the longest one of the Java client.
+		kgo.DialTimeout(30 * time.Second),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
 	return must(kgo.NewClient(append(common, options...)...))
 }
