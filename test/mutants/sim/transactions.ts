@@ -201,7 +201,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     scenario: "crowded",
     harm: "a marker that could not be written now is taken for written",
     file: "src/transaction/transaction-shard.ts",
-    find: "      if (left.length === 0) break;\n      await clock.sleep(MARKER_RETRY_MS);",
-    replace: "      break;\n      await clock.sleep(MARKER_RETRY_MS);",
+    find: "      if (left.length === 0) break;\n      await markerRetries.pause(MARKER_RETRY_MS);",
+    replace: "      break;\n      await markerRetries.pause(MARKER_RETRY_MS);",
   },
 ];
