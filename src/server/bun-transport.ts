@@ -26,11 +26,11 @@ import type {
 } from "../base/transport.ts";
 import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
-import { AcceptPace, canPaceAccepting } from "./accept-pace.ts";
 import { buildSourceFilter } from "./bans/source-filter.ts";
-import { ClosePace } from "./close-pace.ts";
 import { attachFilter, closeDescriptor, countDrops, detachFilter, duplicateDescriptor, setBacklog } from "./libc.ts";
-import { ReadPace } from "./read-pace.ts";
+import { AcceptPace, canPaceAccepting } from "./pace/accept-pace.ts";
+import { ClosePace } from "./pace/close-pace.ts";
+import { ReadPace } from "./pace/read-pace.ts";
 import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
 
 /** Descriptors kept free for object store requests (the runtime makes at most 256 at once), the WAL, files. */

@@ -6,7 +6,7 @@
  * Meanwhile small chunks are handled in their order of arrival, for a few milliseconds in each turn. A connection has at most one chunk
  * here. If a second one arrives or the connection ends, the first is delivered at once. So its bytes stay in order, and none are lost.
  */
-import type { Clock } from "../base/clock.ts";
+import type { Clock } from "../../base/clock.ts";
 
 /** About twice the time of a turn's handshakes. */
 const TURN_MS = 4;

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { ReadPace } from "../../../src/server/read-pace.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import { ReadPace } from "../../../../src/server/pace/read-pace.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 /** Each chunk takes 2 ms. */
 function makePace() {

@@ -1,11 +1,11 @@
 /** Real sockets, and a clock whose turns end only when the test says so. */
 import { expect, test } from "bun:test";
-import type { TlsSettings } from "../../../src/base/transport.ts";
-import { AcceptPace } from "../../../src/server/accept-pace.ts";
-import { BunTransport } from "../../../src/server/bun-transport.ts";
-import { HANDSHAKE_MS } from "../../../src/server/tls-sockets.ts";
-import { TestAuthority } from "../../support/certificates.ts";
-import { ManualClock } from "../support/manual-clock.ts";
+import type { TlsSettings } from "../../../../src/base/transport.ts";
+import { BunTransport } from "../../../../src/server/bun-transport.ts";
+import { AcceptPace } from "../../../../src/server/pace/accept-pace.ts";
+import { HANDSHAKE_MS } from "../../../../src/server/tls-sockets.ts";
+import { TestAuthority } from "../../../support/certificates.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 
 const SILENT = { data: () => {}, drained: () => {}, ended: () => {} };
 

@@ -1,8 +1,8 @@
 /** Spreads the closing of connections over turns of the event loop, for the case that thousands of clients leave at once. */
-import type { Clock } from "../base/clock.ts";
-import { descriptorOf } from "../base/socket-connection.ts";
-import { readTcpMovement } from "../base/system/tcp-counts.ts";
-import { TaskQueue } from "../base/work/task-queue.ts";
+import type { Clock } from "../../base/clock.ts";
+import { descriptorOf } from "../../base/socket-connection.ts";
+import { readTcpMovement } from "../../base/system/tcp-counts.ts";
+import { TaskQueue } from "../../base/work/task-queue.ts";
 
 /** So many are closed at once in each turn. A client that reconnects then finds its former connection gone from the limits. */
 const CLOSED_AT_ONCE = 8;

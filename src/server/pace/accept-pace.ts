@@ -6,11 +6,11 @@
  * the socket open and in the runtime's epoll set. Stopping the listener instead would discard the keys of its TLS session tickets.
  */
 import { openSync } from "node:fs";
-import { assert } from "../base/assert.ts";
-import type { Clock } from "../base/clock.ts";
-import { tryReadFile } from "../base/system/try-read-file.ts";
-import { closeDescriptor, duplicateDescriptor, replaceDescriptor } from "./libc.ts";
-import { HANDSHAKE_MS } from "./tls-sockets.ts";
+import { assert } from "../../base/assert.ts";
+import type { Clock } from "../../base/clock.ts";
+import { tryReadFile } from "../../base/system/try-read-file.ts";
+import { closeDescriptor, duplicateDescriptor, replaceDescriptor } from "../libc.ts";
+import { HANDSHAKE_MS } from "../tls-sockets.ts";
 
 /** A connection with TLS costs about 1 ms. A listener takes one in each turn, and one more for each such time that its last turn lasted. */
 const TURN_MS_FOR_ONE_MORE = 4;
