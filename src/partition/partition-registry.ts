@@ -360,7 +360,10 @@ export class PartitionRegistry {
       logStartOffset,
       crc32c,
       flows: this.flows,
-      onBusy: () => this.#busy.add(log),
+      // A cold read can end after its log was closed.
+      onBusy: () => {
+        if (log.isServing || this.isCurrent(log)) this.#busy.add(log);
+      },
       checkpointBatches,
       isVerificationEnabled: () => this.#options.config.getBoolean("transaction.partition.verification.enable"),
       isLogAppendTime: () => this.#isLogAppendTime(topicId),
