@@ -7,6 +7,7 @@ import type { Reader } from "../storage/catch-up-share.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
 import type { ApiError } from "./answers.ts";
 import type { ClientActivity } from "./applications/client-activity.ts";
+import type { LargeResponses } from "./listings/large-responses.ts";
 import type { ApiServices } from "./services.ts";
 
 /** What a step of a login came to. `illegal`: it was not the time for it. After `illegal` and `failed` the connection ends. */
@@ -77,6 +78,8 @@ export interface RequestContext {
   readonly hurry?: AbortSignal | undefined;
   /** The time of the request's work in turns that no quota has counted yet (`listings/split-work.ts`). */
   splitMs?: number;
+  /** Missing if a relay has forwarded the request. */
+  readonly largeResponses?: LargeResponses;
   /** Counts that time. `request-time.ts` sets it if anybody has such a quota. */
   quotas?: Pick<Quotas, "countRequestTime">;
 }

@@ -209,7 +209,17 @@ export class Dispatcher {
 
   contextOf(request: RoutedRequest, connection: ConnectionView, hurry: AbortSignal | undefined): RequestContext {
     const { handler, apiVersion, correlationId, clientId, frame, arrival } = request;
-    return { apiName: handler.api.name, apiVersion, correlationId, clientId, requestBytes: frame.length, connection, arrival, hurry };
+    return {
+      apiName: handler.api.name,
+      apiVersion,
+      correlationId,
+      clientId,
+      requestBytes: frame.length,
+      connection,
+      arrival,
+      hurry,
+      largeResponses: this.#largeResponses,
+    };
   }
 
   /** The whole frame of the answer. Undefined: none is sent. A promise: the lists take several turns, and its result is to be passed here. */
@@ -236,7 +246,7 @@ export class Dispatcher {
       }
     }
     if (writer.deferred !== undefined) {
-      const encoded = encodeResponse(this.#clock, api, response as object, context, this.#largeResponses);
+      const encoded = encodeResponse(this.#clock, api, response as object, context);
       return encoded instanceof Promise ? encoded : this.encode(request, encoded, context);
     }
     if (writer.capacityBytes <= KEPT_WRITER_BYTES) return writer.finishCopy();

@@ -9,7 +9,6 @@ import { ENTRIES_AT_ONCE, type WrittenMessage, writeLists } from "../../protocol
 import { Reader } from "../../protocol/reader.ts";
 import { Writer } from "../../protocol/writer.ts";
 import type { RequestContext } from "../handler.ts";
-import type { LargeResponses } from "./large-responses.ts";
 import { readSplit, runSplit } from "./split-work.ts";
 
 /** The body of a response, with the names that its connection uses. */
@@ -37,7 +36,6 @@ export function encodeResponse(
   api: AnyApiDefinition,
   response: object,
   context: RequestContext,
-  large?: LargeResponses,
 ): EncodedResponse | Promise<EncodedResponse> {
   if (response instanceof EncodedResponse) return response;
   const writer = spareWriter ?? new Writer();
@@ -60,7 +58,7 @@ export function encodeResponse(
     return new EncodedResponse(written);
   };
   writeTop(response);
-  const place = large?.open();
+  const place = context.largeResponses?.open();
   const steps = writeLists(writer, response, context.apiVersion, place);
   const written = runSplit(clock, context, steps);
   if (!(written instanceof Promise)) return finish(written);

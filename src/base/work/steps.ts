@@ -24,13 +24,25 @@ export interface StepOptions {
   readonly onTime?: (usedMs: number) => void;
 }
 
+/** Work that runs within a step of other work reports no time, because the outer work reports it. */
+let openStepCount = 0;
+
+function takeStep<Result>(steps: Steps<Result>): ReturnType<Steps<Result>["next"]> {
+  openStepCount++;
+  try {
+    return steps.next();
+  } finally {
+    openStepCount--;
+  }
+}
+
 /** `work` is as in `noteWork`. */
 export function runSteps<Result>(clock: Clock, work: string, steps: Steps<Result>, options: StepOptions = {}): Result | Promise<Result> {
   const startedMs = clock.monotonicMs();
-  let step = steps.next();
+  let step = takeStep(steps);
   let count = 0;
-  while (step.done !== true && step.value === undefined && count++ < UNSPLIT_STEPS) step = steps.next();
-  options.onTime?.(clock.monotonicMs() - startedMs);
+  while (step.done !== true && step.value === undefined && count++ < UNSPLIT_STEPS) step = takeStep(steps);
+  if (openStepCount === 0) options.onTime?.(clock.monotonicMs() - startedMs);
   return step.done === true ? step.value : runRest(clock, work, steps, options, step, count);
 }
 
@@ -45,16 +57,16 @@ async function runRest<Result>(
   const turns = new Turns(clock, work);
   let sinceMs = clock.monotonicMs();
   let step = first;
-  for (let count = doneCount; step.done !== true; step = steps.next()) {
+  for (let count = doneCount; step.done !== true; step = takeStep(steps)) {
     if (step.value === MICROTASK) await MICROTASK;
     else if (step.value !== undefined || (count++ >= UNSPLIT_STEPS && turns.isOver)) {
-      onTime?.(clock.monotonicMs() - sinceMs);
+      if (openStepCount === 0) onTime?.(clock.monotonicMs() - sinceMs);
       await (step.value ?? turns.next());
       if (step.value === undefined) signal?.throwIfAborted();
       sinceMs = clock.monotonicMs();
     }
   }
-  onTime?.(clock.monotonicMs() - sinceMs);
+  if (openStepCount === 0) onTime?.(clock.monotonicMs() - sinceMs);
   return step.value;
 }
 

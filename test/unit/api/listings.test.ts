@@ -177,7 +177,12 @@ test("few large responses grow at once, and one that waits or fails keeps no pla
   const large = new LargeResponses();
   const group = newListedGroup({ groupId: "g".repeat(30_000) });
   const encode = (make: (at: number) => unknown) =>
-    encodeResponse(clock, listGroupsApi, { ...newListGroupsResponse(), groups: lazyList(Array(40).keys(), make) }, api.context(0), large);
+    encodeResponse(
+      clock,
+      listGroupsApi,
+      { ...newListGroupsResponse(), groups: lazyList(Array(40).keys(), make) },
+      { ...api.context(0), largeResponses: large },
+    );
   const fail = (): never => {
     throw new Error("failed");
   };
