@@ -47,7 +47,7 @@ export class LoadReporter {
       const state = { slot: metadata.image.slot, ...health, ...describeMoves(), overhead: overhead.share };
       return { ...(await runSteps(clock, LOAD_WORK, meter.sumTotals(health.capacity))), ...state };
     });
-    brokers.handle(WORK, async () => meter.listBusiest());
+    brokers.handle(WORK, async () => runSteps(clock, LOAD_WORK, meter.listBusiest()));
     brokers.handle(INFLOW, async () => options.producers.listBusiest());
     const getCapacity = (): number => watch.health.capacity;
     metrics.observedGauge("weir_broker_work_bytes_per_second", "Load (work) of this broker's partitions, over 10 s.", () => this.#work);

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
-import type { Steps } from "../../base/work/steps.ts";
+import { type Steps, sortInSteps, visitInSteps } from "../../base/work/steps.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { INTERNAL_TOPICS } from "../../metadata/topics/internal-topics.ts";
@@ -205,11 +205,12 @@ export class WorkMeter {
     };
   }
 
-  listBusiest(): readonly PartitionWork[] {
-    return [...this.#all]
-      .sort((left, right) => right.short + right.long - left.short - left.long)
-      .slice(0, MAX_LISTED)
-      .map((entry) => describe(entry, entry));
+  /** A sample during a pause can make the order slightly wrong. */
+  *listBusiest(): Steps<readonly PartitionWork[]> {
+    const sorted = yield* sortInSteps([...this.#all], (left, right) => right.short + right.long - left.short - left.long);
+    const listed: PartitionWork[] = [];
+    yield* visitInSteps(sorted.slice(0, MAX_LISTED), (entry) => listed.push(describe(entry, entry)));
+    return listed;
   }
 
   #countOrdinary(): number {

@@ -24,5 +24,5 @@ test("a partition that leaves and returns during a pause of a sample keeps its n
     listeners[0]!({ lost: logs.slice(-1), gained: [], newLeaderEpoch: [] });
     listeners[0]!({ lost: [], gained: logs.slice(-1), newLeaderEpoch: [] });
   }
-  expect(meter.listBusiest().map(({ partition }) => partition)).toEqual([599]);
+  expect(meter.listBusiest().next().value).toMatchObject([{ partition: 599 }]);
 });
