@@ -1,5 +1,6 @@
 /** The interface between the server's dispatcher and the handler of a Kafka API. One file per API key implements it. */
 
+import type { Signal } from "../base/waits/plain-signal.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import type { Who } from "../security/authorizer.ts";
 import type { Quotas } from "../security/quotas.ts";
@@ -50,12 +51,17 @@ export interface ConnectionView extends Who, Reader {
   readonly login?: LoginPort | undefined;
   /** Missing where a relay has the connection. The relay records it. */
   readonly activity?: ClientActivity | undefined;
-  /** Aborts when the connection closes; waits of its requests end with it. */
+  /** Aborts when the connection closes; waits of its requests end with it. It is made on first use, so frequent requests ask `hasClosed`. */
   readonly closed: AbortSignal;
+  readonly isClosed?: boolean;
   /** Requests that arrive are served; nothing more is read for so long. */
   pauseReading(delayMs: number): void;
   /** The connection then takes no more requests, and ends when those before are answered. Missing where a relay has it. */
   endAfter?(delayMs: number): void;
+}
+
+export function hasClosed(connection: ConnectionView): boolean {
+  return connection.isClosed ?? connection.closed.aborted;
 }
 
 export interface RequestContext {
@@ -75,7 +81,7 @@ export interface RequestContext {
    * Aborts when the request should wait for records no longer. For a Fetch, a FindCoordinator is queued behind it or the connection has closed.
    * For a part of a ShareFetch, another part has news.
    */
-  readonly hurry?: AbortSignal | undefined;
+  readonly hurry?: Signal | undefined;
   /** The time of the request's work in turns that no quota has counted yet (`listings/split-work.ts`). */
   splitMs?: number;
   /** Missing if a relay has forwarded the request. */

@@ -85,8 +85,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private readonly cutter: FrameCutter;
   private readonly line: RequestLine;
   private readonly output: OutputQueue;
-  private readonly closing = new AbortController();
-  readonly closed = this.closing.signal;
+  /** Most connections never need it (`base/waits/plain-signal.ts`). */
+  private closing: AbortController | undefined;
   /** Chunks not cut yet, the first from `cutter.position` on. More than one only when the transport delivers after `pause`. */
   private readonly chunks: Uint8Array[] = [];
   private chunkLease: MemoryLease | undefined;
@@ -107,7 +107,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private isEnding = false;
   private isDrained = false;
   private endTimer: TimerHandle | undefined;
-  private isClosed = false;
+  isClosed = false;
   private servedSinceMs: number;
   private lastActivityMs: number;
   private readonly progress: FrameProgress;
@@ -181,6 +181,12 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.servedSinceMs = this.shared.clock.monotonicMs();
     this.setPause(PAUSE_STARTING, false);
     this.cut();
+  }
+
+  get closed(): AbortSignal {
+    this.closing ??= new AbortController();
+    if (this.isClosed) this.closing.abort(CLOSED);
+    return this.closing.signal;
   }
 
   /** The client's certificate is known. */
@@ -596,7 +602,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.releaseHeld();
     this.gate.connections.delete(this);
     this.shared.forget(this);
-    this.closing.abort(CLOSED);
+    this.closing?.abort(CLOSED);
   }
 }
 

@@ -11,6 +11,7 @@ import { LargeResponses } from "../api/listings/large-responses.ts";
 import { runSplit } from "../api/listings/split-work.ts";
 import type { Clock } from "../base/clock.ts";
 import { messageOf } from "../base/trouble.ts";
+import type { Signal } from "../base/waits/plain-signal.ts";
 import { noteWork } from "../base/work/loop-work.ts";
 import { DecodeError } from "../protocol/codec-error.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
@@ -207,7 +208,7 @@ export class Dispatcher {
     return reader;
   }
 
-  contextOf(request: RoutedRequest, connection: ConnectionView, hurry: AbortSignal | undefined): RequestContext {
+  contextOf(request: RoutedRequest, connection: ConnectionView, hurry: Signal | undefined): RequestContext {
     const { handler, apiVersion, correlationId, clientId, frame, arrival } = request;
     return {
       apiName: handler.api.name,

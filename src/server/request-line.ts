@@ -8,7 +8,9 @@
  * looks for the coordinator, and queues the commit again after 100 ms. If the coordinator's address arrives later, for example after a long poll of
  * 500 ms, the client fails that commit itself and starts over. It sends no heartbeat in this loop, which can outlast its session.
  */
+
 import type { ConnectionView, RequestContext } from "../api/handler.ts";
+import { PlainSignal, type Signal } from "../base/waits/plain-signal.ts";
 import { type FetchRequest, fetchApi } from "../protocol/messages/fetch.ts";
 import { findCoordinatorApi } from "../protocol/messages/find-coordinator.ts";
 import type { Output } from "../protocol/writer.ts";
@@ -49,9 +51,7 @@ export class RequestLine {
   #isClosed = false;
   #isAdvancing = false;
   /** Ends the wait of a Fetch. The connection's fetches share it until it is aborted. */
-  #hurry: AbortController | undefined;
-  /** Asking the controller for it is a call into the runtime. */
-  #hurrySignal: AbortSignal | undefined;
+  #hurry: PlainSignal | undefined;
 
   constructor(dispatcher: Dispatcher, view: ConnectionView, events: RequestLineEvents) {
     this.#dispatcher = dispatcher;
@@ -94,18 +94,15 @@ export class RequestLine {
   }
 
   #endLongPoll(): void {
-    // Without a reason, the runtime would make an exception with a stack trace.
-    this.#hurry?.abort("the long poll has ended");
+    this.#hurry?.abort();
     this.#hurry = undefined;
-    this.#hurrySignal = undefined;
   }
 
   /** For a Fetch that begins now. */
-  #getHurry(): AbortSignal {
+  #getHurry(): Signal {
     if (this.#turns.length > 1 && this.#turns.some(({ request }) => isFindCoordinator(request))) return AbortSignal.abort();
-    this.#hurry ??= new AbortController();
-    this.#hurrySignal ??= this.#hurry.signal;
-    return this.#hurrySignal;
+    this.#hurry ??= new PlainSignal();
+    return this.#hurry;
   }
 
   #advance(): void {

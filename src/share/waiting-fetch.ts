@@ -1,4 +1,5 @@
 /** The long poll of one ShareFetch. It acquires records only in the step that ends its wait, so it holds no locks while it waits. */
+import type { Signal } from "../base/waits/plain-signal.ts";
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 import type { Room } from "./acquisition.ts";
 import type { Delivery } from "./delivery.ts";
@@ -14,7 +15,7 @@ export interface Demand {
   readonly minBytes: number;
   readonly maxWaitMs: number;
   /** When it aborts, the time is over. */
-  readonly hurry?: AbortSignal | undefined;
+  readonly hurry?: Signal | undefined;
   readonly isRecordLimit: boolean;
   readonly batchSize: number;
   /** Asked before records are acquired. Undefined: the member may have none now, and its wait ends. */

@@ -88,7 +88,6 @@ export interface FetchReadOptions {
   readonly maxBytes: number;
   /** With fewer bytes the answer would wait. */
   readonly minBytes?: number;
-  readonly signal: AbortSignal;
   /** The relay that the client should read this topic from. */
   readonly findReplica?: ((topic: TopicView) => number | undefined) | undefined;
   /** Committed records of this partition are only named (`fetch-ranges.ts`). */
@@ -520,7 +519,8 @@ async function readColdOne(
 ): Promise<void> {
   if (!isReadable(one)) return;
   const { log } = one;
-  const { signal, isReadCommitted, streamsInTurn } = options;
+  const { context, isReadCommitted, streamsInTurn } = options;
+  const signal = context.connection.closed;
   const maxBytes = Math.max(0, Math.min(one.target.maxBytes, share));
   try {
     if (options.namesRanges?.(one.target) && findCachedRange(services.ranges, log, one.fromOffset)?.page !== undefined) {

@@ -4,6 +4,7 @@
  * OFFSET_OUT_OF_RANGE and a diverging epoch make a consumer move its position, so they wait for a confirmation that this broker was not
  * taken over. A response without records needs the lease.
  */
+import type { Signal } from "../../base/waits/plain-signal.ts";
 import type { Awaitable } from "../../partition/waiters/fetch-waiters.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ApiServices, Fencing } from "../services.ts";
@@ -28,8 +29,8 @@ export interface FetchWaitOptions extends FetchReadOptions {
   readonly maxWaitMs: number;
   /** The part of `maxWaitMs` that has passed already. */
   readonly waitedMs?: number;
-  /** Ends the wait, but not a read that has begun. It must abort when `signal` does. */
-  readonly hurry: AbortSignal;
+  /** Ends the wait, but not a read that has begun. It must abort when the connection closes. */
+  readonly hurry: Signal;
 }
 
 /** Never rejects. The caller releases the read. Of a session, it has only the partitions that are awake. */

@@ -4,7 +4,7 @@
  */
 import { type FetchRequest, type FetchResponse, fetchApi } from "../../protocol/messages/fetch.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
-import type { RequestContext } from "../handler.ts";
+import { hasClosed, type RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import type { RecordCounts } from "../topics/record-counts.ts";
 import { type FetchTarget, releaseRead, tryReadTargets } from "./fetch-read.ts";
@@ -93,7 +93,7 @@ export class RepeatedFetches {
     if (this.#tryShare(poll, nowMs)) return;
     // The targets of an earlier look know the names of their topic ids, which decides the error for a topic that was deleted meanwhile.
     const targets = awaited?.copyTargets() ?? listTargets(repeated.request);
-    poll.resolve(context.connection.closed.aborted ? undefined : this.#options.serve(repeated.request, context, targets, nowMs - beganMs));
+    poll.resolve(hasClosed(context.connection) ? undefined : this.#options.serve(repeated.request, context, targets, nowMs - beganMs));
   }
 
   #tryShare(poll: Poll, nowMs: number): boolean {
@@ -127,7 +127,7 @@ export class RepeatedFetches {
     const { request, version, namePrefix } = repeated;
     const targets = listTargets(request);
     const isReadCommitted = request.isolationLevel === 1;
-    const options = { context, usesTopicIds: version >= 13, isReadCommitted, maxBytes, signal: context.connection.closed };
+    const options = { context, usesTopicIds: version >= 13, isReadCommitted, maxBytes };
     const read = mayRepeat(targets) ? undefined : tryReadTargets(services, targets, options);
     const response = read && SharedResponse.tryMake(read, options, namePrefix, nowMs);
     if (read !== undefined) releaseRead(read);

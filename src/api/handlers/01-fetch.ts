@@ -45,7 +45,7 @@ import { countTargets, listForgotten, listTargets } from "../fetch/fetch-targets
 import { type FetchWaitOptions, readWhenEnough } from "../fetch/fetch-wait.ts";
 import { RepeatedFetches } from "../fetch/repeated-fetches.ts";
 import type { PartitionResult } from "../fetch/session-partitions.ts";
-import { BaseHandler, type RequestContext } from "../handler.ts";
+import { BaseHandler, hasClosed, type RequestContext } from "../handler.ts";
 import { findLeaderFor, findRelayFor, findWayBack } from "../relay/client-routes.ts";
 import { IgnoredReplicas } from "../relay/ignored-replicas.ts";
 import { RelayedFetch } from "../relay/relayed-fetch.ts";
@@ -127,7 +127,6 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
     const shareBytes = Math.max(share?.maxBytes ?? Number.POSITIVE_INFINITY, request.minBytes);
     const maxBytes = Math.min(request.maxBytes, this.#maxBytes, room.maxBytes, shareBytes);
     const isReadCommitted = request.isolationLevel === 1;
-    const { closed } = context.connection;
     const options = {
       context,
       usesTopicIds,
@@ -136,13 +135,12 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
       maxBytes,
       maxWaitMs: request.maxWaitMs,
       waitedMs,
-      signal: closed,
-      hurry: context.hurry ?? closed,
+      hurry: context.hurry ?? context.connection.closed,
       findReplica: this.#chooseReplicas(request, context),
     };
     if (share !== undefined && share.pauseMs > 0) await this.services.waiters.wait([], 1, Math.ceil(share.pauseMs), options.hurry);
     const read = await this.#read(fetch, options);
-    if (closed.aborted) {
+    if (hasClosed(context.connection)) {
       releaseRead(read);
       return undefined;
     }

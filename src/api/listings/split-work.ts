@@ -4,13 +4,15 @@ import { runSteps, type Steps, visitInSteps } from "../../base/work/steps.ts";
 import { type LazyList, lazyList, type Made, SHORT_LENGTH } from "../../protocol/lists/lazy-list.ts";
 import { READ_IN_STEPS_FROM_BYTES } from "../../protocol/lists/read-lists.ts";
 import type { Reader } from "../../protocol/reader.ts";
-import type { RequestContext } from "../handler.ts";
+import { hasClosed, type RequestContext } from "../handler.ts";
 
 export function runSplit<Result>(clock: Clock, context: RequestContext, steps: Steps<Result>): Result | Promise<Result> {
   const onTime = (usedMs: number): void => {
     context.splitMs = (context.splitMs ?? 0) + usedMs;
   };
-  return runSteps(clock, context.apiName, steps, { signal: context.connection.closed, onTime });
+  const { connection } = context;
+  const signal = { throwIfAborted: () => hasClosed(connection) && connection.closed.throwIfAborted() };
+  return runSteps(clock, context.apiName, steps, { signal, onTime });
 }
 
 /** For a handler that must look at all elements before it can declare its list. */

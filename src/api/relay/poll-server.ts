@@ -60,7 +60,6 @@ export class PollServer {
       minBytes,
       maxBytes: Math.min(poll.maxBytes, POLL_BYTES_MAX),
       maxWaitMs,
-      signal: context.connection.closed,
       hurry: this.#hurry.signal,
       namesRanges: (target) => !isDirect && !(target as PolledTarget).ownerReads,
     });

@@ -94,9 +94,10 @@ export class RelayedFetch {
   async #wait(
     owners: readonly OwnerFetch[],
     local: Promise<FetchRead> | undefined,
-    { maxWaitMs, signal, hurry }: FetchWaitOptions,
+    { maxWaitMs, context, hurry }: FetchWaitOptions,
   ): Promise<number> {
     const { clock, waiters } = this.#services;
+    const signal = context.connection.closed;
     const deadlineMs = clock.monotonicMs() + maxWaitMs;
     const { promise, resolve } = Promise.withResolvers<number>();
     let ofOwn: "waits" | "news" | "none" = local === undefined ? "none" : "waits";

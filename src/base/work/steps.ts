@@ -19,7 +19,7 @@ const UNSPLIT_STEPS = 8;
 
 export interface StepOptions {
   /** Once it has aborted, the next pause rejects with its reason. */
-  readonly signal?: AbortSignal;
+  readonly signal?: Pick<AbortSignal, "throwIfAborted">;
   /** Receives the time of each run of steps between two waits. */
   readonly onTime?: (usedMs: number) => void;
 }

@@ -9,6 +9,7 @@
 
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
+import type { Signal } from "../../base/waits/plain-signal.ts";
 import { TaskQueue } from "../../base/work/task-queue.ts";
 import type { PartitionLog } from "../partition-log.ts";
 import { type FetchWaiter, WaiterList, type WaiterPlace } from "./fetch-waiter.ts";
@@ -78,7 +79,7 @@ export class FetchWaiters {
   /** Ticks that have a bucket, as a binary heap, the nearest first. */
   readonly #ticks: number[] = [];
   /** A connection's fetches share a signal. It keeps one listener, because adding and removing one costs more than the rest of a wait. */
-  readonly #bySignal = new WeakMap<AbortSignal, WaiterList>();
+  readonly #bySignal = new WeakMap<Signal, WaiterList>();
   #timer: TimerHandle | undefined;
   #timerTick = Number.POSITIVE_INFINITY;
   #count = 0;
@@ -115,7 +116,7 @@ export class FetchWaiters {
    * Resolves when `missingBytes` have become readable in these logs, one of them changed otherwise, `maxWaitMs` passed, or `signal` aborted:
    * never rejects.
    */
-  wait(logs: readonly Awaitable[], missingBytes: number, maxWaitMs: number, signal: AbortSignal, isReadCommitted = false): Promise<void> {
+  wait(logs: readonly Awaitable[], missingBytes: number, maxWaitMs: number, signal: Signal, isReadCommitted = false): Promise<void> {
     if (signal.aborted || this.#isDraining) return Promise.resolve();
     const deadlineMs = this.#clock.monotonicMs() + maxWaitMs;
     return new Promise((resume) => this.add(logs, missingBytes, deadlineMs, signal, isReadCommitted, { resume }));
@@ -126,7 +127,7 @@ export class FetchWaiters {
     logs: readonly Awaitable[],
     missingBytes: number,
     deadlineMs: number,
-    signal: AbortSignal,
+    signal: Signal,
     isReadCommitted: boolean,
     fetch: Resumable,
   ): void {
@@ -138,9 +139,9 @@ export class FetchWaiters {
     new Waiter(lists, this.#woken, missingBytes, isReadCommitted, fetch);
   }
 
-  #listenTo(signal: AbortSignal): WaiterList {
+  #listenTo(signal: Signal): WaiterList {
     const waiters = new WaiterList();
-    signal.addEventListener("abort", () => waiters.forEach(wake), { once: true });
+    signal.addEventListener("abort", () => waiters.forEach(wake));
     this.#bySignal.set(signal, waiters);
     return waiters;
   }

@@ -1,0 +1,35 @@
+/**
+ * The part of an AbortSignal that a wait needs, as an ordinary object. Each garbage collection visits every AbortSignal while the event loop
+ * stands still, so thousands of connections must not have one each.
+ */
+
+/** An AbortSignal is one too. */
+export interface Signal {
+  readonly aborted: boolean;
+  addEventListener(type: "abort", listener: () => void): void;
+  removeEventListener(type: "abort", listener: () => void): void;
+}
+
+export class PlainSignal implements Signal {
+  #listeners: readonly (() => void)[] = [];
+  #isAborted = false;
+
+  get aborted(): boolean {
+    return this.#isAborted;
+  }
+
+  addEventListener(_type: "abort", listener: () => void): void {
+    this.#listeners = [...this.#listeners, listener];
+  }
+
+  removeEventListener(_type: "abort", listener: () => void): void {
+    this.#listeners = this.#listeners.filter((other) => other !== listener);
+  }
+
+  abort(): void {
+    if (this.#isAborted) return;
+    this.#isAborted = true;
+    for (const listener of this.#listeners) listener();
+    this.#listeners = [];
+  }
+}
