@@ -51,7 +51,7 @@ export interface AclEdit {
 export async function changeAcls(
   services: ApiServices,
   { connection }: RequestContext,
-  plan: (present: readonly Acl[]) => AclEdit,
+  plan: (present: Iterable<Acl>) => AclEdit | Promise<AclEdit>,
 ): Promise<ApiError | undefined> {
   const { metadata, logger } = services;
   const planChanges = (acls: readonly Acl[], value: true | undefined) =>
@@ -63,7 +63,7 @@ export async function changeAcls(
   let isDeletion = false;
   await metadata.readOn();
   return retryConflicts(services, { subject: "ACLs", failedEvent: "acl.change-failed" }, async ({ deadlineMs, endMs }) => {
-    const { add = [], remove = [] } = plan([...readAcls(metadata.image)]);
+    const { add = [], remove = [] } = await plan(readAcls(metadata.image));
     const changes = [...planChanges(add, true), ...planChanges(remove, undefined)];
     const outcomes = changes.length === 0 ? [] : await metadata.alterConfigs(changes, deadlineMs);
     if (outcomes.includes("old-release")) return { code: ErrorCodes.UNSUPPORTED_VERSION, message: OLD_RELEASE };

@@ -2,6 +2,7 @@
  * DeleteAcls (key 31), versions 1-3: all that match a filter. Responds when every broker that runs has applied it, so that whoever lost a
  * permission has lost it everywhere.
  */
+import { runSteps, visitInSteps } from "../../base/work/steps.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type DeleteAclsRequest,
@@ -31,11 +32,16 @@ export class DeleteAclsHandler extends BaseHandler<DeleteAclsRequest, DeleteAcls
       return { filter, error: findFilterError(filter), matching: new Map<string, Acl>() };
     });
     // It may be asked again, when others have changed ACLs meanwhile: what was deleted before is reported too.
-    const failure = await changeAcls(this.services, context, (present) => {
-      for (const { filter, error, matching } of filters) {
-        if (error !== undefined) continue;
-        for (const acl of present) if (scope.matches(filter, acl)) matching.set(JSON.stringify(acl), acl);
-      }
+    const failure = await changeAcls(this.services, context, async (present) => {
+      // The deletion goes on if its client leaves meanwhile.
+      await runSteps(
+        this.services.clock,
+        context.apiName,
+        visitInSteps(present, (acl) => {
+          for (const { filter, error, matching } of filters)
+            if (error === undefined && scope.matches(filter, acl)) matching.set(JSON.stringify(acl), acl);
+        }),
+      );
       return { remove: filters.flatMap(({ matching }) => [...matching.values()]) };
     });
     const filterResults = filters.map(({ error, matching }) => {
