@@ -27,7 +27,7 @@ import type {
 import { codeOf } from "../base/trouble.ts";
 import { distinguishedName } from "../security/distinguished-name.ts";
 import { buildSourceFilter } from "./bans/source-filter.ts";
-import { attachFilter, closeDescriptor, countDrops, detachFilter, duplicateDescriptor, setBacklog } from "./libc.ts";
+import { attachFilter, closeDescriptor, countDrops, deferAccepting, detachFilter, duplicateDescriptor, setBacklog } from "./libc.ts";
 import { AcceptPace, canPaceAccepting } from "./pace/accept-pace.ts";
 import { ClosePace } from "./pace/close-pace.ts";
 import { ReadPace } from "./pace/read-pace.ts";
@@ -36,11 +36,16 @@ import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
 /** Descriptors kept free for object store requests (the runtime makes at most 256 at once), the WAL, files. */
 const RESERVED_DESCRIPTORS_MAX = 320;
 const KEEP_ALIVE_DELAY_MS = 60_000;
+/** A TLS connection is accepted with its first message, or after this time. Late messages of many would start their handshakes together. */
+const FIRST_BYTES_S = 3;
+/** ApiVersions, SaslHandshake and the two messages of SCRAM. */
+const LOGIN_CHUNKS = 4;
 /** A client that has left after so long in the backlog has run into its timeout. Its handshake would be wasted. */
 const GIVEN_UP_AFTER_MS = 5_000;
 
 interface SocketState {
   readonly events: ConnectionEvents;
+  loginChunksLeft: number;
   /** Set while the TLS handshake goes on. */
   handshake?: { readonly connection: TlsConnection; readonly timer: TimerHandle } | undefined;
 }
@@ -201,6 +206,7 @@ class BunListener implements TransportListener {
     const descriptor = descriptorOf(this.#active);
     if (descriptor >= 0) setBacklog(descriptor, options.backlog);
     if (canPaceAccepting(options.backlog)) this.#pace = new AcceptPace(transport.clock, options.tls !== undefined);
+    if (this.#pace !== undefined && options.tls !== undefined) deferAccepting(descriptor, FIRST_BYTES_S);
   }
 
   #open(): TCPSocketListener<SocketState | undefined> {
@@ -217,7 +223,7 @@ class BunListener implements TransportListener {
       socket: {
         open: (socket) => this.#transport.guard(() => this.#opened(socket)),
         ...(this.#tls === undefined ? {} : { handshake: this.#shaken }),
-        data: (socket, chunk) => this.#reads.take(socket, chunk, this.#pace?.isBehind === true),
+        data: (socket, chunk) => this.#received(socket, chunk),
         drain: (socket) => this.#transport.guard(() => socket.data?.events.drained()),
         end: (socket) => this.#transport.guard(() => this.#ended(socket)),
         close: (socket) => this.#transport.guard(() => this.#closed(socket)),
@@ -234,7 +240,7 @@ class BunListener implements TransportListener {
       return;
     }
     this.#accept(socket);
-    if (this.#active !== undefined && !this.#isClosed) this.#pace?.noteAccepted(descriptorOf(this.#active));
+    if (this.#active !== undefined && !this.#isClosed) this.#pace?.noteAccepted(descriptorOf(this.#active), this.#reads.isSaturated);
   }
 
   /** The descriptor of the listening socket. */
@@ -253,7 +259,7 @@ class BunListener implements TransportListener {
     socket.setNoDelay(true);
     socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
     if (this.#tls === undefined) {
-      socket.data = { events: this.#events.accept(new SocketConnection(socket)) };
+      socket.data = { events: this.#events.accept(new SocketConnection(socket)), loginChunksLeft: 0 };
       return;
     }
     const connection = new TlsConnection(socket);
@@ -263,7 +269,7 @@ class BunListener implements TransportListener {
     const isCrowded = this.#pace?.wasLifted === true;
     const reason = `no TLS handshake within ${HANDSHAKE_MS} ms${isCrowded ? ", because too many clients connected at once" : ""}`;
     const timer = this.#transport.clock.schedule(HANDSHAKE_MS, () => this.#refuse(socket, reason, isCrowded));
-    socket.data = { events, handshake: { connection, timer } };
+    socket.data = { events, loginChunksLeft: this.#pace === undefined ? 0 : LOGIN_CHUNKS, handshake: { connection, timer } };
   }
 
   /** The TLS handshake has ended, well or not. */
@@ -293,6 +299,13 @@ class BunListener implements TransportListener {
     handshake.timer.cancel();
     this.#events.refused?.(handshake.connection.remoteAddress, reason, isOwnFault);
     socket.terminate();
+  }
+
+  #received(socket: ServerSocket, chunk: Uint8Array): void {
+    const state = socket.data;
+    const isLogin = state !== undefined && state.loginChunksLeft > 0;
+    if (isLogin) state.loginChunksLeft--;
+    this.#reads.take(socket, chunk, this.#pace?.isBehind === true, isLogin);
   }
 
   #ended(socket: ServerSocket): void {

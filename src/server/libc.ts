@@ -27,6 +27,15 @@ export const closeDescriptor = (descriptor: number): void => void symbols.close(
 /** listen(2) on a socket that listens already sets its backlog. */
 export const setBacklog = (descriptor: number, backlog: number): boolean => symbols.listen(descriptor, backlog) === 0;
 
+const IPPROTO_TCP = 6;
+const TCP_DEFER_ACCEPT = 9;
+
+/** A new connection of this listener can be accepted only when its first bytes have come, or after about `seconds`. */
+export function deferAccepting(descriptor: number, seconds: number): boolean {
+  const value = Int32Array.of(seconds);
+  return symbols.setsockopt(descriptor, IPPROTO_TCP, TCP_DEFER_ACCEPT, ptr(value), value.byteLength) === 0;
+}
+
 const SOL_SOCKET = 1;
 const SO_ATTACH_FILTER = 26;
 const SO_DETACH_FILTER = 27;

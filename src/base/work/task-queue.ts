@@ -27,18 +27,12 @@ export class TaskQueue<Task> {
   /** The task never runs within this call. If the queue is empty, it runs when the current event has been handled. */
   add(task: Task): void {
     this.#tasks.push(task);
-    if (!this.#isRunning) void this.#runAll(undefined);
+    if (!this.#isRunning) void this.#runAll();
   }
 
-  /** Like `add`, but an empty queue waits for the end of the turn. It is for tasks that each come with an event of their own. */
-  addForLater(task: Task): void {
-    this.#tasks.push(task);
-    if (!this.#isRunning) void this.#runAll(new Promise((resolve) => this.#clock.defer(resolve)));
-  }
-
-  async #runAll(start: Promise<void> | undefined): Promise<void> {
+  async #runAll(): Promise<void> {
     this.#isRunning = true;
-    await start;
+    await undefined;
     const turns = new Turns(this.#clock, this.#work);
     let count = 0;
     while (this.#tasks.length > 0) {

@@ -12,7 +12,12 @@ import { tryReadFile } from "../../base/system/try-read-file.ts";
 import { closeDescriptor, duplicateDescriptor, replaceDescriptor } from "../libc.ts";
 import { HANDSHAKE_MS } from "../tls-sockets.ts";
 
-/** A connection with TLS costs about 1 ms. A listener takes one in each turn, and one more for each such time that its last turn lasted. */
+/**
+ * A connection with TLS costs about 1 ms, so the next one is accepted after a turn that had nothing to do. The wait for such a turn outlasts
+ * a garbage collection. If it was in vain, the loop is busy, and the following waits are short.
+ */
+const QUIET = { turnMs: 0.1, awaitedMs: 30, awaitedAgainMs: 4 } as const;
+/** A listener without TLS takes more connections for each such time that its last turn lasted. One with TLS does after a long turn. */
 const TURN_MS_FOR_ONE_MORE = 4;
 const MAX_GROWTH = 5;
 /**
@@ -41,6 +46,8 @@ export class AcceptPace {
   #limit = 0;
   /** When the last turn with a new connection accepted its first one. */
   #beganMs = 0;
+  /** The last wait for a quiet turn has found one. */
+  #wasQuiet = true;
   #longFullTurns = 0;
   /** 0: it is not behind. */
   #behindUntilMs = 0;
@@ -63,9 +70,9 @@ export class AcceptPace {
     return this.#behindUntilMs !== 0;
   }
 
-  /** The listener with this descriptor has accepted a connection. */
-  noteAccepted(descriptor: number): void {
-    if (this.#count++ === 0) this.#beginTurn();
+  /** The listener with this descriptor has accepted a connection. `isSaturated`: turns are short only because requests wait (`read-pace.ts`). */
+  noteAccepted(descriptor: number, isSaturated = false): void {
+    if (this.#count++ === 0) this.#beginTurn(isSaturated);
     if (this.#count < this.#limit || this.#hidden !== undefined) return;
     const duplicate = duplicateDescriptor(descriptor);
     if (duplicate < 0) return;
@@ -98,18 +105,40 @@ export class AcceptPace {
     closeDescriptor(this.#nothing);
   }
 
-  #beginTurn(): void {
+  #beginTurn(isSaturated = false): void {
     const nowMs = this.#clock.monotonicMs();
     const growth = Math.min(1 + Math.floor((nowMs - this.#beganMs) / TURN_MS_FOR_ONE_MORE), MAX_GROWTH);
-    this.#limit = this.#isTls ? Math.min(growth, MAX_HANDSHAKES) : growth * PLAIN_PER_HANDSHAKE;
+    const isLong = growth === MAX_GROWTH;
+    if (!this.#isTls) this.#limit = growth * PLAIN_PER_HANDSHAKE;
+    else this.#limit = !this.#wasQuiet && (isLong || isSaturated) ? MAX_HANDSHAKES : 1;
     this.#beganMs = nowMs;
     this.#clock.defer(() => {
       const isFull = this.#isTls && this.#count >= MAX_HANDSHAKES;
-      this.#longFullTurns = isFull && growth === MAX_GROWTH ? this.#longFullTurns + 1 : 0;
+      this.#longFullTurns = isFull && isLong ? this.#longFullTurns + 1 : 0;
       if (this.#longFullTurns >= BEHIND.afterTurns || (isFull && this.isBehind))
         this.#behindUntilMs = Math.max(this.#behindUntilMs, nowMs + BEHIND.forMs);
-      this.#count = 0;
-      this.restore();
+      if (this.#isTls && !isFull) this.#endWhenQuiet(nowMs + (this.#wasQuiet ? QUIET.awaitedMs : QUIET.awaitedAgainMs));
+      else this.#endTurn();
     });
+  }
+
+  /** The handshake comes in the next turn. Requests that arrive during it need a few turns more, and none of those gets another one. */
+  #endWhenQuiet(latestMs: number): void {
+    const beganMs = this.#clock.monotonicMs();
+    this.#wasQuiet = false;
+    if (beganMs >= latestMs) {
+      this.#endTurn();
+      return;
+    }
+    this.#clock.defer(() => {
+      this.#wasQuiet = this.#clock.monotonicMs() - beganMs < QUIET.turnMs;
+      if (this.#wasQuiet) this.#endTurn();
+      else this.#endWhenQuiet(latestMs);
+    });
+  }
+
+  #endTurn(): void {
+    this.#count = 0;
+    this.restore();
   }
 }

@@ -4,7 +4,10 @@ import { descriptorOf } from "../../base/socket-connection.ts";
 import { readTcpMovement } from "../../base/system/tcp-counts.ts";
 import { TaskQueue } from "../../base/work/task-queue.ts";
 
-/** So many are closed at once in each turn. A client that reconnects then finds its former connection gone from the limits. */
+const PERIOD_MS = 10;
+/** Just to notice that so many clients leave in a period takes a good part of it. Closing them then waits, for `maxMs` at most. */
+const BURST = { fromCount: 50, maxMs: 500 } as const;
+/** So many are closed at once in each period. A client that reconnects then finds its former connection gone from the limits. */
 const CLOSED_AT_ONCE = 8;
 
 interface Closable {
@@ -16,8 +19,11 @@ export class ClosePace {
   readonly #clock: Clock;
   readonly #isTls: boolean;
   readonly #later: TaskQueue<Closable>;
-  /** In this turn. */
+  /** They go to `#later` at the end of a period. */
+  readonly #left: Closable[] = [];
+  /** In this period. */
   #count = 0;
+  #isInPeriod = false;
 
   constructor(clock: Clock, isTls: boolean) {
     this.#isTls = isTls;
@@ -27,9 +33,19 @@ export class ClosePace {
 
   /** The client has closed its side. */
   close(socket: Closable): void {
-    if (this.#count++ === 0) this.#clock.defer(() => (this.#count = 0));
-    if (this.#count <= CLOSED_AT_ONCE) this.#closeNow(socket);
-    else this.#later.addForLater(socket);
+    if (!this.#isInPeriod) this.#beginPeriod(this.#clock.monotonicMs() + BURST.maxMs);
+    if (this.#count++ < CLOSED_AT_ONCE && this.#left.length === 0) this.#closeNow(socket);
+    else this.#left.push(socket);
+  }
+
+  #beginPeriod(latestMs: number): void {
+    this.#isInPeriod = true;
+    this.#count = 0;
+    this.#clock.schedule(PERIOD_MS, () => {
+      this.#isInPeriod = false;
+      if (this.#count >= BURST.fromCount && this.#clock.monotonicMs() < latestMs) this.#beginPeriod(latestMs);
+      else for (const socket of this.#left.splice(0)) this.#later.add(socket);
+    });
   }
 
   #closeNow(socket: Closable): void {

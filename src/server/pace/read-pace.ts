@@ -5,11 +5,15 @@
  *
  * Meanwhile small chunks are handled in their order of arrival, for a few milliseconds in each turn. A connection has at most one chunk
  * here. If a second one arrives or the connection ends, the first is delivered at once. So its bytes stay in order, and none are lost.
+ *
+ * The first chunks of a TLS connection always wait here. They are its login, and a busy client sends those of hundreds of connections at once.
  */
 import type { Clock } from "../../base/clock.ts";
 
 /** About twice the time of a turn's handshakes. */
 const TURN_MS = 4;
+/** While only logins wait. A turn's new connection needs about half of it. */
+const LOGINS_TURN_MS = 1;
 /** Larger chunks have records, and are not delayed. */
 const MAX_CHUNK_BYTES = 1024;
 
@@ -19,17 +23,22 @@ export class ReadPace<Connection> {
   /** The oldest first. */
   readonly #waiting = new Map<Connection, Uint8Array>();
   #isScheduled = false;
+  /** The listener is behind, and the last turn has left chunks waiting. */
+  isSaturated = false;
+  /** Whether the listener was behind when the newest waiting chunk came. */
+  #isBehind = false;
 
   constructor(clock: Clock, deliver: (connection: Connection, chunk: Uint8Array) => void) {
     this.#clock = clock;
     this.#deliver = deliver;
   }
 
-  take(connection: Connection, chunk: Uint8Array, mayWait: boolean): void {
-    if (this.flush(connection) || !mayWait || chunk.length > MAX_CHUNK_BYTES) {
+  take(connection: Connection, chunk: Uint8Array, isBehind: boolean, isLogin = false): void {
+    if (this.flush(connection) || !(isBehind || isLogin) || chunk.length > MAX_CHUNK_BYTES) {
       this.#deliver(connection, chunk);
       return;
     }
+    this.#isBehind = isBehind;
     this.#waiting.set(connection, chunk);
     this.#schedule();
   }
@@ -50,7 +59,7 @@ export class ReadPace<Connection> {
   }
 
   async #runTurn(): Promise<void> {
-    const endMs = this.#clock.monotonicMs() + TURN_MS;
+    const endMs = this.#clock.monotonicMs() + (this.#isBehind ? TURN_MS : LOGINS_TURN_MS);
     for (const connection of this.#waiting.keys()) {
       this.flush(connection);
       // The handler continues here, so that its time counts for this turn.
@@ -58,6 +67,7 @@ export class ReadPace<Connection> {
       if (this.#clock.monotonicMs() >= endMs) break;
     }
     this.#isScheduled = false;
+    this.isSaturated = this.#isBehind && this.#waiting.size > 0;
     this.#schedule();
   }
 }

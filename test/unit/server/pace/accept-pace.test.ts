@@ -45,17 +45,22 @@ test("a listener accepts few connections in a turn, more after a long turn, and 
   expect(counts).toEqual([8, 16, 32, 60]);
 });
 
-test("a listener with TLS accepts no more connections in a turn than the runtime can shake hands with", async () => {
+test("a listener with TLS accepts a client that has spoken after each quiet turn, and two in each turn of a busy loop", async () => {
   using crowd = await connectMany(4096, {
     ...new TestAuthority().issue("broker"),
     clientAuth: "none",
     minVersion: "TLSv1.2",
     maxVersion: "TLSv1.3",
   });
-  const first = await crowd.countAccepted();
-  crowd.clock.standStill(1000);
-  await crowd.clock.endTurn();
-  expect((await crowd.countAccepted()) - first).toBe(2);
+  // The first byte of a handshake.
+  for (const client of crowd.clients) client.write(Uint8Array.of(0x16));
+  const counts = [];
+  for (const turnMs of [0, 1, 1, 0, 1000, 1000, 0]) {
+    counts.push(await crowd.countAccepted());
+    crowd.clock.standStill(turnMs);
+    await crowd.clock.endTurn();
+  }
+  expect(counts).toEqual([1, 1, 1, 1, 2, 4, 6]);
 });
 
 test("clients answer for their own timeouts again when those of a whole backlog are over", async () => {
@@ -110,11 +115,13 @@ test("no connection is left waiting in a short backlog", async () => {
   expect(await crowd.countAccepted()).toBe(60);
 });
 
-test("of many clients that leave at once, a few are closed at once and the others after that turn", async () => {
+test("of many clients that leave at once, a few are closed at once and the others when no more leave", async () => {
   using crowd = await connectMany(100);
   await crowd.countAccepted();
   for (const client of crowd.clients) client.close();
   expect(await crowd.countEnded()).toBe(8);
-  await crowd.clock.endTurn();
+  await crowd.clock.advance(10);
+  expect(await crowd.countEnded()).toBe(8);
+  await crowd.clock.advance(10);
   expect(await crowd.countEnded()).toBe(60);
 });

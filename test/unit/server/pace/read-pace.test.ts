@@ -39,3 +39,17 @@ test("a chunk that waits is delivered once, before the next one of its connectio
   await clock.endTurn();
   expect(delivered).toHaveLength(3);
 });
+
+test("a burst of logins takes a millisecond of each turn, and other chunks pass it", async () => {
+  const clock = new ManualClock();
+  const delivered: number[] = [];
+  const pace = new ReadPace<number>(clock, (connection) => {
+    delivered.push(connection);
+    clock.standStill(0.5);
+  });
+  for (const connection of [1, 2, 3, 4]) pace.take(connection, new Uint8Array(1), false, connection < 4);
+  await clock.endTurn();
+  expect({ delivered, isSaturated: pace.isSaturated }).toEqual({ delivered: [4, 1, 2], isSaturated: false });
+  await clock.endTurn();
+  expect(delivered).toEqual([4, 1, 2, 3]);
+});
