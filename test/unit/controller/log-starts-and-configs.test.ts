@@ -136,6 +136,8 @@ describe("configurations", () => {
   });
 
   test("that fill the log lead to a snapshot after 1 MiB, or as many bytes as the last one has", async () => {
+    // With this clock a snapshot never pauses, so it is complete before the next change is.
+    const clock = Object.assign(new SystemClock(), { monotonicMs: () => 0 });
     const store = new MemoryStore(clock);
     const broker = await startBroker({ store, clock });
     const listSnapshots = async () => (await store.list("")).objects.flatMap(({ key }) => (key.endsWith("/manifest") ? [key] : []));
