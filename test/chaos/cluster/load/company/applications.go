@@ -4,6 +4,7 @@ package main
 import (
 	"errors"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
+
+// refresher asks for metadata when a broker cannot be reached, as Kafka's Java client does. With the consumer protocol, franz-go 1.22
+// otherwise dials a dead coordinator for longer than a session, unless it also fetches from that broker or commits.
+type refresher struct{ client *kgo.Client }
+
+func (r *refresher) OnNewClient(client *kgo.Client) { r.client = client }
+
+func (r *refresher) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err != nil {
+		r.client.ForceMetadataRefresh()
+	}
+}
 
 // consume is the only member of its group. It has the default session timeout of 45 s, and commits what it has read.
 func (c *company) consume(group string, topics []string, isClassic bool) {
@@ -20,7 +33,7 @@ func (c *company) consume(group string, topics []string, isClassic bool) {
 		kgo.KeepControlRecords(),
 	}
 	if !isClassic {
-		options = append(options, kgo.ServerSideBalancer())
+		options = append(options, kgo.ServerSideBalancer(), kgo.WithHooks(&refresher{}))
 	}
 	client := c.connect(group, options...)
 	for {
