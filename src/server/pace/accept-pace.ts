@@ -2,7 +2,7 @@
  * Limits how many connections a listener accepts in one turn of the event loop. The others wait in the kernel's backlog, where they cost
  * nothing and no deadline of theirs has begun. That also spreads the TLS handshakes and the logins that follow (decision 0059).
  *
- * The runtime accepts until accept(2) fails. So for the rest of the turn, the listener's descriptor refers to /dev/null. A duplicate keeps
+ * The runtime accepts until accept(2) fails. So until it may accept again, the listener's descriptor refers to /dev/null. A duplicate keeps
  * the socket open and in the runtime's epoll set. Stopping the listener instead would discard the keys of its TLS session tickets.
  */
 import { openSync } from "node:fs";
