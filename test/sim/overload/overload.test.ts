@@ -79,8 +79,10 @@ test.each(["s3", "peer"] as const)(
 );
 
 test("two groups that are behind both gain, also if they ask for more bytes than their share has at once", () => {
-  const { gain } = catchUpBesideFlood(new LimitedCluster("s3", 1, NO_BALANCER), 2, { minBytes: 500_000 });
-  expect(gain).toBeGreaterThan(1.1);
+  // With such large responses, the gain of a single seed lies between 0.9 and 1.4.
+  const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
+  const gains = seeds.map((seed) => catchUpBesideFlood(new LimitedCluster("s3", seed, NO_BALANCER), 2, { minBytes: 500_000 }).gain);
+  expect(gains.reduce((sum, gain) => sum + gain) / seeds.length).toBeGreaterThan(1.1);
 });
 
 test("a fast bucket that falls silent while the network is full is still left", () => {
