@@ -369,14 +369,28 @@ class Simulation {
       for (const name of this.#brokers.listLeftovers()) this.#history.find("stuck", `${name} was replaced and has not stopped`);
     }
     if (this.#hosts !== undefined && (this.#options.crashesAreFindings ?? true)) await this.#awaitSweeps(this.#hosts, sleep);
-    // Elsewhere the second sweep is an hour away, and the last restart repeats the first.
-    const zombieKeys = this.#sweepsSoon ? this.#objects.zombieKeys : [];
-    await this.#audit.run(true, new Set([...this.#objects.revivedKeys, ...zombieKeys, ...(this.#hosts?.lateKeys ?? [])]));
+    if (this.#hosts === undefined) await this.#awaitDeletions(sleep);
+    await this.#audit.run(true, this.#listExcusedOrphans());
     await this.#nodes?.audit();
     const cluster = this.#cluster;
     const logs = [...this.#history.logs.values()].filter((log) => TOPICS.includes(log.topic));
     if (cluster !== undefined && this.#random.chance(ROT_PERCENT))
       await checkRot({ cluster, faults: this.#faults, logs, random: this.#random, place: (name) => this.#place(name) });
+  }
+
+  #listExcusedOrphans(): ReadonlySet<string> {
+    // Elsewhere the second sweep is an hour away, and the last restart repeats the first.
+    const zombieKeys = this.#sweepsSoon ? this.#objects.zombieKeys : [];
+    return new Set([...this.#objects.revivedKeys, ...zombieKeys, ...(this.#hosts?.lateKeys ?? [])]);
+  }
+
+  /** A sweep pauses between its deletions, so after many crashes it outlasts SWEEP_MS. It is awaited only while it makes progress. */
+  async #awaitDeletions(sleep: (ms: number) => Promise<void>): Promise<void> {
+    for (let before = Number.POSITIVE_INFINITY; ; await sleep(5_000)) {
+      const count = await this.#audit.countOrphans(this.#listExcusedOrphans());
+      if (count === 0 || count >= before) return;
+      before = count;
+    }
   }
 
   /** A takeover may have ended an epoch or retired a WAL just now. The image notes each one until it was swept. */

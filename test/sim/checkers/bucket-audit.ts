@@ -84,6 +84,20 @@ export class BucketAudit {
     if (isFinal) await this.runCommand(excusedOrphans);
   }
 
+  /** The objects that a sweep has yet to delete. It reports nothing, and leaves an unreadable bucket to `run`. */
+  async countOrphans(excused: ReadonlySet<string>): Promise<number> {
+    const { clock } = this.auditor;
+    const world = { clock, random: new SeededRandom(1), logger: new RecordingLogger(), crc32c: simCrc, jobs: makeSimJobs(this.auditor) };
+    let count = 0;
+    const report = ({ finding, key }: Finding): void => {
+      if (finding === "orphaned" && !excused.has(key)) count++;
+    };
+    await openAuditedCluster(this.bucket, world)
+      .then((cluster) => auditBucket({ cluster, clock, report, onProgress: () => {} }))
+      .catch(() => {});
+    return count;
+  }
+
   /** As `weir audit --scrub` does it (`cli/offline/audit-command.ts`). */
   private async runCommand(excusedOrphans: ReadonlySet<string>): Promise<void> {
     const { clock } = this.auditor;
