@@ -12,11 +12,11 @@ export interface Mutant extends Required<Edit> {
   readonly name: string;
   /** What a user would see if this bug were real. */
   readonly harm: string;
-  /** More edits. They remove assertions that the bug would trip, or a second check that prevents the harm. */
+  /** More edits. They remove a second check that prevents the harm, or make the bug's situation frequent. */
   readonly also?: readonly Edit[];
   /**
    * Test files or folders of which at least one test must fail. Without them, a client of the simulator must observe an anomaly.
-   * A crash or a failed assertion does not count there.
+   * A crash does not count there, and `assert` is switched off, so that the bug can do its harm.
    */
   readonly tests?: readonly string[];
   /** The simulator's scenario. Default: all in turn. */
@@ -30,9 +30,20 @@ export interface Mutant extends Required<Edit> {
   readonly hiddenBy?: string;
 }
 
+const ASSERTIONS_OFF: Edit = {
+  file: "src/base/assert.ts",
+  find: "  if (condition) return;",
+  replace: "  if (condition || message) return;",
+};
+
 /** All of a bug's edits, each with its file. */
 export function editsOf(mutant: Mutant): Required<Edit>[] {
   return [mutant, ...(mutant.also ?? [])].map(({ file = mutant.file, find, replace }) => ({ file, find, replace }));
+}
+
+/** An assertion would end the broker before the harm. The simulator's clients must notice the bug without that help. */
+export function withoutAssertions(mutant: Mutant): Mutant {
+  return { ...mutant, also: [...(mutant.also ?? []), ASSERTIONS_OFF] };
 }
 
 /** Changes with the bug's edits, and with the place where the simulator looks for it. */

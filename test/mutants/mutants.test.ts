@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { WITHOUT_FLUSH } from "../chaos/power-cuts/without-flush.ts";
 import { ALL_SCENARIOS } from "../sim/find-scenario.ts";
 import { MUTANTS, SIM_MUTANTS, UNIT_MUTANTS } from "./all.ts";
-import { editsOf } from "./mutant.ts";
+import { editsOf, withoutAssertions } from "./mutant.ts";
 
 const ROOT = join(import.meta.dir, "../..");
 
 test("every planted bug has a place in the code", () => {
-  const lost = [...MUTANTS, WITHOUT_FLUSH].flatMap((mutant) =>
+  const lost = [...UNIT_MUTANTS, ...SIM_MUTANTS.map(withoutAssertions), WITHOUT_FLUSH].flatMap((mutant) =>
     editsOf(mutant)
       .filter(({ file, find }) => readFileSync(join(ROOT, file), "utf8").split(find).length !== 2)
       .map(({ file, find }) => `${mutant.name}: ${file}: ${find}`),

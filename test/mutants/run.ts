@@ -71,7 +71,7 @@ function tryWithTests(tree: TreeCopy, mutant: Mutant, tests: readonly string[]):
 
 function tryWithSeeds(tree: TreeCopy, mutant: Mutant, search: SeedSearch): Result {
   const { name, harm, hiddenBy } = mutant;
-  if (!values.report && (hiddenBy === undefined || positionals.includes(name))) search.run(tree, mutant);
+  if (!values.report && (hiddenBy === undefined || positionals.includes(name))) search.run(tree, mutant, readNoticed()[name]?.seed);
   const { found, tried, hungSteps } = search.getProgress(mutant);
   if (found !== undefined) {
     return { name, verdict: "noticed", detail: `seed ${found.seed} (${found.scenario}): ${found.anomaly}: ${found.detail.slice(0, 140)}` };
@@ -114,8 +114,10 @@ await runMain(() => {
   using tree = new TreeCopy();
   const results: Result[] = [];
   for (const mutant of selected) {
+    const startMs = performance.now();
     const result = mutant.tests === undefined ? tryWithSeeds(tree, mutant, search) : tryWithTests(tree, mutant, mutant.tests);
-    console.log(`${result.verdict.padEnd(9)} ${result.name.padEnd(30)} ${result.detail}`);
+    const seconds = ((performance.now() - startMs) / 1000).toFixed(0);
+    console.log(`${result.verdict.padEnd(9)} ${result.name.padEnd(38)} ${seconds.padStart(4)} s  ${result.detail}`);
     results.push(result);
   }
   if (values.record) record(selected, search);

@@ -4,11 +4,14 @@
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { fingerprintOf, type Mutant } from "./mutant.ts";
+import { SIMULATION_ENVIRONMENT } from "../../scripts/lib/simulation-environment.ts";
+import { fingerprintOf, type Mutant, withoutAssertions } from "./mutant.ts";
 import type { TreeCopy } from "./tree-copy.ts";
 
 const SEEDS_PER_STEP = 10;
 const STEP_TIMEOUT_MS = 170_000;
+/** A step ends before the runtime's last compiler has paid for itself. */
+const STEP_ENVIRONMENT = { ...SIMULATION_ENVIRONMENT, BUN_JSC_useFTLJIT: "0" };
 
 interface Found {
   readonly seed: number;
@@ -64,21 +67,15 @@ export class SeedSearch {
     };
   }
 
-  /** Returns when the bug is noticed, has survived the last seed, or the time is over. */
-  run(tree: TreeCopy, mutant: Mutant): void {
+  /** Returns when the bug is noticed, has survived the last seed, or the time is over. `knownSeed` has shown it before, and is tried first. */
+  run(tree: TreeCopy, mutant: Mutant, knownSeed?: number): void {
     const { firstSeed, lastSeed, endMs } = this.#options;
     for (;;) {
       const { found, tried } = this.getProgress(mutant);
       if (found !== undefined || tried >= lastSeed || performance.now() > endMs) return;
       const from = Math.max(tried + 1, firstSeed);
-      const seeds = Math.min(SEEDS_PER_STEP, lastSeed - from + 1);
-      const outcome = tree.withBug(mutant, () => hunt(tree, mutant, from, seeds));
-      const step = { name: mutant.name, edit: fingerprintOf(mutant), from, end: from + seeds };
-      if (typeof outcome === "object") {
-        const without = hunt(tree, mutant, outcome.seed, 1);
-        if (without !== "nothing") throw new Error(`the seed fails without the bug ${mutant.name} too: ${JSON.stringify(without)}`);
-        this.#append({ ...step, found: outcome });
-      } else this.#append(outcome === "hung" ? { ...step, hung: true } : step);
+      const known = tried === 0 && knownSeed !== undefined && knownSeed > from ? runStep(tree, mutant, knownSeed, 1) : undefined;
+      this.#append(known?.found === undefined ? runStep(tree, mutant, from, Math.min(SEEDS_PER_STEP, lastSeed - from + 1)) : known);
     }
   }
 
@@ -89,11 +86,20 @@ export class SeedSearch {
   }
 }
 
+function runStep(tree: TreeCopy, mutant: Mutant, from: number, seeds: number): Step {
+  const step = { name: mutant.name, edit: fingerprintOf(mutant), from, end: from + seeds };
+  const outcome = tree.withBug(withoutAssertions(mutant), () => hunt(tree, mutant, from, seeds));
+  if (typeof outcome === "string") return outcome === "hung" ? { ...step, hung: true } : step;
+  const without = hunt(tree, mutant, outcome.seed, 1);
+  if (without !== "nothing") throw new Error(`the seed fails without the bug ${mutant.name} too: ${JSON.stringify(without)}`);
+  return { ...step, found: outcome };
+}
+
 function hunt(tree: TreeCopy, mutant: Mutant, from: number, seeds: number): Found | "nothing" | "hung" {
   const args = ["scripts/sim-hunt.ts", "--from", String(from), "--seeds", String(seeds)];
   if (mutant.scenario !== undefined) args.push("--scenario", mutant.scenario);
   if (mutant.minutes !== undefined) args.push("--minutes", String(mutant.minutes));
-  const run = tree.runBun(args, STEP_TIMEOUT_MS);
+  const run = tree.runBun(args, STEP_TIMEOUT_MS, STEP_ENVIRONMENT);
   if (run.exitCode === 0) return "nothing";
   const last = run.stdout.toString().trim().split("\n").at(-1) ?? "";
   const [, seed = "", scenario = "", anomaly = "", detail = ""] = /^seed (\d+) \(([^)]*)\): ([^:]*): (.*)$/.exec(last) ?? [];

@@ -20,8 +20,9 @@ export class TreeCopy implements Disposable {
   }
 
   /** Runs Bun at the top of the copy, and kills it after `timeoutMs`. */
-  runBun(args: readonly string[], timeoutMs: number): Bun.ReadableSyncSubprocess {
-    return Bun.spawnSync([process.execPath, ...args], { cwd: this.#folder, timeout: timeoutMs, killSignal: "SIGKILL" });
+  runBun(args: readonly string[], timeoutMs: number, environment: Readonly<Record<string, string>> = {}): Bun.ReadableSyncSubprocess {
+    const env = { ...process.env, ...environment };
+    return Bun.spawnSync([process.execPath, ...args], { cwd: this.#folder, env, timeout: timeoutMs, killSignal: "SIGKILL" });
   }
 
   /** Plants the bug, calls `use`, and removes the bug again. */

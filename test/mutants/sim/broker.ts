@@ -68,7 +68,6 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     file: "src/storage/stream/stream-log.ts",
     find: "  durableEndOffset: number;\n",
     replace: "  get durableEndOffset(): number {\n    return this.nextOffset;\n  }\n  set durableEndOffset(_end: number) {}\n",
-    also: [{ find: "assert(endOffset >= this.durableEndOffset && endOffset <= this.nextOffset,", replace: "assert(endOffset >= 0," }],
   },
   {
     name: "range-reused-before-commit",
@@ -258,17 +257,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
         replace: "  if (asker === undefined) {",
       },
       ...NO_FENCE,
-      {
-        file: "src/metadata/image-draft.ts",
-        find: "    assert(baseOffset === end && endOffset > end,",
-        replace: "    assert(end >= 0,",
-      },
       { find: "    if (walCommitted.lsn < position.lsn)\n", replace: "    if (walCommitted.lsn < 0 * position.lsn)\n" },
-      {
-        file: "src/metadata/edits/wal-map.ts",
-        find: "    assert(committed.lsn >= wal.committed.lsn,",
-        replace: "    assert(wal.committed.lsn >= 0,",
-      },
     ],
   },
   {

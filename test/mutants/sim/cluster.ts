@@ -35,7 +35,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     also: [
       { find: "      this.#frozen.set(key, { ended, end, timer, isHandedOver: false });\n", replace: "" },
       { find: "    return this.#frozen.has(streamKey(id));", replace: "    return id.partition >= 0;" },
-      { file: STORAGE, find: "    assert(log.isCommitted,", replace: "    assert(log.leaderEpoch >= 0," },
     ],
   },
   {
@@ -51,7 +50,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
         find: "if (storage.getWaitingBytes(ids) > 0) {",
         replace: "if (storage.getWaitingBytes(ids) < 0) {",
       },
-      { file: STORAGE, find: "    assert(log.isCommitted,", replace: "    assert(log.leaderEpoch >= 0," },
     ],
   },
   {
@@ -80,7 +78,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
         find: "    if (partition.committedEndOffset !== endOffset) return false;\n",
         replace: "    if (endOffset < 0) return false;\n",
       },
-      { file: STORAGE, find: "    assert(log.isCommitted,", replace: "    assert(log.leaderEpoch >= 0," },
     ],
   },
   {
@@ -106,11 +103,6 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
       {
         find: "    if (options.committedEndOffset > log.durableEndOffset || options.leaderEpoch < log.leaderEpoch) {",
         replace: "    if (options.leaderEpoch < log.leaderEpoch) {",
-      },
-      {
-        file: "src/storage/stream/stream-log.ts",
-        find: "    assert(endOffset <= this.durableEndOffset,",
-        replace: "    assert(endOffset >= 0,",
       },
     ],
   },

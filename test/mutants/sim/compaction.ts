@@ -248,13 +248,6 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     file: "src/controller/fork-check.ts",
     find: "    const first = Math.max(logStartOffset, forkLimit);",
     replace: "    const first = logStartOffset;",
-    also: [
-      {
-        file: "src/metadata/edits/topic-fork.ts",
-        find: "  assert(endOffset >= findForkLimit(source),",
-        replace: "  assert(endOffset >= 0,",
-      },
-    ],
   },
   {
     name: "fork-of-half-compacted-past",

@@ -43,7 +43,6 @@ export const PAGE_MUTANTS: readonly Mutant[] = [
     file: "src/maintenance/paging/page-plan.ts",
     find: "    if (range.object.page !== undefined) pages.set(range.object.key, range);\n",
     replace: "",
-    also: [{ find: "assert(isDue(ranges.find(0)) && isDue(ranges.find(logStartOffset)),", replace: "assert(true," }],
   },
   {
     ...IN_CRASHES,

@@ -13,7 +13,6 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     find: "Math.min(view.logStartOffset, committedEndOffset)",
     replace: "view.logStartOffset",
     also: [
-      { find: "assert(stream.nextOffset === committedEndOffset,", replace: "assert(stream.nextOffset >= committedEndOffset," },
       {
         find: "const baseOffset = stream.nextOffset;",
         replace: "const baseOffset = stream.nextOffset === logStartOffset ? committedEndOffset : stream.nextOffset;",
