@@ -4,6 +4,8 @@
  *   bun test/mutants/run.ts [OPTION]... [NAME-PART]...
  *
  *   --only unit|sim    only the bugs that tests must notice, or only those for the simulator's clients
+ *   --few N            N quick bugs, which the current commit chooses
+ *   --weekday N        the seventh of all bugs that belongs to this day of the week (0 is Sunday)
  *   --from N           the first seed (default 1)
  *   --seeds N          a bug has survived after this many seeds (default 2000)
  *   --budget SECONDS   begins nothing after this time (default 3600)
@@ -15,10 +17,12 @@
  */
 import { parseArgs } from "node:util";
 import { runMain, ScriptFailure } from "../../scripts/lib/process.ts";
+import { askGit } from "../sim/fresh-seeds.ts";
 import { MUTANTS, SIM_MUTANTS, UNIT_MUTANTS } from "./all.ts";
 import { fingerprintOf, type Mutant } from "./mutant.ts";
 import { type Noticed, readNoticed, writeNoticed } from "./noticed.ts";
 import { SeedSearch } from "./seed-search.ts";
+import { DAYS_OF_WEEK, listForCommit, listForWeekday } from "./selection.ts";
 import { TreeCopy } from "./tree-copy.ts";
 
 /** A bug that makes a test run for ever is noticed too. */
@@ -34,6 +38,8 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     only: { type: "string" },
+    few: { type: "string" },
+    weekday: { type: "string" },
     from: { type: "string", default: "1" },
     seeds: { type: "string", default: "2000" },
     budget: { type: "string", default: "3600" },
@@ -54,7 +60,15 @@ function selectMutants(): readonly Mutant[] {
   const mutants = only === undefined ? MUTANTS : { unit: UNIT_MUTANTS, sim: SIM_MUTANTS }[only];
   const unknown = positionals.find((part) => !mutants.some(({ name }) => name.includes(part)));
   if (unknown !== undefined) throw new ScriptFailure(`no planted bug has "${unknown}" in its name`);
-  return mutants.filter(({ name }) => positionals.length === 0 || positionals.some((part) => name.includes(part)));
+  let selected = mutants.filter(({ name }) => positionals.length === 0 || positionals.some((part) => name.includes(part)));
+  if (values.weekday !== undefined) selected = listForWeekday(selected, parseCount("weekday", values.weekday, 0, DAYS_OF_WEEK - 1));
+  if (values.few === undefined) return selected;
+  return listForCommit(selected, readNoticed(), askGit("rev-parse", "HEAD"), parseCount("few", values.few, 1, MUTANTS.length));
+}
+
+function parseCount(option: string, text: string, min: number, max: number): number {
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+  throw new ScriptFailure(`--${option} takes a number from ${min} to ${max}, not "${text}"`);
 }
 
 function tryWithTests(tree: TreeCopy, mutant: Mutant, tests: readonly string[]): Result {
@@ -71,7 +85,7 @@ function tryWithTests(tree: TreeCopy, mutant: Mutant, tests: readonly string[]):
 
 function tryWithSeeds(tree: TreeCopy, mutant: Mutant, search: SeedSearch): Result {
   const { name, harm, hiddenBy } = mutant;
-  if (!values.report && (hiddenBy === undefined || positionals.includes(name))) search.run(tree, mutant, readNoticed()[name]?.seed);
+  if (!values.report && (hiddenBy === undefined || positionals.includes(name))) search.run(tree, mutant, readNoticed()[name]);
   const { found, tried, hungSteps } = search.getProgress(mutant);
   if (found !== undefined) {
     return { name, verdict: "noticed", detail: `seed ${found.seed} (${found.scenario}): ${found.anomaly}: ${found.detail.slice(0, 140)}` };

@@ -6,12 +6,20 @@ import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { SIMULATION_ENVIRONMENT } from "../../scripts/lib/simulation-environment.ts";
 import { fingerprintOf, type Mutant, withoutAssertions } from "./mutant.ts";
+import type { Noticed } from "./noticed.ts";
 import type { TreeCopy } from "./tree-copy.ts";
 
 const SEEDS_PER_STEP = 10;
 const STEP_TIMEOUT_MS = 170_000;
 /** A step ends before the runtime's last compiler has paid for itself. */
 const STEP_ENVIRONMENT = { ...SIMULATION_ENVIRONMENT, BUN_JSC_useFTLJIT: "0" };
+
+interface Seeds {
+  readonly from: number;
+  readonly seeds: number;
+  readonly scenario: string | undefined;
+  readonly minutes: number | undefined;
+}
 
 interface Found {
   readonly seed: number;
@@ -50,6 +58,8 @@ export interface SearchOptions {
 export class SeedSearch {
   readonly #options: SearchOptions;
   readonly #steps: Step[];
+  /** Seeds that have passed without a bug. Many bugs show with the same one. */
+  readonly #passingSeeds = new Set<string>();
 
   constructor(options: SearchOptions) {
     this.#options = options;
@@ -67,16 +77,33 @@ export class SeedSearch {
     };
   }
 
-  /** Returns when the bug is noticed, has survived the last seed, or the time is over. `knownSeed` has shown it before, and is tried first. */
-  run(tree: TreeCopy, mutant: Mutant, knownSeed?: number): void {
+  /** Returns when the bug is noticed, has survived the last seed, or the time is over. `known` has shown it before, and is tried first. */
+  run(tree: TreeCopy, mutant: Mutant, known: Noticed | undefined): void {
     const { firstSeed, lastSeed, endMs } = this.#options;
+    const { minutes } = mutant;
     for (;;) {
       const { found, tried } = this.getProgress(mutant);
       if (found !== undefined || tried >= lastSeed || performance.now() > endMs) return;
       const from = Math.max(tried + 1, firstSeed);
-      const known = tried === 0 && knownSeed !== undefined && knownSeed > from ? runStep(tree, mutant, knownSeed, 1) : undefined;
-      this.#append(known?.found === undefined ? runStep(tree, mutant, from, Math.min(SEEDS_PER_STEP, lastSeed - from + 1)) : known);
+      const next = { from, seeds: Math.min(SEEDS_PER_STEP, lastSeed - from + 1), scenario: mutant.scenario, minutes };
+      const again = tried === 0 && known !== undefined && known.seed >= from;
+      const step = again
+        ? this.#runStep(tree, mutant, { from: known.seed, seeds: 1, scenario: mutant.scenario ?? known.scenario, minutes })
+        : undefined;
+      this.#append(step?.found === undefined ? this.#runStep(tree, mutant, next) : step);
     }
+  }
+
+  #runStep(tree: TreeCopy, mutant: Mutant, seeds: Seeds): Step {
+    const step = { name: mutant.name, edit: fingerprintOf(mutant), from: seeds.from, end: seeds.from + seeds.seeds };
+    const outcome = tree.withBug(withoutAssertions(mutant), () => hunt(tree, seeds));
+    if (typeof outcome === "string") return outcome === "hung" ? { ...step, hung: true } : step;
+    const showing = { from: outcome.seed, seeds: 1, scenario: outcome.scenario, minutes: seeds.minutes };
+    const key = JSON.stringify(showing);
+    const without = this.#passingSeeds.has(key) ? "nothing" : hunt(tree, showing);
+    if (without !== "nothing") throw new Error(`the seed fails without the bug ${mutant.name} too: ${JSON.stringify(without)}`);
+    this.#passingSeeds.add(key);
+    return { ...step, found: outcome };
   }
 
   #append(step: Step): void {
@@ -86,24 +113,15 @@ export class SeedSearch {
   }
 }
 
-function runStep(tree: TreeCopy, mutant: Mutant, from: number, seeds: number): Step {
-  const step = { name: mutant.name, edit: fingerprintOf(mutant), from, end: from + seeds };
-  const outcome = tree.withBug(withoutAssertions(mutant), () => hunt(tree, mutant, from, seeds));
-  if (typeof outcome === "string") return outcome === "hung" ? { ...step, hung: true } : step;
-  const without = hunt(tree, mutant, outcome.seed, 1);
-  if (without !== "nothing") throw new Error(`the seed fails without the bug ${mutant.name} too: ${JSON.stringify(without)}`);
-  return { ...step, found: outcome };
-}
-
-function hunt(tree: TreeCopy, mutant: Mutant, from: number, seeds: number): Found | "nothing" | "hung" {
+function hunt(tree: TreeCopy, { from, seeds, scenario: wanted, minutes }: Seeds): Found | "nothing" | "hung" {
   const args = ["scripts/sim-hunt.ts", "--from", String(from), "--seeds", String(seeds)];
-  if (mutant.scenario !== undefined) args.push("--scenario", mutant.scenario);
-  if (mutant.minutes !== undefined) args.push("--minutes", String(mutant.minutes));
+  if (wanted !== undefined) args.push("--scenario", wanted);
+  if (minutes !== undefined) args.push("--minutes", String(minutes));
   const run = tree.runBun(args, STEP_TIMEOUT_MS, STEP_ENVIRONMENT);
   if (run.exitCode === 0) return "nothing";
   const last = run.stdout.toString().trim().split("\n").at(-1) ?? "";
   const [, seed = "", scenario = "", anomaly = "", detail = ""] = /^seed (\d+) \(([^)]*)\): ([^:]*): (.*)$/.exec(last) ?? [];
   if (seed !== "") return { seed: Number(seed), scenario, anomaly, detail: detail.slice(0, 300) };
   if (run.exitedDueToTimeout) return "hung";
-  throw new Error(`the hunt for ${mutant.name} failed (exit ${run.exitCode}): ${run.stderr.toString().slice(0, 800)}`);
+  throw new Error(`${args.join(" ")} failed (exit ${run.exitCode}): ${run.stderr.toString().slice(0, 800)}`);
 }

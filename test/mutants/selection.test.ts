@@ -1,0 +1,44 @@
+import { expect, test } from "bun:test";
+import { MUTANTS } from "./all.ts";
+import { readNoticed } from "./noticed.ts";
+import { DAYS_OF_WEEK, listForCommit, listForWeekday } from "./selection.ts";
+
+const DUE = MUTANTS.filter(({ hiddenBy }) => hiddenBy === undefined);
+const noticed = readNoticed();
+const listWeek = (mutants) => Array.from({ length: DAYS_OF_WEEK }, (_, weekday) => listForWeekday(mutants, weekday));
+const namesOf = (mutants) => mutants.map(({ name }) => name).sort();
+
+test("the nights of one week plant each bug once", () => {
+  expect(namesOf(listWeek(MUTANTS).flat())).toEqual(namesOf(DUE));
+});
+
+test("no night has twice its share", () => {
+  expect(Math.max(...listWeek(MUTANTS).map((bugs) => bugs.length))).toBeLessThan((2 * DUE.length) / DAYS_OF_WEEK);
+});
+
+test("a new bug moves no other bug to another night", () => {
+  const added = { ...MUTANTS[0], name: "a-new-bug" };
+  const week = listWeek([added, ...MUTANTS]).map((bugs) => bugs.filter((bug) => bug !== added));
+  expect(week).toEqual(listWeek(MUTANTS));
+});
+
+test("a commit always has the same bugs, and the next commit has others", () => {
+  const first = namesOf(listForCommit(MUTANTS, noticed, "6f9a63ef", 8));
+  expect(first).toHaveLength(8);
+  expect(namesOf(listForCommit(MUTANTS, noticed, "6f9a63ef", 8))).toEqual(first);
+  const next = namesOf(listForCommit(MUTANTS, noticed, "6f9a63f0", 8));
+  expect(next.filter((name) => first.includes(name)).length).toBeLessThan(4);
+});
+
+test("commits reach each quick bug, and never one that takes many seeds or has no seed", () => {
+  const bugs = [
+    { name: "unit", tests: ["a.test.ts"] },
+    { name: "quick" },
+    { name: "slow" },
+    { name: "new" },
+    { name: "hidden", hiddenBy: "quick" },
+  ];
+  const seeds = { quick: { seed: 3 }, slow: { seed: 97 }, hidden: { seed: 1 } };
+  const chosen = Array.from({ length: 50 }, (_, commit) => listForCommit(bugs, seeds, `${commit}`, 1)).flat();
+  expect(namesOf([...new Set(chosen)])).toEqual(["quick", "unit"]);
+});
