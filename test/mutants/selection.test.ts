@@ -1,12 +1,15 @@
 import { expect, test } from "bun:test";
 import { MUTANTS } from "./all.ts";
+import type { Mutant } from "./mutant.ts";
 import { readNoticed } from "./noticed.ts";
 import { DAYS_OF_WEEK, listForCommit, listForWeekday } from "./selection.ts";
 
 const DUE = MUTANTS.filter(({ hiddenBy }) => hiddenBy === undefined);
 const noticed = readNoticed();
-const listWeek = (mutants) => Array.from({ length: DAYS_OF_WEEK }, (_, weekday) => listForWeekday(mutants, weekday));
-const namesOf = (mutants) => mutants.map(({ name }) => name).sort();
+const listWeek = (mutants: readonly Mutant[]) => Array.from({ length: DAYS_OF_WEEK }, (_, weekday) => listForWeekday(mutants, weekday));
+const bug = (name: string, more: Partial<Mutant> = {}): Mutant => ({ name, harm: "", file: "", find: "", replace: "", ...more });
+const shownBy = (seed: number) => ({ seed, edit: "", scenario: "calm", anomaly: "lost-write" });
+const namesOf = (mutants: readonly Mutant[]) => mutants.map(({ name }) => name).sort();
 
 test("the nights of one week plant each bug once", () => {
   expect(namesOf(listWeek(MUTANTS).flat())).toEqual(namesOf(DUE));
@@ -17,8 +20,8 @@ test("no night has twice its share", () => {
 });
 
 test("a new bug moves no other bug to another night", () => {
-  const added = { ...MUTANTS[0], name: "a-new-bug" };
-  const week = listWeek([added, ...MUTANTS]).map((bugs) => bugs.filter((bug) => bug !== added));
+  const added = bug("a-new-bug");
+  const week = listWeek([added, ...MUTANTS]).map((bugs) => bugs.filter((other) => other !== added));
   expect(week).toEqual(listWeek(MUTANTS));
 });
 
@@ -31,14 +34,8 @@ test("a commit always has the same bugs, and the next commit has others", () => 
 });
 
 test("commits reach each quick bug, and never one that takes many seeds or has no seed", () => {
-  const bugs = [
-    { name: "unit", tests: ["a.test.ts"] },
-    { name: "quick" },
-    { name: "slow" },
-    { name: "new" },
-    { name: "hidden", hiddenBy: "quick" },
-  ];
-  const seeds = { quick: { seed: 3 }, slow: { seed: 97 }, hidden: { seed: 1 } };
+  const bugs = [bug("unit", { tests: ["a.test.ts"] }), bug("quick"), bug("slow"), bug("new"), bug("hidden", { hiddenBy: "quick" })];
+  const seeds = { quick: shownBy(3), slow: shownBy(97), hidden: shownBy(1) };
   const chosen = Array.from({ length: 50 }, (_, commit) => listForCommit(bugs, seeds, `${commit}`, 1)).flat();
   expect(namesOf([...new Set(chosen)])).toEqual(["quick", "unit"]);
 });
