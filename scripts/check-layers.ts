@@ -105,6 +105,7 @@ const SHARED_WITH_PAGES = [
   "src/base/text/schema-text.ts",
   "src/client/records/key-holders.ts",
   "src/client/records/plain-decoders.ts",
+  "src/config/topics/topic-names.ts",
 ];
 
 export function checkLayers(files: readonly SourceFile[]): Finding[] {

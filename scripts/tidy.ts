@@ -1,10 +1,10 @@
 /**
  * Small rules that neither the formatter nor the linter knows: how long a file may be, that it begins with a header comment, that each
- * module has a README, that no path of somebody's machine is written down, that the console's pages work under a path prefix, and that no
- * title of a test has the number of a list's item.
+ * module has a README, that no path of somebody's machine is written down, that the console's pages work under a path prefix, that no
+ * title of a test has the number of a list's item, and that the rules of a topic's name have no second copy.
  */
 import { runMain } from "./lib/process.ts";
-import { type Finding, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
+import { blankComments, type Finding, lineOf, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
 
 /** A file is split before it has more lines of code. Comments and empty lines are free, and generated codecs are not counted. */
 const fileLineLimit = 600;
@@ -44,6 +44,27 @@ function checkTitles({ path, text }: SourceFile): Finding[] {
     }));
 }
 
+const topicNamesPath = "src/config/topics/topic-names.ts";
+/** The longest name and the names of the brokers' own topics. An alternative in a regular expression may lack the underscores. */
+const topicNameRule = /\b(?:249|_schemas|_*(?:consumer_offsets|transaction_state|share_group_state|cluster_metadata))\b/g;
+const mayStateTopicNames = [
+  topicNamesPath,
+  // It describes the events for the manual, and `telemetry` is below `config`.
+  "src/telemetry/events.ts",
+  // Its 249 limits the name of a setting.
+  "src/console/api/topics/topic-schemas.ts",
+];
+
+function checkTopicNames({ path, text }: SourceFile): Finding[] {
+  if (!/^src\/.+\.tsx?$/.test(path) || mayStateTopicNames.includes(path) || text.search(topicNameRule) < 0) return [];
+  const code = blankComments(text);
+  return [...code.matchAll(topicNameRule)].map((match) => ({
+    path,
+    line: lineOf(code, match.index),
+    message: `${match[0]} is written again; import it from ${topicNamesPath}`,
+  }));
+}
+
 function countCodeLines(text: string): number {
   return text.split("\n").filter((line) => !/^\s*(?:$|\/\/|\/\*|\*(?:$|[ /]))/.test(line)).length;
 }
@@ -76,6 +97,7 @@ export function checkTidy(files: readonly SourceFile[], exceptions = longFiles):
     if (isGenerated(file.path)) continue;
     if (isCode(file.path)) findings.push(...checkCode(file, exceptions));
     if (/\.test\.tsx?$/.test(file.path)) findings.push(...checkTitles(file));
+    findings.push(...checkTopicNames(file));
     file.text.split("\n").forEach((text, index) => {
       if (machinePath.test(text)) findings.push({ path: file.path, line: index + 1, message: "names a path of one machine" });
       if (isPage(file.path) && unprefixedPath.test(text)) {

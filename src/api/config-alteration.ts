@@ -5,12 +5,14 @@
  * A resource is changed as a whole or not at all. Each key is changed from the value that was seen; when somebody else was quicker, the request is planned again.
  */
 
+import { findRepeated } from "../base/collections/lists.ts";
 import { findBrokerConfigError, findGroupConfigError } from "../config/checks/setting-errors.ts";
 import { findClientMetricsError } from "../config/client-metrics-settings.ts";
 import { findBatchSizeWarning } from "../config/limits.ts";
 import { SETTINGS } from "../config/settings.ts";
 import { fromStoredNames, STORED_LEVEL, toStoredName } from "../config/sources/stored-names.ts";
-import { findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
+import { findInternalSettingError, findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
+import { findTopicNameError } from "../config/topics/topic-names.ts";
 import { isCopiedSetting } from "../link/controller/copied-settings.ts";
 import { findTopicFormatError } from "../metadata/cluster-format.ts";
 import type { ConfigChange } from "../metadata/cluster-metadata.ts";
@@ -30,7 +32,6 @@ import { findLetterTopicError } from "./tenants/letter-topic.ts";
 import { findPlacementRefusal } from "./tenants/placement.ts";
 import { findRegistryTopicError, pinRegistrySettings, readOnIfSchemas } from "./topics/registry-topic.ts";
 import { findTableChangeError, getTopicPermissions } from "./topics/table-topic.ts";
-import { findInternalSettingError, findRepeated, findTopicNameError } from "./topics/topic-names.ts";
 
 export interface ConfigResource {
   readonly resourceType: number;

@@ -6,7 +6,8 @@
  * 2. Changelogs and transactions are taken when each broker has uploaded once more.
  * 3. All other records are taken last.
  */
-import { GROUPS_TOPIC } from "../group/group-coordinator.ts";
+
+import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { extendPartitions } from "./extend-partitions.ts";

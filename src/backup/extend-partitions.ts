@@ -3,6 +3,8 @@
  * offsets. What the point must not have is neutralized on the way: the commit marker of a later transaction becomes an abort marker, and
  * later progress becomes an empty batch.
  */
+
+import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import type { TopicView } from "../metadata/cluster-metadata.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
@@ -14,7 +16,6 @@ import { viewOf } from "../protocol/big-endian.ts";
 import { decompress } from "../protocol/compression.ts";
 import { LOG_APPEND_TIME_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
 import type { RepackedBatch } from "../storage/segment/repack-block.ts";
-import { TRANSACTIONS_TOPIC } from "../transaction/transaction-coordinator.ts";
 import { partitionKey } from "../transaction/transaction-entry.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { hasConnectOffsets, isChangelog, isCompacted, isGroupLog } from "./progress/progress-records.ts";

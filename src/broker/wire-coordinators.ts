@@ -1,8 +1,9 @@
 /** Constructs the coordinators of groups and transactions, and what connects them with each other and with those of other brokers. The schema registry stands on the same parts. */
 
 import { isWalMissing } from "../cluster/membership.ts";
+import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
-import { GROUPS_TOPIC, GroupCoordinator } from "../group/group-coordinator.ts";
+import { GroupCoordinator } from "../group/group-coordinator.ts";
 import type { TransactionGate, TransactionMarker } from "../partition/transaction-ports.ts";
 import { Registry } from "../registry/registry.ts";
 import type { Authorizer } from "../security/authorizer.ts";

@@ -1,5 +1,6 @@
 /** Explains Kafka's error codes in plain words, with remedies, for the commands and the console. The code stays Kafka's error name. */
 import { findUnit } from "../base/units.ts";
+import { TOPIC_NAME_RULE } from "../config/topics/topic-names.ts";
 import type { ErrorCodeName } from "../protocol/error-codes.ts";
 import { AclResource, Operation } from "../security/authorizer.ts";
 import { ROLE_NAMES, ROLES } from "../security/roles.ts";
@@ -12,7 +13,6 @@ export interface PlainError {
   readonly commandRemedy?: string;
 }
 
-const NAME_RULE = "a topic's name has 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and '-'";
 const ASK_FOR_RIGHT = "ask an administrator for an ACL that allows it";
 const TOO_LARGE = {
   text: "the records are larger than the topic allows",
@@ -27,7 +27,7 @@ export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
   UNKNOWN_TOPIC_OR_PARTITION: { ...NO_TOPIC, text: "it does not exist" },
   UNKNOWN_TOPIC_ID: { ...NO_TOPIC, text: "the topic was deleted meanwhile" },
   TOPIC_ALREADY_EXISTS: { text: "a topic of this name already exists", remedy: "choose another name, or delete the topic first" },
-  INVALID_TOPIC_EXCEPTION: { text: NAME_RULE },
+  INVALID_TOPIC_EXCEPTION: { text: TOPIC_NAME_RULE },
   INVALID_REPLICA_ASSIGNMENT: { commandRemedy: "`weir cluster brokers` shows the brokers that are running" },
   TOPIC_DELETION_DISABLED: { text: "this cluster does not delete topics", remedy: "set delete.topic.enable=true on every broker" },
   THROTTLING_QUOTA_EXCEEDED: { text: "you have created or deleted more partitions than your quota allows", remedy: "try again later" },
@@ -83,7 +83,7 @@ const SENTENCES: readonly Rewording[] = [
     /^The topic .* currently has (\d+) partition\(s\); \d+ would not be an increase/,
     (count) => `it has ${count}, and partitions cannot be removed`,
   ],
-  [/^Topic name is invalid: .* contains one or more characters/s, () => NAME_RULE],
+  [/^Topic name is invalid: .* contains one or more characters/s, () => TOPIC_NAME_RULE],
   [/Compacted topic cannot accept message without key/, () => "the topic is compacted, so each record needs a key"],
 ];
 

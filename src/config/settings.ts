@@ -5,6 +5,7 @@
 import { GROUP_BOUNDS } from "./checks/group-checks.ts";
 import { KAFKA_SETTINGS, type KafkaSettingName } from "./kafka-settings.ts";
 import type { KafkaSetting, Setting, SettingMeaning } from "./setting.ts";
+import { GROUPS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from "./topics/topic-names.ts";
 import { WEIR_SETTINGS } from "./weir-settings.ts";
 
 interface Meaning {
@@ -70,10 +71,10 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "transaction.remove.expired.transaction.cleanup.interval.ms": used("How often transactional ids are checked for expiration."),
   "transactional.id.expiration.ms": used("How long an unused transactional id is kept."),
   "transaction.state.log.load.buffer.size": used("Bytes read at once while the transactions of a partition are loaded."),
-  "transaction.state.log.num.partitions": used("Partitions of __transaction_state when it is created."),
-  "transaction.state.log.replication.factor": used("How many brokers __transaction_state lists as replicas."),
-  "transaction.state.log.min.isr": used("Reported as min.insync.replicas of __transaction_state, up to its number of replicas."),
-  "transaction.state.log.segment.bytes": used("Reported as segment.bytes of __transaction_state, without effect."),
+  "transaction.state.log.num.partitions": used(`Partitions of ${TRANSACTIONS_TOPIC} when it is created.`),
+  "transaction.state.log.replication.factor": used(`How many brokers ${TRANSACTIONS_TOPIC} lists as replicas.`),
+  "transaction.state.log.min.isr": used(`Reported as min.insync.replicas of ${TRANSACTIONS_TOPIC}, up to its number of replicas.`),
+  "transaction.state.log.segment.bytes": used(`Reported as segment.bytes of ${TRANSACTIONS_TOPIC}, without effect.`),
   "transaction.two.phase.commit.enable": used("Whether producers may request transactions that never time out (InitProducerId 6)."),
   "unstable.api.versions.enable": used("Serves InitProducerId 6, which 4.4 does not count as stable."),
   "add.partitions.to.txn.retry.backoff.ms": used(
@@ -123,12 +124,12 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "group.share.delivery.count.limit": used("How often a record is delivered to a share group before it is archived."),
   "group.share.partition.max.record.locks": used("How many records of a partition a share group can have in progress."),
   "group.share.record.lock.duration.ms": used("How long a member holds a record before it is delivered again."),
-  "share.coordinator.load.buffer.size": used("Bytes read at once while a partition of __share_group_state is loaded."),
+  "share.coordinator.load.buffer.size": used(`Bytes read at once while a partition of ${SHARE_STATE_TOPIC} is loaded.`),
   "share.coordinator.write.timeout.ms": used("How long a change of a share group's state waits for the WAL before it is retried."),
-  "share.coordinator.state.topic.num.partitions": used("Partitions of __share_group_state when it is created."),
-  "share.coordinator.state.topic.replication.factor": used("How many brokers __share_group_state lists as replicas."),
-  "share.coordinator.state.topic.min.isr": used("Reported as min.insync.replicas of __share_group_state, up to its number of replicas."),
-  "share.coordinator.state.topic.segment.bytes": used("Reported as segment.bytes of __share_group_state, without effect."),
+  "share.coordinator.state.topic.num.partitions": used(`Partitions of ${SHARE_STATE_TOPIC} when it is created.`),
+  "share.coordinator.state.topic.replication.factor": used(`How many brokers ${SHARE_STATE_TOPIC} lists as replicas.`),
+  "share.coordinator.state.topic.min.isr": used(`Reported as min.insync.replicas of ${SHARE_STATE_TOPIC}, up to its number of replicas.`),
+  "share.coordinator.state.topic.segment.bytes": used(`Reported as segment.bytes of ${SHARE_STATE_TOPIC}, without effect.`),
   "errors.deadletterqueue.auto.create.topics.enable": used("Whether the dead-letter topic of a share group is created if it is missing."),
   "errors.deadletterqueue.topic.name.prefix": used("What the names of dead-letter topics must begin with. Empty: any name."),
   "producer.id.expiration.check.interval.ms": used("How often partitions check for expired producers."),
@@ -139,9 +140,9 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "offsets.load.buffer.size": used("Bytes read at once while the groups of a partition are loaded."),
   "offsets.retention.check.interval.ms": used("How often committed offsets are checked for expiration."),
   "offsets.retention.minutes": used("How long the offsets of a group without members are kept."),
-  "offsets.topic.num.partitions": used("Partitions of __consumer_offsets when it is created."),
-  "offsets.topic.replication.factor": used("How many brokers __consumer_offsets lists as replicas."),
-  "offsets.topic.segment.bytes": used("Reported as segment.bytes of __consumer_offsets, without effect."),
+  "offsets.topic.num.partitions": used(`Partitions of ${GROUPS_TOPIC} when it is created.`),
+  "offsets.topic.replication.factor": used(`How many brokers ${GROUPS_TOPIC} lists as replicas.`),
+  "offsets.topic.segment.bytes": used(`Reported as segment.bytes of ${GROUPS_TOPIC}, without effect.`),
   "request.timeout.ms": used("How long a request may wait inside the broker."),
   "socket.request.max.bytes": used("A larger request closes the connection. Bounds the largest record batch."),
   "telemetry.max.bytes": used("Maximum size of one push of client metrics, compressed or not. See `client.metrics.enable`."),

@@ -9,6 +9,7 @@ import type { Config } from "./config.ts";
 import type { SettingName } from "./settings.ts";
 import type { TopicSetting, TopicSynonym } from "./topic-setting.ts";
 import { KAFKA_TOPIC_SETTINGS } from "./topics/kafka-topic-settings.ts";
+import { isInternalTopicName } from "./topics/topic-names.ts";
 import { CONFLUENT_TOPIC_SETTINGS, RECORD_PARTS, WEIR_TOPIC_SETTINGS } from "./topics/weir-topic-settings.ts";
 
 export const RESTORE_SETTING = "weir.restore";
@@ -149,4 +150,10 @@ export function findTopicConfigError(config: Config, configs: Configs): string |
     return `${validation} and errors.deadletterqueue.group.enable cannot both be true, because dead letters are not validated.`;
   }
   return undefined;
+}
+
+export function findInternalSettingError(name: string, configs: Configs): string | undefined {
+  if (!isInternalTopicName(name)) return undefined;
+  const found = TOPIC_SETTINGS.find((setting) => !setting.isForInternalTopics && configs.has(setting.name));
+  return found && `${found.name} cannot be set for the internal topic ${name}.`;
 }

@@ -4,6 +4,7 @@ import { DEFAULT_DECODER_MEMORY_BYTES, DEFAULT_DECODER_TIMEOUT_MS } from "./limi
 import { REST_PROXY_SETTING } from "./rest-proxy-setting.ts";
 import { type GroupSetting, ours } from "./setting.ts";
 import { TABLE_SETTINGS } from "./tables/table-settings.ts";
+import { SCHEMAS_TOPIC } from "./topics/topic-names.ts";
 
 const MEBIBYTE = 1024 ** 2;
 
@@ -505,7 +506,7 @@ export const WEIR_SETTINGS = [
     "schema.registry.max.bytes",
     "size",
     String(512 * MEBIBYTE),
-    "If all versions of all subjects have this size together, new ones are rejected. The leader of `_schemas` holds them in memory. Soft-deleted versions count too.",
+    `If all versions of all subjects have this size together, new ones are rejected. The leader of \`${SCHEMAS_TOPIC}\` holds them in memory. Soft-deleted versions count too.`,
     { min: MEBIBYTE },
     "low",
   ),

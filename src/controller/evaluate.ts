@@ -5,6 +5,7 @@
  */
 
 import { assert } from "../base/assert.ts";
+import { isInternalTopicName, SCHEMAS_TOPIC } from "../config/topics/topic-names.ts";
 import { getHomeZone } from "../metadata/balance/home-zone.ts";
 import { PINS } from "../metadata/balance/pins.ts";
 import { hasLeft, isServing } from "../metadata/broker-status.ts";
@@ -23,9 +24,8 @@ import { FORMER_WAL_PLACES } from "../metadata/maps/wal-places.ts";
 import { OwnResourceType } from "../metadata/own-resources.ts";
 import type { CommittedRangeRecord, Placement, ReplacementRecord } from "../metadata/record-parts.ts";
 import type { MetadataRecord } from "../metadata/records.ts";
-import { isRegistryTopic, SCHEMAS_TOPIC } from "../metadata/registry-notes.ts";
+import { isRegistryTopic } from "../metadata/registry-notes.ts";
 import { ASSIGNMENTS, assignmentRecords } from "../metadata/replica-assignments.ts";
-import { INTERNAL_TOPICS } from "../metadata/topics/internal-topics.ts";
 import { describeRestoring, findRestoreMark, isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { touchesUncleaned } from "../metadata/uncleaned.ts";
 import { findKeptTable, keepTable, passTableOn } from "../metadata/undelete/kept-tables.ts";
@@ -191,7 +191,7 @@ export class Evaluation implements DraftEditor {
     const ofTable = fork?.takesTable ? passTableOn(this.draft, fork.sourceTopicId, { topicId, name, configs }, isLiving) : [];
     if (ofTable === "name-taken") return topicOutcome("invalid-fork", TABLE_NAME_TAKEN);
     if (restored !== undefined) this.#deleteTopic(restored.topicId, 0);
-    const isInternal = INTERNAL_TOPICS.has(name);
+    const isInternal = isInternalTopicName(name);
     const placements = this.#place(partitionCount, asker, getHomeZone(topic), topic.owners);
     this.add({ type: "topic-created", topicId, name, replicationFactor: Math.max(1, replicationFactor), isInternal, configs, placements });
     for (const record of assignmentRecords(topicId, 0, topic.assignments ?? [])) this.add(record);

@@ -13,6 +13,7 @@
 import { forEachInTurns } from "../base/collections/in-turns.ts";
 import { randomUuidBytes } from "../base/random.ts";
 import { Turns } from "../base/turns.ts";
+import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
 import { inStretches } from "../coordinator/in-stretches.ts";
 import { loadToEnd } from "../coordinator/load-to-end.ts";
 import { LogRewrite } from "../coordinator/log-rewrite.ts";
@@ -194,7 +195,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     this.#rewrite.onLoaded();
     const tookMs = Math.round(clock.monotonicMs() - startedMs);
     if (endOffset > 0) {
-      const message = "the group coordinator has loaded a partition of __consumer_offsets";
+      const message = `the group coordinator has loaded a partition of ${GROUPS_TOPIC}`;
       logger.info("group.loaded", message, { partition, groups: this.#groups.size, offsets: this.offsets.count, endOffset, tookMs });
     }
   }
@@ -220,7 +221,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
       onOther: (recordType, key, value) => {
         if (kinds.some((kind) => kind.replayRecord(recordType, key, value))) return;
         const { logger, partition } = this.#options;
-        const message = "a record of unknown type in __consumer_offsets is ignored";
+        const message = `a record of unknown type in ${GROUPS_TOPIC} is ignored`;
         logger.warn("group.record-ignored", message, { partition, recordType });
       },
     };

@@ -10,6 +10,7 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { type Random, randomUuid } from "../base/random.ts";
 import { Turns } from "../base/turns.ts";
 import { runSteps, type Steps } from "../base/work/steps.ts";
+import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
 import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
 import { LogRewrites } from "../coordinator/log-rewrite.ts";
 import type { MarkerResult } from "../coordinator/marker-writer.ts";
@@ -59,8 +60,6 @@ import type { TransactionalCommitResult } from "./offsets/transactional-commits.
 import type { ShardSettings } from "./shard-options.ts";
 import type { SharePartition } from "./share/share-group-types.ts";
 import { type ShareOffset, StateCalls } from "./share/state-calls.ts";
-
-export const GROUPS_TOPIC = "__consumer_offsets";
 
 export interface GroupCoordinatorOptions extends CoordinatorOptions, MovePorts {
   readonly random: Random;
@@ -145,7 +144,7 @@ export class GroupCoordinator {
       },
       onUnloaded: (shard, reason, level) => {
         const { partition, groupCount } = shard;
-        logger[level]("group.unloaded", `the group coordinator has unloaded a partition of __consumer_offsets: ${reason}`, {
+        logger[level]("group.unloaded", `the group coordinator has unloaded a partition of ${GROUPS_TOPIC}: ${reason}`, {
           partition,
           groups: groupCount,
         });

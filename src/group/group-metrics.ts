@@ -1,5 +1,6 @@
 /** The metrics of the group coordinator. They are declared once, whatever the number of groups. */
 
+import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
 import { countUnreadable } from "../coordinator/unreadable-records.ts";
 import type { Counter, Metrics, Series } from "../telemetry/telemetry.ts";
 import type { GroupType } from "./group-types.ts";
@@ -53,12 +54,10 @@ export function declareGroupMetrics(metrics: Metrics, counts: GroupCounts, hasLa
   metrics.observedGauge("weir_group_offsets_pending", "Partitions whose committed offset waits for a transaction to end.", () =>
     counts.countPending(),
   );
-  metrics.observedGauge("weir_group_partitions_loading", "Partitions of __consumer_offsets that are being read.", () =>
-    counts.countLoading(),
-  );
+  metrics.observedGauge("weir_group_partitions_loading", `Partitions of ${GROUPS_TOPIC} that are being read.`, () => counts.countLoading());
   if (hasLags) declareLags(metrics, counts);
   return {
-    unreadableRecords: countUnreadable(metrics, "__consumer_offsets"),
+    unreadableRecords: countUnreadable(metrics, GROUPS_TOPIC),
     commits: metrics.counter("weir_group_offset_commits_total", "Offsets committed by clients."),
     expiredOffsets: metrics.counter("weir_group_offsets_expired_total", "Committed offsets removed because their retention ended."),
     rebalances: metrics.counter("weir_group_rebalances_total", "Rebalances started."),

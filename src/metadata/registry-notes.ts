@@ -1,11 +1,11 @@
 /** What the metadata log knows of the schema registry. The schemas themselves are in the topic `_schemas`. */
 
 import { getTopicValue } from "../config/topic-settings.ts";
+import { SCHEMAS_TOPIC } from "../config/topics/topic-names.ts";
 import type { TopicView } from "./cluster-metadata.ts";
 import { type ConfigSource, MetadataMap, NUMBER } from "./maps/metadata-map.ts";
 import { OwnResourceType } from "./own-resources.ts";
 
-export const SCHEMAS_TOPIC = "_schemas";
 /** Returns the name of the topic into which a tenant's cluster link copies the source cluster's `_schemas`. */
 export const toTenantSchemasTopic = (tenant: string): string => `${tenant}.${SCHEMAS_TOPIC}`;
 /**

@@ -2,6 +2,7 @@
 import type { Config } from "../config/config.ts";
 import { describeLargestBatch } from "../config/limits.ts";
 import { getTopicValue, type TopicSettingName, type TopicValues } from "../config/topic-settings.ts";
+import { SHARE_STATE_TOPIC } from "../config/topics/topic-names.ts";
 import { RECORD_PARTS, type SubjectStrategy } from "../config/topics/weir-topic-settings.ts";
 import type { RelayMode } from "../config/weir-settings.ts";
 import type { TopicView } from "../metadata/cluster-metadata.ts";
@@ -102,7 +103,7 @@ export class TopicRulesCache {
       relay: isInternal ? "none" : get("weir.zone.relay"),
       ...parseSchemaDemands(topicName, get),
       // The records of share groups are differences. Retention would remove the snapshots that they apply to.
-      isDeleted: policies.includes("delete") && topicName !== "__share_group_state",
+      isDeleted: policies.includes("delete") && topicName !== SHARE_STATE_TOPIC,
       retentionMs: get("retention.ms"),
       retentionBytes: get("retention.bytes"),
       compaction: {

@@ -11,6 +11,7 @@ import type { World } from "../broker/world.ts";
 import type { Config } from "../config/config.ts";
 import { deriveMemoryWalBytes } from "../config/limits.ts";
 import { LiveConfig } from "../config/live-config.ts";
+import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { ImageCommittedRanges } from "../metadata/committed-ranges.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -27,7 +28,6 @@ import type { CommittedRangesPort } from "../storage/ports.ts";
 import type { StreamId } from "../storage/types.ts";
 import { MemoryWalDevice } from "../storage/wal/memory-wal-device.ts";
 import { formatWal, openWal } from "../storage/wal/open-wal.ts";
-import { TRANSACTIONS_TOPIC } from "../transaction/transaction-coordinator.ts";
 import { findCandidates, isProvenCommit, readHistories, TransactionHistory } from "../transaction/transaction-history.ts";
 
 export interface TransactionAtGap extends StreamId {

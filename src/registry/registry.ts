@@ -3,9 +3,11 @@
  *
  * Neighbours: `cluster/forwarding.ts` takes a request to the owner of `_schemas`, and `cluster/owner.ts` answers it there.
  */
+
+import { SCHEMAS_TOPIC } from "../config/topics/topic-names.ts";
 import { findCopy } from "../metadata/links/link-maps.ts";
 import { findTenantOfMember, tryReadTenantName } from "../metadata/maps/tenants.ts";
-import { SCHEMAS_TOPIC, toTenantSchemasTopic } from "../metadata/registry-notes.ts";
+import { toTenantSchemasTopic } from "../metadata/registry-notes.ts";
 import { answerError, type RegistryAnswer, RegistryErrorCodes, type RegistryRequest } from "../protocol/registry-request.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import type { Forwarding } from "./cluster/forwarding.ts";
@@ -43,7 +45,7 @@ export class Registry implements RegistryPort {
     this.#requests = new Map([2, 4, 5].map((digit) => [digit, count(digit)]));
     metrics.observedGauge(
       "weir_registry_versions",
-      "Versions of subjects that this broker holds in memory, because it leads `_schemas`. Soft-deleted ones are included.",
+      `Versions of subjects that this broker holds in memory, because it leads \`${SCHEMAS_TOPIC}\`. Soft-deleted ones are included.`,
       () => this.#parts?.owner.versionCount ?? 0,
     );
   }

@@ -7,6 +7,7 @@
  * If the topic is shared, the members of other tenants call the subject `__tenant.shop.orders-value`, after the name of the topic.
  */
 
+import { TOPIC_NAME_SYNTAX } from "../config/topics/topic-names.ts";
 import { findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix, tryReadTenantName } from "../metadata/maps/tenants.ts";
 import { toShortName, toStoredName } from "../protocol/tenants/name-prefix.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
@@ -16,7 +17,7 @@ import type { Caller } from "./cluster/registry-call.ts";
 import type { RegistryState } from "./state/registry-state.ts";
 import { getMode } from "./state/settings.ts";
 
-const TOPIC_SUBJECT = /^([\w.-]{1,249})-(?:key|value)$/;
+const TOPIC_SUBJECT = new RegExp(`^(${TOPIC_NAME_SYNTAX})-(?:key|value)$`);
 
 /** The topic resource whose ACLs a subject of this name follows. */
 const toResource = (name: string): string => TOPIC_SUBJECT.exec(name)?.[1] ?? `subject:${name}`;

@@ -1,6 +1,7 @@
 /** Verifies with a transaction's coordinator, on any broker, that a partition or a group is part of the transaction. */
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
+import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import { shardOfKey } from "../coordinator/shard-of-key.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../partition/partition-log.ts";
@@ -11,7 +12,7 @@ import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { PeerCalls } from "./confirmed-peers.ts";
 import { HoldLimit } from "./hold-limit.ts";
 import { RetryPace } from "./retry-pace.ts";
-import { TRANSACTIONS_TOPIC, type TransactionCoordinator } from "./transaction-coordinator.ts";
+import type { TransactionCoordinator } from "./transaction-coordinator.ts";
 
 export interface ClusterGateOptions {
   readonly local: TransactionCoordinator;

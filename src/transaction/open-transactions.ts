@@ -6,6 +6,7 @@
 import type { Clock } from "../base/clock.ts";
 import { ignoreTrouble } from "../base/trouble.ts";
 import { Turns } from "../base/turns.ts";
+import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import { findGaps } from "../partition/offset-gap.ts";
@@ -16,7 +17,7 @@ import { peerCall } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { OpenTransactionFields } from "../protocol/lag/lag-report.ts";
 import type { TransactionOutcome, TransactionPlace } from "../protocol/lag/transaction-abort.ts";
-import { TRANSACTIONS_TOPIC, type TransactionCoordinator } from "./transaction-coordinator.ts";
+import type { TransactionCoordinator } from "./transaction-coordinator.ts";
 import { NO_TIMEOUT_MS } from "./transaction-entry.ts";
 
 interface Known {

@@ -14,6 +14,7 @@ import { longestPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../base/trouble.ts";
+import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { ClusterMetadata, ImageView, PartitionView } from "../metadata/cluster-metadata.ts";
@@ -28,7 +29,7 @@ import type { CommittedRangesPort } from "../storage/ports.ts";
 import { type StreamId, streamKey } from "../storage/types.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { PeerCalls } from "./confirmed-peers.ts";
-import { TRANSACTIONS_TOPIC, type TransactionCoordinator } from "./transaction-coordinator.ts";
+import type { TransactionCoordinator } from "./transaction-coordinator.ts";
 import { findCandidates, isProvenCommit } from "./transaction-history.ts";
 import type { ProducerReview, ReviewAnswer, ReviewRequest } from "./transaction-types.ts";
 

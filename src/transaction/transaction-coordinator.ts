@@ -11,6 +11,7 @@
 import { compilePattern } from "../base/linear-pattern.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
 import { runSteps, visitInSteps } from "../base/work/steps.ts";
+import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import type { CoordinatorOptions } from "../coordinator/coordinator-options.ts";
 import { LogRewrites, type LogRewritesOptions } from "../coordinator/log-rewrite.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
@@ -43,7 +44,6 @@ import type {
   TransactionListing,
 } from "./transaction-types.ts";
 
-export const TRANSACTIONS_TOPIC = "__transaction_state";
 const VERSION_FEATURE = "transaction.version";
 
 export interface TransactionCoordinatorOptions extends CoordinatorOptions {
@@ -83,12 +83,12 @@ export class TransactionCoordinator implements TransactionGate {
       createShard: (log) => this.#createShard(log),
       onLoaded: () => {},
       onUnloaded: ({ partition, count }, reason, level) =>
-        logger[level]("transaction.unloaded", `the transaction coordinator has unloaded a partition of __transaction_state: ${reason}`, {
+        logger[level]("transaction.unloaded", `the transaction coordinator has unloaded a partition of ${TRANSACTIONS_TOPIC}: ${reason}`, {
           partition,
           transactionalIds: count,
         }),
       onOpenFailed: (partition, message) =>
-        logger.warn("transaction.open-failed", `a partition of __transaction_state cannot be opened: ${message}`, { partition }),
+        logger.warn("transaction.open-failed", `a partition of ${TRANSACTIONS_TOPIC} cannot be opened: ${message}`, { partition }),
       onTopicNotCreated: (message) =>
         logger.warn("transaction.topic-not-created", `an internal topic could not be created: ${message}`, { topic: TRANSACTIONS_TOPIC }),
     });

@@ -1,5 +1,6 @@
 /** The metrics of the transaction coordinator. They are declared once, whatever the number of transactions. */
 
+import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import { countUnreadable } from "../coordinator/unreadable-records.ts";
 import type { Counter, Metrics } from "../telemetry/telemetry.ts";
 import type { TransactionState } from "./transaction-entry.ts";
@@ -25,11 +26,11 @@ export function declareTransactionMetrics(metrics: Metrics, counts: TransactionC
     const help = "Transactional ids coordinated here, by the state of their transaction.";
     metrics.observedGauge("weir_transactional_ids", help, () => counts.countTransactions(state), { state });
   }
-  metrics.observedGauge("weir_transaction_partitions_loading", "Partitions of __transaction_state that are being read.", () =>
+  metrics.observedGauge("weir_transaction_partitions_loading", `Partitions of ${TRANSACTIONS_TOPIC} that are being read.`, () =>
     counts.countLoading(),
   );
   return {
-    unreadableRecords: countUnreadable(metrics, "__transaction_state"),
+    unreadableRecords: countUnreadable(metrics, TRANSACTIONS_TOPIC),
     commits: metrics.counter("weir_transactions_committed_total", "Transactions committed, with all markers written."),
     aborts: metrics.counter("weir_transactions_aborted_total", "Transactions aborted, with all markers written."),
     timeouts: metrics.counter("weir_transactions_timed_out_total", "Transactions aborted because of their timeout."),

@@ -4,6 +4,7 @@
  */
 
 import type { Crc32c } from "../base/crc32c.ts";
+import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import { BATCH_HEADROOM_BYTES, buildPlainBatch, inBatches, recordBytes } from "../coordinator/plain-batch.ts";
 import { replayRecords, type SetAside } from "../coordinator/replay-records.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
@@ -120,7 +121,7 @@ export function replayTransactions(bytes: Uint8Array, fromOffset: number, decomp
 }
 
 function replayRecord({ key, value }: DecodedRecord, visitor: TransactionVisitor): void {
-  if (key === null) throw new DecodeError("a record of __transaction_state has no key");
+  if (key === null) throw new DecodeError(`a record of ${TRANSACTIONS_TOPIC} has no key`);
   const type = recordTypeOf(key);
   if (type !== transactionLogRecord.type) {
     visitor.onUnknown(type);

@@ -21,6 +21,7 @@ import type { Clock } from "../base/clock.ts";
 import { groupBySize } from "../base/collections/lists.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
+import { TRANSACTIONS_TOPIC } from "../config/topics/topic-names.ts";
 import { loadToEnd } from "../coordinator/load-to-end.ts";
 import { LogRewrite, type LogRewrites } from "../coordinator/log-rewrite.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
@@ -177,7 +178,7 @@ export class TransactionShard implements LogShard {
           onGap: () => this.#forgetAll(),
           onUnreadable,
           onUnknown: (recordType) =>
-            logger.warn("transaction.record-ignored", "a record of unknown type in __transaction_state is ignored", {
+            logger.warn("transaction.record-ignored", `a record of unknown type in ${TRANSACTIONS_TOPIC} is ignored`, {
               partition,
               recordType,
             }),
@@ -204,7 +205,7 @@ export class TransactionShard implements LogShard {
     this.#rewrite.onLoaded();
     if (endOffset === 0) return;
     const tookMs = Math.round(clock.monotonicMs() - startedMs);
-    const message = "the transaction coordinator has loaded a partition of __transaction_state";
+    const message = `the transaction coordinator has loaded a partition of ${TRANSACTIONS_TOPIC}`;
     logger.info("transaction.loaded", message, { partition, transactionalIds: this.#entries.size, unfinished, endOffset, tookMs });
   }
 

@@ -11,6 +11,7 @@
  */
 
 import { messageOf } from "../../base/trouble.ts";
+import { findTopicNameError, isInternalTopicName } from "../../config/topics/topic-names.ts";
 import type { ImageView, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -37,7 +38,6 @@ import { routeReplicas } from "../relay/client-routes.ts";
 import { isListed } from "../tenants/listed-topics.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { planTopic } from "../topics/topic-creation.ts";
-import { findTopicNameError, isInternalTopicName } from "../topics/topic-names.ts";
 
 type TopicAnswer = Lazy<MetadataResponseTopic>;
 

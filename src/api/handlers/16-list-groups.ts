@@ -4,7 +4,7 @@
  * Behaviour: the groups that this broker coordinates; filters by state from v4 (KIP-518) and by type from v5 (KIP-848), both without regard to case.
  */
 
-import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";
+import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
 import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
   type ListGroupsRequest,

@@ -16,8 +16,10 @@
  * Not done: policies.
  */
 
+import { findRepeated } from "../../base/collections/lists.ts";
 import { messageOf } from "../../base/trouble.ts";
 import { FORK_INHERITED, FORK_LEFT_TABLE } from "../../config/fork-settings.ts";
+import { CLUSTER_METADATA_TOPIC, findTopicNameError, isInternalTopicName } from "../../config/topics/topic-names.ts";
 import type { NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { nameLink } from "../../metadata/links/copy-refusals.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -46,7 +48,6 @@ import {
   reservedByLink,
 } from "../topics/topic-creation.ts";
 import { describeFork, isFork, planFork } from "../topics/topic-fork.ts";
-import { CLUSTER_METADATA_TOPIC, findRepeated, findTopicNameError, isInternalTopicName } from "../topics/topic-names.ts";
 import { isUndelete, planUndelete } from "../topics/topic-undelete.ts";
 
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */

@@ -6,6 +6,7 @@
  * A deleted topic stays as a hidden fork for `weir topic undelete`. With the tag `PURGE` it does not, and the same permission removes hidden forks.
  */
 
+import { findRepeated } from "../../base/collections/lists.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { TopicOutcome, TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -26,7 +27,6 @@ import { readOnIfUnknown } from "../served-log.ts";
 import { uploadBeforeDeletion } from "../topics/last-upload.ts";
 import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { ABOVE_MUTATION_QUOTA, outcomeError } from "../topics/topic-creation.ts";
-import { findRepeated } from "../topics/topic-names.ts";
 import { findUndeleteBlocker } from "../topics/topic-undelete.ts";
 
 interface TopicRef {

@@ -5,7 +5,7 @@
  * transaction.version 2 send none: TxnOffsetCommit v5 does it for them. It waits and follows its coordinator as AddPartitionsToTxn does.
  */
 
-import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";
+import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
 import {
   type AddOffsetsToTxnRequest,
   type AddOffsetsToTxnResponse,

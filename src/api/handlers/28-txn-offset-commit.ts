@@ -10,7 +10,7 @@
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
-import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";
+import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { OffsetToCommit } from "../../group/group-types.ts";
 import type { TransactionalCommitResult } from "../../group/offsets/transactional-commits.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -7,6 +7,7 @@
 import type { SettingName } from "../../config/settings.ts";
 import { fromStoredNames } from "../../config/sources/stored-names.ts";
 import { getTopicValue } from "../../config/topic-settings.ts";
+import { findTopicNameError, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
@@ -40,12 +41,11 @@ import { findConfigRefusal, PERMISSIONS } from "../permissions.ts";
 import { readOnIfAnyUnknown } from "../served-log.ts";
 import { isShownToMembers } from "../tenants/broker-settings.ts";
 import { Replicas } from "../topics/replicas.ts";
-import { findTopicNameError } from "../topics/topic-names.ts";
 
 const MIN_ISR = "min.insync.replicas";
 const MIN_ISR_SETTINGS: ReadonlyMap<string, SettingName> = new Map([
-  ["__transaction_state", "transaction.state.log.min.isr"],
-  ["__share_group_state", "share.coordinator.state.topic.min.isr"],
+  [TRANSACTIONS_TOPIC, "transaction.state.log.min.isr"],
+  [SHARE_STATE_TOPIC, "share.coordinator.state.topic.min.isr"],
 ]);
 
 /** What the entries of one response share. */

@@ -4,6 +4,7 @@
  * in Kafka.
  */
 
+import { findRepeated } from "../../base/collections/lists.ts";
 import { ignoreTrouble, messageOf } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { readTableMode } from "../../config/tables/topic-table.ts";
@@ -34,7 +35,6 @@ import {
   findTenantLimitError,
   outcomeError,
 } from "../topics/topic-creation.ts";
-import { findRepeated } from "../topics/topic-names.ts";
 
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 3;

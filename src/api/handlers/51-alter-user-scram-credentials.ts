@@ -7,6 +7,8 @@
  *
  * Beyond Kafka: the delegation tokens of such a user are removed. Otherwise they would work until they expire, and only that user could remove them.
  */
+
+import { findRepeated } from "../../base/collections/lists.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type AlterUserScramCredentialsRequest,
@@ -22,7 +24,6 @@ import { PERMISSIONS } from "../permissions.ts";
 import { awaitPropagation } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
-import { findRepeated } from "../topics/topic-names.ts";
 
 /** A salt is stored, and a tenant's administrator must not fill the image. */
 const MAX_TENANT_SALT_BYTES = 512;

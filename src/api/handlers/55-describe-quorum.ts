@@ -4,6 +4,7 @@
  */
 
 import type { BrokerReport } from "../../cluster/cluster-admin.ts";
+import { CLUSTER_METADATA_TOPIC } from "../../config/topics/topic-names.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type DescribeQuorumRequest,
@@ -16,7 +17,6 @@ import {
 import { type ApiError, MAX_DEADLINE_MS } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 
-const METADATA_TOPIC = "__cluster_metadata";
 const UNKNOWN = -1n;
 
 export class DescribeQuorumHandler extends BaseHandler<DescribeQuorumRequest, DescribeQuorumResponse> {
@@ -26,7 +26,7 @@ export class DescribeQuorumHandler extends BaseHandler<DescribeQuorumRequest, De
 
   async handle({ topics }: DescribeQuorumRequest, { apiVersion }: RequestContext): Promise<DescribeQuorumResponse> {
     const [first] = topics;
-    const isMetadata = topics.length === 1 && first?.topicName === METADATA_TOPIC;
+    const isMetadata = topics.length === 1 && first?.topicName === CLUSTER_METADATA_TOPIC;
     if (!isMetadata || first.partitions.length !== 1 || first.partitions[0]?.partitionIndex !== 0) return refuse(topics);
 
     const { metadata, admin, clock } = this.services;
@@ -54,7 +54,7 @@ export class DescribeQuorumHandler extends BaseHandler<DescribeQuorumRequest, De
       .brokers()
       .filter(({ nodeId }) => runningIds.has(nodeId))
       .map(({ nodeId, listeners }) => ({ nodeId, listeners: listeners.map(({ name, host, port }) => ({ name, host, port })) }));
-    const answered = [{ topicName: METADATA_TOPIC, partitions: [partition] }];
+    const answered = [{ topicName: CLUSTER_METADATA_TOPIC, partitions: [partition] }];
     return newDescribeQuorumResponse({ topics: answered, nodes: apiVersion >= 2 ? nodes : [] });
   }
 

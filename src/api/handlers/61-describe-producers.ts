@@ -6,6 +6,7 @@
  */
 
 import { whenDone } from "../../base/work/steps.ts";
+import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { getLastSequence, type ProducerEntry } from "../../partition/producer-state.ts";
@@ -24,7 +25,6 @@ import { errorFieldsOf } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { findLogToRead, type NotServed } from "../served-log.ts";
-import { findTopicNameError } from "../topics/topic-names.ts";
 
 export class DescribeProducersHandler extends BaseHandler<DescribeProducersRequest, Lazy<DescribeProducersResponse>> {
   readonly api = describeProducersApi;

@@ -4,6 +4,7 @@
  */
 
 import { sortInSteps } from "../../base/work/steps.ts";
+import { findTopicNameError, isInternalTopicName } from "../../config/topics/topic-names.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { indexedList, type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
@@ -23,7 +24,6 @@ import { runSplit, visitAll } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { isListed } from "../tenants/listed-topics.ts";
 import { Replicas } from "../topics/replicas.ts";
-import { findTopicNameError, isInternalTopicName } from "../topics/topic-names.ts";
 
 /** The partitions of one topic that fit into the response, from `first` to below `end`. */
 interface PagePart {

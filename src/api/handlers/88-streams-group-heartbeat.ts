@@ -8,6 +8,7 @@
  * Not done, as in Kafka 4.4: source patterns, changes of the topology, warm-up tasks.
  */
 import { getEffectiveGroupSetting } from "../../config/checks/setting-errors.ts";
+import { findTopicNameError, isInternalTopicName } from "../../config/topics/topic-names.ts";
 import { isRefusal, LEFT_STATIC_EPOCH } from "../../group/members/member-types.ts";
 import { StatusCode, type StreamsAnswer, type StreamsHeartbeat } from "../../group/streams/streams-group-types.ts";
 import { toTaskLists } from "../../group/streams/tasks.ts";
@@ -26,7 +27,6 @@ import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { describeError, findStreamsUnserved, keepsTopologyDescriptions, shorten } from "../streams-answers.ts";
 import { hasForeignTopic } from "../tenants/embedded-topics.ts";
 import { StreamsTopics } from "../topics/streams-topics.ts";
-import { findTopicNameError, isInternalTopicName } from "../topics/topic-names.ts";
 
 export class StreamsGroupHeartbeatHandler extends BaseHandler<StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse> {
   readonly api = streamsGroupHeartbeatApi;

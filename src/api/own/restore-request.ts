@@ -7,10 +7,11 @@
  */
 import { codeOf, Trouble } from "../../base/trouble.ts";
 import { isTableSetting } from "../../config/tables/topic-table.ts";
+import { isInternalTopicName, SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import { nameLink } from "../../metadata/links/copy-refusals.ts";
-import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import { findRestoreMark, isRestoring, toRestoringConfigs } from "../../metadata/topics/restoring-topics.ts";
 import { appendRestored, storeCheckpoints } from "../../partition/copies/restored-log.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
@@ -23,7 +24,6 @@ import { isAllowed, isAllowedOnCluster, PERMISSIONS, RESTORE_TOPICS, refusalOf }
 import { codeOfUnavailable, findTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { outcomeError, planConfigs, planTopic, reservedByLink } from "../topics/topic-creation.ts";
-import { isInternalTopicName } from "../topics/topic-names.ts";
 import type { OwnService } from "./own-service.ts";
 
 type Verb<Name> = Extract<RestoreRequest, { readonly verb: Name }>;

@@ -14,6 +14,7 @@
  * `partition/verification.ts` does the same for transactions.
  */
 
+import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { readBatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
@@ -24,7 +25,6 @@ import type { PartitionProduceResponse, TopicProduceData } from "../../protocol/
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
-import { findTopicNameError } from "../topics/topic-names.ts";
 import type { VerifiedAppend } from "./produce-verification.ts";
 
 /** Batches in flight have arrived by then. The refused one may never be retried here, because the topic may be created on another broker. */

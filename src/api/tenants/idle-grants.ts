@@ -1,5 +1,6 @@
 /** Rejects an ACL that would give a member of a tenant nothing, because the tenant's boundary comes first. */
 
+import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { findTenantOfMember, TENANTS, toTenantPrefix } from "../../metadata/maps/tenants.ts";
@@ -10,7 +11,6 @@ import { AclResource, nameOf, Operation } from "../../security/authorizer.ts";
 import { isGroup } from "../../security/sasl/token-groups.ts";
 import { findSharing, isSharedOperation, type Sharing } from "../../security/tenants/shared-topics.ts";
 import type { ApiError } from "../answers.ts";
-import { findTopicNameError } from "../topics/topic-names.ts";
 
 const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResource;
 

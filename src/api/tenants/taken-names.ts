@@ -1,7 +1,7 @@
 /** Finds existing Iceberg tables and schema subjects whose names begin with the prefix of a tenant that is being created. */
 
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { findTableInTheWay } from "../../metadata/maps/tenant-tables.ts";
-import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 import { refuse } from "../own/tenant-checks.ts";
 import type { ApiServices } from "../services.ts";

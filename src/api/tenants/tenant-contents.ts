@@ -1,8 +1,9 @@
 /** Finds what keeps a tenant from being deleted, and removes what a later one would inherit. Groups are not in the metadata log, so the client looks for those. */
+
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { listLinks } from "../../metadata/links/link-maps.ts";
 import { findObstacle } from "../../metadata/maps/tenant-rules.ts";
 import { type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
-import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 import { readAcls } from "../../security/acl-store.ts";
 import { refuse } from "../own/tenant-checks.ts";

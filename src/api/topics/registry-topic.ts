@@ -7,10 +7,11 @@
  */
 
 import { parseTopicValue } from "../../config/topic-settings.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ClusterMetadata, ConfigChange, TopicView } from "../../metadata/cluster-metadata.ts";
 import { type CopyOperation, findCopyRefusal } from "../../metadata/links/copy-refusals.ts";
 import { findCopy, LINKS } from "../../metadata/links/link-maps.ts";
-import { isRegistryTopic, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { isRegistryTopic, REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import { findTopicRefusal, type TopicOperation } from "../../metadata/topics/topic-refusals.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";

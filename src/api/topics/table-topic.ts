@@ -14,11 +14,11 @@ import {
   toMessageSetting,
   toSchemaSetting,
 } from "../../config/tables/topic-table.ts";
+import { isInternalTopicName, SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
 import { TABLE_POINTERS } from "../../metadata/maps/table-pointers.ts";
 import { findForeignTableName } from "../../metadata/maps/tenant-tables.ts";
-import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { TenantSubjects } from "../../registry/tenant-subjects.ts";
 import { findSubjectFault, trySplitVersion } from "../../schema/subject-names.ts";
@@ -26,7 +26,6 @@ import type { ApiError } from "../answers.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, READ_TABLE } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { isInternalTopicName } from "./topic-names.ts";
 
 /** What the client may do with a topic. */
 export interface TopicPermissions {

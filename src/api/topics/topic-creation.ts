@@ -3,7 +3,8 @@
  * the current metadata, and the controller repeats them.
  */
 
-import { findTopicConfigError } from "../../config/topic-settings.ts";
+import { findInternalSettingError, findTopicConfigError } from "../../config/topic-settings.ts";
+import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import { findTopicFormatError } from "../../metadata/cluster-format.ts";
 import type { ImageView, NewTopic, TopicOutcome } from "../../metadata/cluster-metadata.ts";
@@ -15,7 +16,6 @@ import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";
 import { findRegistryTopicError } from "./registry-topic.ts";
 import { findTableChangeError, type TopicPermissions } from "./table-topic.ts";
-import { findInternalSettingError, findTopicNameError } from "./topic-names.ts";
 
 export interface TopicRequest {
   readonly name: string;

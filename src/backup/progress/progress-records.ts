@@ -1,14 +1,13 @@
 /** Recognizes the records with which applications note how much of their input is done, such as committed offsets. Pure. */
 import { tryParseJson } from "../../base/text/json.ts";
 import { parseTopicValue } from "../../config/topic-settings.ts";
+import { GROUPS_TOPIC, SHARE_STATE_TOPIC } from "../../config/topics/topic-names.ts";
 import { replayRecords } from "../../coordinator/replay-records.ts";
-import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import { readStoredBatch } from "../../partition/batch/batch-layout.ts";
 import type { Decompress } from "../../partition/batch/batch-validation.ts";
 import { viewOf } from "../../protocol/big-endian.ts";
 
-const SHARE_STATE_TOPIC = "__share_group_state";
 const OPENING_BRACKET = 0x5b;
 
 /** The offsets of groups, and the state of share groups. */

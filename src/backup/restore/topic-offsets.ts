@@ -1,6 +1,7 @@
 /** Reads the offsets that consumer groups had committed for one topic at a backup point, by replaying its `__consumer_offsets`. */
+
+import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
 import { shardOfKey } from "../../coordinator/shard-of-key.ts";
-import { GROUPS_TOPIC } from "../../group/group-coordinator.ts";
 import { type RecordVisitor, replayBatches } from "../../group/group-records.ts";
 import type { CommittedOffset } from "../../group/group-types.ts";
 import type { ClusterImage } from "../../metadata/image.ts";

@@ -4,6 +4,7 @@
  */
 import type { AuditedCluster } from "../../audit/audited-cluster.ts";
 import { unlessTrouble } from "../../base/trouble.ts";
+import { TRANSACTIONS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { findSourceId } from "../../metadata/edits/topic-fork.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -14,7 +15,6 @@ import { readMarker, type StoredMarker } from "../../partition/batch/control-bat
 import { viewOf } from "../../protocol/big-endian.ts";
 import { decompress } from "../../protocol/compression.ts";
 import { CONTROL_BIT } from "../../protocol/record-batch.ts";
-import { TRANSACTIONS_TOPIC } from "../../transaction/transaction-coordinator.ts";
 import { partitionKey } from "../../transaction/transaction-entry.ts";
 import { replayTransactions } from "../../transaction/transaction-records.ts";
 import type { BackupWorld } from "../backup-world.ts";

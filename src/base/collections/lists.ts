@@ -41,3 +41,14 @@ export async function forEachAtOnce<Item>(items: Iterable<Item>, atOnce: number,
   };
   await Promise.all(Array.from({ length: atOnce }, runLane));
 }
+
+/** The names that occur more than once. */
+export function findRepeated(names: Iterable<string>): Set<string> {
+  const seen = new Set<string>();
+  const repeated = new Set<string>();
+  for (const name of names) {
+    if (seen.has(name)) repeated.add(name);
+    seen.add(name);
+  }
+  return repeated;
+}

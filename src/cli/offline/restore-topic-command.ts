@@ -1,6 +1,5 @@
 /** `weir restore --from URL --topic NAME`: brings one topic from a backup into a running cluster (`backup/restore/restore-topic.ts`). */
 
-import { isInternalTopicName } from "../../api/topics/topic-names.ts";
 import { Backup } from "../../backup/backup.ts";
 import type { Point } from "../../backup/point-format.ts";
 import { copyPartitions, hasOlderBatch, type PlannedPartition, planPartitions, visitBatches } from "../../backup/restore/restore-topic.ts";
@@ -13,10 +12,11 @@ import { toKafkaValue } from "../../client/admin/setting-values.ts";
 import { TopicRestore } from "../../client/admin/topics/topic-restore.ts";
 import { isTableSetting, readTableMode, TABLE_SETTING } from "../../config/tables/topic-table.ts";
 import { getTopicValue } from "../../config/topic-settings.ts";
+import { isInternalTopicName, SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { RECORD_PARTS } from "../../config/topics/weir-topic-settings.ts";
 import type { TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "../../objectstore/store-decorator.ts";
 import type { RestoreAnswer, RestoredSettings } from "../../protocol/topics/restore-call.ts";

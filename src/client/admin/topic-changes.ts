@@ -1,6 +1,7 @@
 /** Creates, grows and deletes topics, and deletes their records. Each function tries once, and rejects with a Trouble. */
 
 import { Trouble } from "../../base/trouble.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { createPartitionsApi, newCreatePartitionsRequest, newCreatePartitionsTopic } from "../../protocol/messages/create-partitions.ts";
 import {
@@ -177,7 +178,7 @@ export async function deleteRecordsBefore(
     const results = new Map(response.topics[0]?.partitions.map((result) => [result.partitionIndex, result]));
     for (const partition of indexes) {
       const { errorCode = ErrorCodes.UNKNOWN_SERVER_ERROR, lowWatermark = -1n } = results.get(partition) ?? {};
-      const ofPolicy = name === "_schemas" ? SCHEMAS_ARE_COMPACTED : evenCompacted ? CANNOT_BE_EMPTIED : undefined;
+      const ofPolicy = name === SCHEMAS_TOPIC ? SCHEMAS_ARE_COMPACTED : evenCompacted ? CANNOT_BE_EMPTIED : undefined;
       const reason = (errorCode === ErrorCodes.POLICY_VIOLATION ? ofPolicy : undefined) ?? DELETION_REFUSALS.get(errorCode);
       const others = starts.size === 0 ? "" : "other partitions have lost their records, so repeat this";
       expectNone(errorCode, failureOf(partition), [reason, others].filter(Boolean).join("; ") || undefined);

@@ -7,6 +7,7 @@ import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { unlessTrouble } from "../../base/trouble.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { type LinkedTopicStatus, type LinkStatus, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
 import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
 import type { DescribedConfig } from "../admin/configs.ts";
@@ -118,7 +119,7 @@ class Verifier {
     // Until its last switch, a link that forwards promises that the source has every record. The registry's schemas are not forwarded.
     const isPromised = status.forwards && !(status.topics.some(isSwitched) && status.topics.filter(isLinked).every(isSwitched));
     const isAskedFor = topics.length === 0 && wanted.length === 0;
-    for (const finding of own) (isAskedFor || (isPromised && finding.topic !== "_schemas") ? differences : notes).push(finding);
+    for (const finding of own) (isAskedFor || (isPromised && finding.topic !== SCHEMAS_TOPIC) ? differences : notes).push(finding);
     this.#lowered = new Set(status.warnings.filter(({ code }) => code === SETTING_LOWERED).map(({ topic }) => topic));
     for (const topic of listWaiting(status))
       differences.push({ code: "topic-not-linked", topic, message: "only the source has the topic" });

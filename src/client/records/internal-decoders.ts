@@ -1,4 +1,6 @@
 /** The records of the coordinators' topics as JSON, with Kafka's names for their types and fields. */
+
+import { GROUPS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { AnyCoordinatorRecordDefinition } from "../../protocol/api-definition.ts";
 import { DecodeError } from "../../protocol/codec-error.ts";
 import { readAssignment, readSubscription } from "../../protocol/consumer-protocol.ts";
@@ -12,9 +14,9 @@ import type { Converted } from "../../schema/schema-decoder.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
 
 const DEFINITIONS: ReadonlyMap<string, readonly AnyCoordinatorRecordDefinition[]> = new Map([
-  ["__consumer_offsets", consumerOffsetsRecords],
-  ["__transaction_state", transactionStateRecords],
-  ["__share_group_state", shareGroupStateRecords],
+  [GROUPS_TOPIC, consumerOffsetsRecords],
+  [TRANSACTIONS_TOPIC, transactionStateRecords],
+  [SHARE_STATE_TOPIC, shareGroupStateRecords],
 ]);
 
 export const hasInternalFormat = (topic: string): boolean => DEFINITIONS.has(topic);

@@ -5,9 +5,9 @@
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { type Steps, sortInSteps, visitInSteps } from "../../base/work/steps.ts";
+import { INTERNAL_TOPICS } from "../../config/topics/topic-names.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { listServing } from "../../metadata/broker-status.ts";
-import { INTERNAL_TOPICS } from "../../metadata/topics/internal-topics.ts";
 import type { Ownership, OwnershipChange } from "../../partition/ownership.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { FIXED_BYTES, Use } from "../../partition/traffic.ts";

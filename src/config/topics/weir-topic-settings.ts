@@ -8,6 +8,7 @@ import { atLeast, between } from "../checks/setting-checks.ts";
 import { MAX_TABLE_NAME_LENGTH, TABLE_MODES, TABLE_NAME } from "../tables/table-config.ts";
 import { acts, type TopicSetting } from "../topic-setting.ts";
 import { RELAY_MODES } from "../weir-settings.ts";
+import { SCHEMAS_TOPIC } from "./topic-names.ts";
 
 export const RECORD_PARTS = ["key", "value"] as const;
 
@@ -65,8 +66,8 @@ export const WEIR_TOPIC_SETTINGS = [
     synonyms: [],
     format: "registry",
     isForInternalTopics: true,
-    meaning: acts("Only in Weir, and only on `_schemas`. With `true`, Weir's registry writes the topic, and clients cannot."),
-    doc: "Only for the topic _schemas. If true, Weir's schema registry writes it, and clients cannot.",
+    meaning: acts(`Only in Weir, and only on \`${SCHEMAS_TOPIC}\`. With \`true\`, Weir's registry writes the topic, and clients cannot.`),
+    doc: `Only for the topic ${SCHEMAS_TOPIC}. If true, Weir's schema registry writes it, and clients cannot.`,
   },
   {
     name: "weir.schema.check",

@@ -1,6 +1,7 @@
 /** The router that all parts of the HTTP API use, the context of a request, and the shared request and response schemas. */
 import { OpenAPIHono, z } from "@hono/zod-openapi";
 import type { KafkaClient } from "../../client/kafka-client.ts";
+import { TOPIC_NAME_RULE, TOPIC_NAME_SYNTAX } from "../../config/topics/topic-names.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import type { HttpCaller } from "../http-authenticator.ts";
 import type { HttpUser } from "../users/http-user.ts";
@@ -75,7 +76,7 @@ export const Order = z.enum(["asc", "desc"]).default("asc");
 
 export const TopicName = z
   .string()
-  .regex(/^[\w.-]{1,249}$/, "a topic's name has 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and '-'")
+  .regex(new RegExp(`^${TOPIC_NAME_SYNTAX}$`), TOPIC_NAME_RULE)
   .openapi({ example: "orders" });
 export const TopicPath = z.object({ topic: TopicName });
 

@@ -2,8 +2,10 @@
  * Gives `_schemas` to Weir's schema registry when a cluster link stops copying it. Both happen in the same metadata log entry, so a crash
  * cannot leave the topic with neither.
  */
+
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { LinkedState } from "../../metadata/links/link-maps.ts";
-import { IDS_SKIPPED_AT_FAILOVER, REGISTRY_NOTES, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { IDS_SKIPPED_AT_FAILOVER, REGISTRY_NOTES, REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import type { RecordEditor } from "../removal-rules.ts";
 
 export function adoptSchemas(editor: RecordEditor, topicId: string, state: LinkedState): void {

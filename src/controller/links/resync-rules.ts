@@ -4,6 +4,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { isTableSetting } from "../../config/tables/topic-table.ts";
+import { MAX_TOPIC_NAME_LENGTH } from "../../config/topics/topic-names.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import { getGroupState, listGroupStates, withGroupStates } from "../../metadata/links/group-states.ts";
 import type { ResyncEdit, ResyncFinish } from "../../metadata/links/link-edits.ts";
@@ -24,7 +25,6 @@ export interface TopicMaker {
   delete(topicId: string): ChangeOutcome;
 }
 
-const MAX_TOPIC_NAME_LENGTH = 249;
 /** The highest initial leader epoch of a linked topic. Leader epochs have 31 bits, and later leader changes need room above it. */
 const MAX_FIRST_LEADER_EPOCH = 2 ** 31 - LEADER_EPOCH_DISTANCE;
 const RESYNCING: LinkStop = {

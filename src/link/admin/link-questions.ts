@@ -2,6 +2,7 @@
 
 import { escapeControls, mistake, type Trouble } from "../../base/trouble.ts";
 import { parseBootstrap } from "../../client/settings/client-settings.ts";
+import { TOPIC_PATTERN } from "../../config/topics/topic-names.ts";
 import { TENANT_NAME } from "../../metadata/maps/tenants.ts";
 import type { LinkQuestion } from "../../protocol/links/link-call.ts";
 import { MAX_STRING_BYTES } from "../../protocol/reader.ts";
@@ -10,7 +11,6 @@ type Check = (value: unknown, field: string) => void;
 
 /** A name is part of a file's name. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
-const PATTERN = /^[A-Za-z0-9._*?-]{1,249}$/;
 const REGULAR_EXPRESSION = /[\\^$|()[\]{}+]|^\.\*/;
 const MAX_PATTERNS = 1_000;
 /** The patterns of a link are stored in one value of the metadata log. */
@@ -44,7 +44,8 @@ const checkPatterns: Check = (value, field) => {
   for (const pattern of value) {
     if (typeof pattern === "string" && REGULAR_EXPRESSION.test(pattern))
       throw invalid(`the pattern ${show(pattern)} is a regular expression`, remedy);
-    if (typeof pattern !== "string" || !PATTERN.test(pattern)) throw invalid(`the pattern ${show(pattern)} can match no topic`, remedy);
+    if (typeof pattern !== "string" || !TOPIC_PATTERN.test(pattern))
+      throw invalid(`the pattern ${show(pattern)} can match no topic`, remedy);
   }
   if (value.length > MAX_PATTERNS || value.join("").length > MAX_PATTERN_CHARACTERS) {
     throw invalid(

@@ -5,6 +5,7 @@ import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { Config } from "../../config/config.ts";
 import { RESTORE_SETTING } from "../../config/topic-settings.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ClusterMetadata, NewTopic, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
 import {
@@ -16,7 +17,6 @@ import {
   listLinkedTopics,
 } from "../../metadata/links/link-maps.ts";
 import { isInScope } from "../../metadata/links/link-scope.ts";
-import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { type LinkProblem, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
 import { isChosen, tryGetSourceName } from "../../protocol/links/topic-patterns.ts";
 import { EDIT_DEADLINE_MS, type LinkTask, type TaskReport } from "../link-ports.ts";

@@ -2,7 +2,8 @@
 import type { Clock } from "../../base/clock.ts";
 import { groupBySize } from "../../base/collections/lists.ts";
 import { keepTrouble } from "../../base/trouble.ts";
-import { GROUPS_TOPIC, type GroupCoordinator } from "../../group/group-coordinator.ts";
+import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
+import type { GroupCoordinator } from "../../group/group-coordinator.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { type GroupOrder, type GroupOrders, type GroupResults, LINK_GROUPS, type OrderResult } from "./group-call.ts";

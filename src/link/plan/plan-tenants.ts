@@ -1,6 +1,7 @@
 /** For the dry run of a cluster link: where the tenants of the two clusters differ, and whether the source's topics fit into a tenant. */
 
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
+import { MAX_TOPIC_NAME_LENGTH } from "../../config/topics/topic-names.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
 import { findPartitionExcess } from "../../metadata/maps/tenant-rules.ts";
@@ -11,8 +12,6 @@ import { describeMissingTenants, readSourceTenants, tryReadMembership } from "..
 import { listSome } from "../permissions/source-permissions.ts";
 import { describeOtherTenantsTopic } from "../tenants/own-tenants.ts";
 import type { Findings } from "./findings.ts";
-
-const MAX_TOPIC_NAME_LENGTH = 249;
 
 export function warnOfOtherTenants(topics: readonly string[]): LinkProblem[] {
   if (topics.length === 0) return [];

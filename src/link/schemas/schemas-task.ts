@@ -5,9 +5,10 @@
  */
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { RegistryClient } from "../../client/registry/registry-client.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { isCopy, LINKED_TOPICS, type Link, type LinkedTopic } from "../../metadata/links/link-maps.ts";
-import { IDS_SKIPPED_AT_FAILOVER, REGISTRY_NOTES, SCHEMAS_TOPIC, toTenantSchemasTopic } from "../../metadata/registry-notes.ts";
+import { IDS_SKIPPED_AT_FAILOVER, REGISTRY_NOTES, toTenantSchemasTopic } from "../../metadata/registry-notes.ts";
 import type { RegistryPort } from "../../registry/registry.ts";
 import { EDIT_DEADLINE_MS, type LinkTask, type SwitchedGroups, type TaskReport } from "../link-ports.ts";
 import type { SourceSchemas, SourceSchemasOptions } from "./source-schemas.ts";

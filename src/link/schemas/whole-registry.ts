@@ -1,8 +1,8 @@
 /** A link without a tenant copies `_schemas` as the whole registry. All tenants would then inherit its settings, and could register nothing. */
 import type { KafkaClient } from "../../client/kafka-client.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ResourceSource } from "../../metadata/maps/metadata-map.ts";
 import { listLiveTenants } from "../../metadata/maps/tenants.ts";
-import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { readSourceTenants } from "../permissions/missing-tenants.ts";
 

@@ -1,5 +1,6 @@
 /** Chooses the old offset ranges whose metadata moves to a page in the bucket, and the pages to load back (`README.md`). Pure. */
 import { assert } from "../../base/assert.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import { findCheckpointEnd } from "../../metadata/edits/topic-fork.ts";
 import type { TopicState } from "../../metadata/entities.ts";
@@ -7,7 +8,6 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import { isSettled } from "../../metadata/maps/settled-counts.ts";
 import { depthOf } from "../../metadata/pages/page-members.ts";
 import type { RangeEntry } from "../../metadata/range-run.ts";
-import { SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
 import { isGapRange } from "../../partition/offset-gap.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { isYieldedKey } from "../../storage/upload/object-keys.ts";

@@ -1,8 +1,10 @@
 /**
  * Rejects client operations on topics that a broker feature owns. Those are the `_schemas` of Weir's registry, and a topic being restored.
  */
+
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { TopicView } from "../cluster-metadata.ts";
-import { isRegistryTopic, REGISTRY_SETTING, SCHEMAS_TOPIC } from "../registry-notes.ts";
+import { isRegistryTopic, REGISTRY_SETTING } from "../registry-notes.ts";
 import { describeRestoring, isRestoring } from "./restoring-topics.ts";
 
 const HOLDS_SCHEMAS = `${SCHEMAS_TOPIC} holds the schemas of Weir's registry`;

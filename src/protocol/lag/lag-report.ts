@@ -1,6 +1,7 @@
 /** Weir's own requests for consumer lag and open transactions. Brokers of earlier releases do not know these calls. */
 
 import { countRecords, GAP_STEP, type Gap } from "../../base/collections/offset-gaps.ts";
+import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { HistoryFindingFields } from "./history-findings.ts";
 
@@ -85,7 +86,7 @@ export const countHeldBack = ({ firstOffset, endOffset, gaps }: OpenTransactionF
 
 /** A transaction's partition with the greatest weight stands for all. Consumers read no committed offsets as records. */
 export function weighTransaction(open: OpenTransactionFields): number {
-  return open.topic === "__consumer_offsets" ? 0 : countHeldBack(open);
+  return open.topic === GROUPS_TOPIC ? 0 : countHeldBack(open);
 }
 
 /** The parts of each transaction, in the given order. A hanging one stays apart, because it must be ended in each partition. */

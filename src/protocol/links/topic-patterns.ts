@@ -1,4 +1,5 @@
 /** The patterns that choose the topics of a cluster link. `*` stands for any characters, and `?` for one. */
+import { CLUSTER_METADATA_TOPIC, isInternalTopicName } from "../../config/topics/topic-names.ts";
 
 /** It takes at most the product of the two lengths in steps. */
 export function matchesPattern(pattern: string, name: string): boolean {
@@ -16,8 +17,6 @@ export function matchesPattern(pattern: string, name: string): boolean {
 export function matchesAny(patterns: readonly string[], name: string): boolean {
   return patterns.some((pattern) => matchesPattern(pattern, name));
 }
-
-const COORDINATOR_TOPICS = ["__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata"];
 
 /** The fork in which a resync keeps a topic's former records. It belongs to one cluster. */
 const KEPT_NAME = /\.before-resync(-\d+)?$/;
@@ -37,7 +36,8 @@ export function tryGetSourceName({ tenant }: Pick<TopicChoice, "tenant">, stored
 /** A topic whose name begins with two underscores is chosen only by a pattern that begins so. The coordinators' topics never are. */
 export function isChosen(choice: TopicChoice, storedName: string): boolean {
   const name = tryGetSourceName(choice, storedName);
-  if (name === undefined || COORDINATOR_TOPICS.includes(name) || KEPT_NAME.test(name) || matchesAny(choice.excludes, name)) return false;
+  if (name === undefined || isInternalTopicName(name) || name === CLUSTER_METADATA_TOPIC) return false;
+  if (KEPT_NAME.test(name) || matchesAny(choice.excludes, name)) return false;
   const patterns = choice.topics.length === 0 ? ["*"] : choice.topics;
   return matchesAny(name.startsWith("__") ? patterns.filter((pattern) => pattern.startsWith("__")) : patterns, name);
 }

@@ -8,7 +8,8 @@
 import { longestPauseMs } from "../../base/backoff.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { getRegistryNote, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
+import { getRegistryNote } from "../../metadata/registry-notes.ts";
 import { isAnswering } from "../../peer/peer-network.ts";
 import {
   answerError,

@@ -4,11 +4,12 @@
  */
 import { AssertionFailure } from "../../base/assert.ts";
 import { stackOf, Trouble } from "../../base/trouble.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { ShardSet } from "../../coordinator/shard-set.ts";
 import { countUnreadable, reportUnreadable } from "../../coordinator/unreadable-records.ts";
 import { allows, describeFormatNeed } from "../../metadata/cluster-format.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
-import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { REGISTRY_SETTING } from "../../metadata/registry-notes.ts";
 import { answerError, RegistryErrorCodes } from "../../protocol/registry-request.ts";
 import type { SchemaDecoder } from "../../schema/schema-decoder.ts";
 import { answerConfirmed } from "../../storage/wal/confirmations.ts";

@@ -8,13 +8,14 @@
  */
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { readRange } from "../../coordinator/load-to-end.ts";
 import { BATCH_HEADROOM_BYTES, buildPlainBatch, inBatches, recordBytes } from "../../coordinator/plain-batch.ts";
 import { orSetAside, replayRecords, type SetAside } from "../../coordinator/replay-records.ts";
 import type { ShardLog } from "../../coordinator/shard-log.ts";
 import type { LogShard, ShardState } from "../../coordinator/shard-set.ts";
 import { findCopy } from "../../metadata/links/link-maps.ts";
-import { getRegistryNote, isRegistryTopic, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { getRegistryNote, isRegistryTopic } from "../../metadata/registry-notes.ts";
 import { readStoredBatch } from "../../partition/batch/batch-layout.ts";
 import { viewOf } from "../../protocol/big-endian.ts";
 import { CONTROL_BIT } from "../../protocol/record-batch.ts";

@@ -3,8 +3,9 @@
  * while records in other topics still carry its id.
  */
 import { Trouble } from "../../base/trouble.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { getRegistryNote, REGISTRY_NOTES, type RegistryNote, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { getRegistryNote, REGISTRY_NOTES, type RegistryNote } from "../../metadata/registry-notes.ts";
 import { notNow, RegistryError } from "../registry-error.ts";
 import { MAX_INT32 } from "../state/stored-records.ts";
 

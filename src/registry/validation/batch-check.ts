@@ -7,8 +7,9 @@
  * Neighbours: `api/produce/schema-demands.ts` calls it, and `id-route.ts` answers it at the owner of `_schemas`.
  */
 import type { Clock } from "../../base/clock.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { getRegistryNote, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { getRegistryNote } from "../../metadata/registry-notes.ts";
 import type { BatchRefusal, Decompress, RecordError } from "../../partition/batch/batch-validation.ts";
 import type { SchemaDemand } from "../../partition/topic-rules.ts";
 import { SCHEMA_ID_HEADERS, type SchemaId } from "../../schema/wire-format.ts";

@@ -10,7 +10,8 @@
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
-import { getRegistryNote, SCHEMAS_TOPIC } from "../../metadata/registry-notes.ts";
+import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
+import { getRegistryNote } from "../../metadata/registry-notes.ts";
 import type { BatchRefusal } from "../../partition/batch/batch-validation.ts";
 import type { SchemaDemand } from "../../partition/topic-rules.ts";
 import { RegistryErrorCodes } from "../../protocol/registry-request.ts";

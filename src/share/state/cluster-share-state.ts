@@ -4,6 +4,7 @@
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
+import { SHARE_STATE_TOPIC } from "../../config/topics/topic-names.ts";
 import { shardOfKey } from "../../coordinator/shard-of-key.ts";
 import type {
   SharePartitionKey,
@@ -17,7 +18,7 @@ import type {
 } from "../../coordinator/share-state-port.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
-import { SHARE_STATE_TOPIC, type ShareStateCoordinator, type StateError } from "./share-state-coordinator.ts";
+import type { ShareStateCoordinator, StateError } from "./share-state-coordinator.ts";
 import {
   type PackedCall,
   type PackedReply,

@@ -3,6 +3,7 @@
  * for those. `cluster-share-state.ts` finds the broker of a key.
  */
 import type { Config } from "../../config/config.ts";
+import { SHARE_STATE_TOPIC } from "../../config/topics/topic-names.ts";
 import type { CoordinatorOptions } from "../../coordinator/coordinator-options.ts";
 import { LogRewrites } from "../../coordinator/log-rewrite.ts";
 import { readMaxBatchBytes } from "../../coordinator/max-batch-bytes.ts";
@@ -22,8 +23,6 @@ import type { NewTopic } from "../../metadata/cluster-metadata.ts";
 import { type ShardRefusal, StateShard, type StateShardOptions } from "./state-shard.ts";
 import { exposeLag } from "./stored-lag.ts";
 import { nameState } from "./stored-state.ts";
-
-export const SHARE_STATE_TOPIC = "__share_group_state";
 
 export type StateError = ShardRefusal | ShardError | "gone";
 
@@ -54,7 +53,7 @@ export class ShareStateCoordinator {
       createShard: (log) => new StateShard(shardOptions, log),
       onLoaded: () => {},
       onUnloaded: ({ partition, count }, reason, level) =>
-        logger[level]("share.state-unloaded", `the share coordinator has unloaded a partition of __share_group_state: ${reason}`, {
+        logger[level]("share.state-unloaded", `the share coordinator has unloaded a partition of ${SHARE_STATE_TOPIC}: ${reason}`, {
           partition,
           sharePartitions: count,
         }),
@@ -67,7 +66,7 @@ export class ShareStateCoordinator {
     metrics.observedGauge("weir_share_states", "Share-partitions whose state is stored here.", () => sum(({ count }) => count));
     metrics.observedGauge(
       "weir_share_state_partitions_loading",
-      "Partitions of __share_group_state that are being read.",
+      `Partitions of ${SHARE_STATE_TOPIC} that are being read.`,
       () => this.#shards.openingCount + sum(({ state }) => Number(state === "loading")),
     );
     exposeLag(options, () => [...this.#shards.all()].flatMap((shard) => shard.listStates()));

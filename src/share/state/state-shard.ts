@@ -7,6 +7,8 @@
  *
  * Neighbours: `state-writer.ts` (the way to the log), `state-records.ts` (the formats), `share-state-coordinator.ts`.
  */
+
+import { SHARE_STATE_TOPIC } from "../../config/topics/topic-names.ts";
 import { loadToEnd } from "../../coordinator/load-to-end.ts";
 import { LogRewrite, type LogRewrites, type StateRecord } from "../../coordinator/log-rewrite.ts";
 import type { WaitFailure } from "../../coordinator/pending-answers.ts";
@@ -112,7 +114,7 @@ export class StateShard implements LogShard {
     this.#rewrite.onLoaded();
     if (endOffset === 0) return;
     const tookMs = Math.round(clock.monotonicMs() - startedMs);
-    logger.info("share.state-loaded", "the share coordinator has loaded a partition of __share_group_state", {
+    logger.info("share.state-loaded", `the share coordinator has loaded a partition of ${SHARE_STATE_TOPIC}`, {
       partition,
       sharePartitions: this.count,
       endOffset,

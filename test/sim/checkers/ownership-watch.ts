@@ -4,8 +4,9 @@
  *   two-owners    a partition has another owner under the same leader epoch, or a lower one
  *   missing-tail  what was acknowledged above a partition's committed end does not lie in the WAL that the log names, or lies in another one as well
  */
+
+import { GROUPS_TOPIC, TRANSACTIONS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import { shardOfKey } from "../../../src/coordinator/shard-of-key.ts";
-import { GROUPS_TOPIC } from "../../../src/group/group-coordinator.ts";
 import { isRunning } from "../../../src/metadata/broker-status.ts";
 import type { PartitionState } from "../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
@@ -14,7 +15,6 @@ import { readHeader } from "../../../src/storage/wal/header-store.ts";
 import { MemoryWalDevice } from "../../../src/storage/wal/memory-wal-device.ts";
 import { WalScanner } from "../../../src/storage/wal/scan.ts";
 import type { RecoveredEntry } from "../../../src/storage/wal/wal.ts";
-import { TRANSACTIONS_TOPIC } from "../../../src/transaction/transaction-coordinator.ts";
 import { RecordingLogger } from "../../unit/support/recording-telemetry.ts";
 import { simCrc } from "../workloads/sim-batch.ts";
 import type { Target } from "../workloads/sim-routes.ts";

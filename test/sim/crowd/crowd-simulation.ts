@@ -10,8 +10,9 @@
  *   slow-bystander      a transaction that does not touch the silent broker waits
  *   wrong-records       `read_committed` does not return each committed batch once, and nothing else
  */
+
+import { TRANSACTIONS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import { fetchApi } from "../../../src/protocol/messages/fetch.ts";
-import { TRANSACTIONS_TOPIC } from "../../../src/transaction/transaction-coordinator.ts";
 import { listEvents } from "../machines/failure-scripts.ts";
 import { ScriptedHosts } from "../machines/scripted-hosts.ts";
 import type { Site } from "../ordinary/client.ts";

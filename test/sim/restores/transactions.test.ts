@@ -1,7 +1,7 @@
 // Slow: `npm test` leaves this file to CI.
 /** A transaction is whole in a point, absent from it, or listed. Topics `fast` and `slow` have different owners, of which one is stalled. */
 import { expect, test } from "bun:test";
-import { TRANSACTIONS_TOPIC } from "../../../src/transaction/transaction-coordinator.ts";
+import { TRANSACTIONS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import { endTransaction, joinTransaction, openProducer, sendRecord } from "../links/link-clients.ts";
 import { readLog } from "../links/link-reads.ts";
 import { isOfSegment, isPut } from "../world/store-rules.ts";

@@ -2,9 +2,9 @@
 import { expect, test } from "bun:test";
 import { findCommits } from "../../../src/backup/transactions/commit-search.ts";
 import { LaterRanges } from "../../../src/backup/transactions/later-ranges.ts";
+import { TRANSACTIONS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import { makeMarker } from "../../../src/partition/batch/control-batch.ts";
 import { pageKey } from "../../../src/storage/upload/object-keys.ts";
-import { TRANSACTIONS_TOPIC } from "../../../src/transaction/transaction-coordinator.ts";
 import { buildTransactionBatch, encodeTransaction } from "../../../src/transaction/transaction-records.ts";
 import { AuditedWorld } from "../audit/audited-world.ts";
 import { createTopic } from "../controller/cluster-harness.ts";

@@ -3,7 +3,7 @@ import { extendPartitions } from "../../../src/backup/extend-partitions.ts";
 import { CommitLedger } from "../../../src/backup/transactions/commit-ledger.ts";
 import { LaterRanges } from "../../../src/backup/transactions/later-ranges.ts";
 import { groupByObject, readBatches } from "../../../src/backup/transactions/range-batches.ts";
-import { GROUPS_TOPIC } from "../../../src/group/group-coordinator.ts";
+import { GROUPS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import { readStoredBatch } from "../../../src/partition/batch/batch-layout.ts";
 import { makeMarker, readMarker } from "../../../src/partition/batch/control-batch.ts";
 import { viewOf } from "../../../src/protocol/big-endian.ts";

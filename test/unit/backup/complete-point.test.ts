@@ -5,7 +5,7 @@ import { SegmentBuilder } from "../../../src/backup/segment-builder.ts";
 import { LaterRanges } from "../../../src/backup/transactions/later-ranges.ts";
 import { groupByObject, readBatches } from "../../../src/backup/transactions/range-batches.ts";
 import { describeSkippedInput } from "../../../src/cli/offline/skipped-input.ts";
-import { GROUPS_TOPIC } from "../../../src/group/group-coordinator.ts";
+import { GROUPS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import type { ImageListener } from "../../../src/metadata/log/metadata-log.ts";
 import { EMPTY_WAL_NOTES } from "../../../src/metadata/maps/broker-notes.ts";

@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test";
 import { findCommits } from "../../../src/backup/transactions/commit-search.ts";
 import { LaterRanges } from "../../../src/backup/transactions/later-ranges.ts";
+import { TRANSACTIONS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import type { ClusterImage } from "../../../src/metadata/image.ts";
 import { makeMarker } from "../../../src/partition/batch/control-batch.ts";
 import { encodeCheckpoint } from "../../../src/partition/checkpoint-format.ts";
 import { NO_OFFSET, newProducerEntry } from "../../../src/partition/producer-state.ts";
 import { writeSegment } from "../../../src/storage/segment/segment-writer.ts";
-import { TRANSACTIONS_TOPIC } from "../../../src/transaction/transaction-coordinator.ts";
 import { buildTransactionBatch, encodeTransaction } from "../../../src/transaction/transaction-records.ts";
 import { AuditedWorld } from "../audit/audited-world.ts";
 import { createTopic, DEADLINE_MS, startBroker } from "../controller/cluster-harness.ts";

@@ -4,10 +4,11 @@ import { findBrokerConfigError } from "../../../src/config/checks/setting-errors
 import { LiveConfig } from "../../../src/config/live-config.ts";
 import { readSchemaChoice, readTopicTable } from "../../../src/config/tables/topic-table.ts";
 import { findTopicConfigError, TOPIC_SETTINGS } from "../../../src/config/topic-settings.ts";
+import { SCHEMAS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import { getHomeZone } from "../../../src/metadata/balance/home-zone.ts";
 import { isTopicPinned } from "../../../src/metadata/balance/pins.ts";
 import type { TopicView } from "../../../src/metadata/cluster-metadata.ts";
-import { isRegistryTopic, SCHEMAS_TOPIC } from "../../../src/metadata/registry-notes.ts";
+import { isRegistryTopic } from "../../../src/metadata/registry-notes.ts";
 import { findRestoreMark } from "../../../src/metadata/topics/restoring-topics.ts";
 import { TopicRulesCache } from "../../../src/partition/topic-rules.ts";
 import { takesLetters } from "../../../src/share/dead-letters/letter-targets.ts";

@@ -1,7 +1,7 @@
 /** The registry of broker 1 over fake storage, and broker 2, which forwards to it. */
 import { Trouble } from "../../../src/base/trouble.ts";
+import { SCHEMAS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import { buildPlainBatch } from "../../../src/coordinator/plain-batch.ts";
-import { SCHEMAS_TOPIC } from "../../../src/metadata/registry-notes.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
 import type { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { decodeBody, encodeBody } from "../../../src/peer/body-codec.ts";

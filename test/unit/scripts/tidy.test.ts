@@ -92,3 +92,14 @@ test.each([
 ])("the title '%s' may keep its number", (title) => {
   expect(findTitleLines(`test("${title}", () => {});\n`)).toEqual([]);
 });
+
+test("a second copy of a rule of topic names is found, but not in a comment or a test", () => {
+  const check = (code: string, path = "src/base/a.ts") => messages([readme, { path, text: `/** Header. */\n${code}\n` }]);
+  const copy = (text: string) => [`${text} is written again; import it from src/config/topics/topic-names.ts`];
+  expect(check("const NAME = /^[\\w.-]{1,249}$/;")).toEqual(copy("249"));
+  expect(check('const is = name === "__share_group_state";')).toEqual(copy("__share_group_state"));
+  expect(check("const is = /^__(consumer_offsets|other)$/.test(name);")).toEqual(copy("consumer_offsets"));
+  expect(check('warn("the topic _schemas is missing");')).toEqual(copy("_schemas"));
+  expect(check('// It reads `_schemas`.\ncount("weir_registry_schemas", 2490);')).toEqual([]);
+  expect(check('const name = "_schemas";', "test/a.ts")).toEqual([]);
+});

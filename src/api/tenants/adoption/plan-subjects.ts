@@ -1,10 +1,10 @@
 /** The registry's part of an adoption: the subjects that a new tenant gets, and the settings and aliases that would find other schemas. */
 import { readSchemaChoice, readTableMode, TABLE_PARTS, toSchemaSetting } from "../../../config/tables/topic-table.ts";
 import { getTopicValue } from "../../../config/topic-settings.ts";
+import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
 import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
 import { TENANTS, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { OwnResourceType } from "../../../metadata/own-resources.ts";
-import { SCHEMAS_TOPIC } from "../../../metadata/registry-notes.ts";
 import { type AdoptionFinding, type AdoptionPlan, nameSome } from "../../../protocol/tenants/adoption.ts";
 import { TenantSubjects, toTenantContext } from "../../../registry/tenant-subjects.ts";
 import { qualify, trySplitVersion } from "../../../schema/subject-names.ts";

@@ -5,6 +5,7 @@ import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { DECODER_CHOICES, type DecoderChoice, isDecoderChoice } from "../../../client/records/plain-decoders.ts";
 import type { RecordSearch } from "../../../client/records/record-filter.ts";
+import { GROUPS_TOPIC, isInternalTopicName } from "../../../config/topics/topic-names.ts";
 import { isStdoutClosed } from "../../stdout.ts";
 import { warn } from "../../terminal.ts";
 import type { BrokerFlags, BrokerSession } from "../broker-session.ts";
@@ -224,7 +225,7 @@ function readRendering(topic: string, flags: ConsumeFlags): Rendering {
         ? "optional"
         : undefined;
   // The value of such a record does not say which group or transaction it is about.
-  const usual = decoding !== undefined && /^__(consumer_offsets|transaction_state|share_group_state)$/.test(topic) ? "key-value" : "value";
+  const usual = decoding !== undefined && isInternalTopicName(topic) ? "key-value" : "value";
   return {
     topic,
     format: flags.output === "json" ? "json" : (flags.format ?? usual),
@@ -273,7 +274,7 @@ export function addConsumeSubcommand(program: Command, run: Run): void {
     .option("--acknowledge <type>", "with --share-group: accept, release or reject (default: accept)")
     .option(
       "--decode",
-      "print records with a schema and of __consumer_offsets as JSON (default: on a terminal, in csv, or with --schema-registry)",
+      `print records with a schema and of ${GROUPS_TOPIC} as JSON (default: on a terminal, in csv, or with --schema-registry)`,
     )
     .option("--no-decode", "print and search the raw bytes")
     .option("--value-schema <subject[:version]>", "decode values without a schema id, such as plain Protobuf or Avro, by this schema")

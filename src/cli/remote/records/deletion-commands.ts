@@ -13,7 +13,8 @@ import { explainUncompacted, KeyHolders, pickKeyHeaders } from "../../../client/
 import type { PlainDecoder } from "../../../client/records/plain-decoders.ts";
 import { isUndecoded } from "../../../client/registry/record-codec.ts";
 import { parseTopicValue } from "../../../config/topic-settings.ts";
-import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../../metadata/registry-notes.ts";
+import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
+import { REGISTRY_SETTING } from "../../../metadata/registry-notes.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import { confirm, isInteractive } from "../../confirm.ts";
 import { counted, lossNotAccepted, renderJson, renderLines } from "../../output.ts";

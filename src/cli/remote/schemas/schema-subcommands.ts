@@ -1,5 +1,6 @@
 /** `weir schema`: its options and help. */
 import type { Command } from "commander";
+import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { addRemote, type Run, withBrokerOptions } from "../subcommand-options.ts";
 import type { DeleteRequest } from "./change-commands.ts";
@@ -107,7 +108,7 @@ export function addSchemaSubcommands(program: Command, run: Run): void {
     .action((flags: BrokerFlags & ImportRequest) =>
       run(flags, async (session) => (await import("./import-command.ts")).importRegistry(session, flags), "by-option"),
     );
-  addRemote(schema, "adopt", "take over the _schemas topic of another registry, which must be stopped")
+  addRemote(schema, "adopt", `take over the ${SCHEMAS_TOPIC} topic of another registry, which must be stopped`)
     .option("--release", "give the topic back, so that Weir only reads it", false)
     .action((flags: BrokerFlags & { readonly release: boolean }) =>
       run(flags, async (session) => (await import("./setting-commands.ts")).adoptTopic(session, flags.release)),

@@ -2,7 +2,8 @@
 
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { changeConfigs } from "../../../client/admin/configs.ts";
-import { REGISTRY_SETTING, SCHEMAS_TOPIC } from "../../../metadata/registry-notes.ts";
+import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
+import { REGISTRY_SETTING } from "../../../metadata/registry-notes.ts";
 import { ConfigResourceType } from "../../../protocol/config-resource.ts";
 import { LEVELS, MODES } from "../../../protocol/registry-request.ts";
 import { POLICIES } from "../../../schema/schema.ts";

@@ -2,6 +2,7 @@
 
 import { collectInTurns } from "../../../base/collections/in-turns.ts";
 import { Trouble } from "../../../base/trouble.ts";
+import { GROUPS_TOPIC } from "../../../config/topics/topic-names.ts";
 import { deleteGroupsApi, newDeleteGroupsRequest } from "../../../protocol/messages/delete-groups.ts";
 import { type ListedGroup, listGroupsApi, newListGroupsRequest } from "../../../protocol/messages/list-groups.ts";
 import { OFFLINE_GROUPS } from "../../../protocol/own-tags.ts";
@@ -37,7 +38,7 @@ export async function readListings(client: KafkaClient, onMissing: OnMissing, on
   });
   const listings = (await Promise.all(work)).flat();
   if (offlineCount > 0) {
-    const message = `groups may be missing, because __consumer_offsets has partitions without a leader: ${offlineCount}`;
+    const message = `groups may be missing, because ${GROUPS_TOPIC} has partitions without a leader: ${offlineCount}`;
     noteMissing(
       new Trouble({ code: "coordinator-not-available", message, remedy: "check that all brokers run", retryable: true }),
       onOffline,

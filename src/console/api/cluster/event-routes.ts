@@ -1,6 +1,7 @@
 /** The HTTP route that streams live stats as server-sent events. ACLs are checked again for each event. */
 
 import { createRoute, z } from "@hono/zod-openapi";
+import { TOPIC_NAME_SYNTAX } from "../../../config/topics/topic-names.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { type ApiEnv, type ApiRouter, PROBLEMS, StreamEvent, wholeNumber } from "../api-router.ts";
 import { ApiProblem, toProblem } from "../problems.ts";
@@ -23,7 +24,7 @@ const EventQuery = z.object({
     .default("cluster"),
   topics: z
     .string()
-    .regex(/^([\w.-]{1,249}(,[\w.-]{1,249}){0,99})?$/, "use at most 100 names of topics, with commas")
+    .regex(new RegExp(`^(${TOPIC_NAME_SYNTAX}(,${TOPIC_NAME_SYNTAX}){0,99})?$`), "use at most 100 names of topics, with commas")
     .default(""),
   rounds: wholeNumber(1, 1e9).optional().describe("The number of rounds of events after which the stream ends."),
 });

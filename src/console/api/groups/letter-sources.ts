@@ -5,6 +5,7 @@ import { keyOf } from "../../../client/admin/groups/group-view.ts";
 import { readBounds } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, Consumer } from "../../../client/consumer.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
+import { isTopicName } from "../../../config/topics/topic-names.ts";
 import { findNamePrefix } from "../../../metadata/maps/tenants.ts";
 import type { DecodedRecord, RecordInput } from "../../../protocol/records.ts";
 import { toStoredName } from "../../../protocol/tenants/name-prefix.ts";
@@ -46,7 +47,7 @@ export class LetterSources {
     // The letters of a tenant have short names.
     const prefix = findNamePrefix(this.#scope.services.metadata.image, this.#groupId);
     const [name, partitionText, offsetText] = [toStoredName(prefix, header("topic")), header("partition"), header("offset")];
-    const isWellFormed = /^(?!\.\.?$)[\w.-]{1,249}$/.test(name) && /^\d{1,9}$/.test(partitionText) && /^\d{1,15}$/.test(offsetText);
+    const isWellFormed = isTopicName(name) && /^\d{1,9}$/.test(partitionText) && /^\d{1,15}$/.test(offsetText);
     if (!isWellFormed || toStoredName(prefix, header("group")) !== this.#groupId) return "foreign";
     const topic = await this.#tryReadTopic(name);
     const partition = Number(partitionText);

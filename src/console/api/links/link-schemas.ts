@@ -1,5 +1,6 @@
 /** The request and response schemas of the HTTP routes for cluster links. */
 import { z } from "@hono/zod-openapi";
+import { TOPIC_PATTERN } from "../../../config/topics/topic-names.ts";
 import { Count, Flag, Int64, Int64OrNull, Order, PageQuery, pageOf } from "../api-router.ts";
 
 const LinkName = z
@@ -7,7 +8,7 @@ const LinkName = z
   .regex(/^[A-Za-z0-9][\w.-]{0,63}$/, "a link's name has up to 64 letters, digits, '.', '_' and '-', and begins with a letter or digit")
   .openapi({ example: "old" });
 const Patterns = z
-  .array(z.string().regex(/^[\w.*?-]{1,249}$/, "a pattern is a topic's name, in which * stands for any characters and ? for one"))
+  .array(z.string().regex(TOPIC_PATTERN, "a pattern is a topic's name, in which * stands for any characters and ? for one"))
   .max(1000);
 const AclMode = z.enum(["once", "follow", "none"]);
 const TopicState = z.enum(["waiting", "copying", "following", "promoting", "stopped", "conflict", "promoted", "failed-over"]);

@@ -1,5 +1,6 @@
 /** The request and response schemas of the HTTP routes for schema registry subjects. */
 import { z } from "@hono/zod-openapi";
+import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
 import { Count, Flag, INT32_MAX, PageQuery, pageOf, TopicName, wholeNumber } from "../api-router.ts";
 
 export const SubjectName = z.string().min(1).max(1000).openapi({ example: "orders-value" });
@@ -24,8 +25,7 @@ export const SubjectQuery = PageQuery.extend({
 export type SubjectQuery = z.infer<typeof SubjectQuery>;
 
 const RegistryState = z.enum(["writable", "foreign", "old-format"]).openapi("RegistryState", {
-  description:
-    "The registry's state. `foreign`: read-only, because another registry writes `_schemas`. `old-format`: the cluster format is too old.",
+  description: `The registry's state. \`foreign\`: read-only, because another registry writes \`${SCHEMAS_TOPIC}\`. \`old-format\`: the cluster format is too old.`,
 });
 export type RegistryState = z.infer<typeof RegistryState>;
 

@@ -1,6 +1,7 @@
 /** Where a dead letter came from, by the headers of the frameworks that write such letters, or by the name of its topic. */
 
 import { decodePlain } from "../../../client/records/plain-decoders.ts";
+import { isTopicName } from "../../../config/topics/topic-names.ts";
 import type { TopicRecord } from "../../api/records/record-schemas.ts";
 import { toBytes, toText } from "./record-text.ts";
 
@@ -23,8 +24,6 @@ export interface Origin {
   readonly partition: string | undefined;
   readonly offset: string | undefined;
 }
-
-export const isTopicName = (name: string): boolean => /^(?!\.\.?$)[\w.-]{1,249}$/.test(name);
 
 /** As a member's clients call the topic of another tenant. */
 const SHARED_TOPIC = /^__tenant\.([a-z0-9]{1,32}\..+)$/;

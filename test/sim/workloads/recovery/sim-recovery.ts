@@ -7,9 +7,9 @@
  *   aborted-offset       a group is told an offset that no transaction has committed
  *   nonmonotonic-offset  a group's offset is older than the last one committed, and no loss explains that
  */
+
+import { GROUPS_TOPIC, TRANSACTIONS_TOPIC } from "../../../../src/config/topics/topic-names.ts";
 import { shardOfKey } from "../../../../src/coordinator/shard-of-key.ts";
-import { GROUPS_TOPIC } from "../../../../src/group/group-coordinator.ts";
-import { TRANSACTIONS_TOPIC } from "../../../../src/transaction/transaction-coordinator.ts";
 import { RecoveryLog, RecoveryModel } from "../../checkers/recovery-model.ts";
 import type { AnnouncedLoss } from "../../faults/disasters.ts";
 import type { ClientPlace } from "../sim-clients.ts";

@@ -2,7 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
-import { GROUPS_TOPIC, type GroupCoordinator } from "../../../../src/group/group-coordinator.ts";
+import { GROUPS_TOPIC } from "../../../../src/config/topics/topic-names.ts";
+import type { GroupCoordinator } from "../../../../src/group/group-coordinator.ts";
 import type { MovePorts } from "../../../../src/group/moves/group-moves.ts";
 import { MOVE_GRACE_MS } from "../../../../src/group/moves/member-times.ts";
 import type { MemberTimes, MoveNews } from "../../../../src/group/moves/move-call.ts";

@@ -1,9 +1,10 @@
 /** The registry while `_schemas` is a copy, and after its switch. */
 import { expect, test } from "bun:test";
 import { randomUuid } from "../../../../src/base/random.ts";
+import { SCHEMAS_TOPIC } from "../../../../src/config/topics/topic-names.ts";
 import type { LinkEdit } from "../../../../src/metadata/links/link-edits.ts";
 import { LINKED_TOPICS } from "../../../../src/metadata/links/link-maps.ts";
-import { isRegistryTopic, SCHEMAS_TOPIC } from "../../../../src/metadata/registry-notes.ts";
+import { isRegistryTopic } from "../../../../src/metadata/registry-notes.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { SchemaIds } from "../../../../src/registry/cluster/schema-ids.ts";
 import { DEADLINE_MS, drive, startBroker } from "../../controller/cluster-harness.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
+import { SHARE_STATE_TOPIC } from "../../../../src/config/topics/topic-names.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/protocol/messages/find-coordinator.ts";
 import { newShareGroupHeartbeatRequest, shareGroupHeartbeatApi } from "../../../../src/protocol/messages/share-group-heartbeat.ts";
-import { SHARE_STATE_TOPIC } from "../../../../src/share/state/share-state-coordinator.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
 test("a group whose state was lost gets a new one, and keeps the state that is there", async () => {

@@ -1,6 +1,7 @@
 /** Keys 83 to 87, where the recorded answers of Kafka (test/conformance/kafka/queue-answers/) do not reach. */
 import { expect, test } from "bun:test";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
+import { SHARE_STATE_TOPIC } from "../../../../src/config/topics/topic-names.ts";
 import { shardOfKey } from "../../../../src/coordinator/shard-of-key.ts";
 import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
@@ -8,7 +9,6 @@ import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../../src/p
 import { initializeShareGroupStateApi } from "../../../../src/protocol/messages/initialize-share-group-state.ts";
 import { readShareGroupStateSummaryApi } from "../../../../src/protocol/messages/read-share-group-state-summary.ts";
 import { writeShareGroupStateApi } from "../../../../src/protocol/messages/write-share-group-state.ts";
-import { SHARE_STATE_TOPIC } from "../../../../src/share/state/share-state-coordinator.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 
 function start(settings: Record<string, string> = {}) {

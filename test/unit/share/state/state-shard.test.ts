@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
+import { SHARE_STATE_TOPIC } from "../../../../src/config/topics/topic-names.ts";
 import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
-import { SHARE_STATE_TOPIC } from "../../../../src/share/state/share-state-coordinator.ts";
 import { HOLDER, range, StateWorld } from "./state-world.ts";
 
 const ACKED = { startOffset: 5, ranges: [range(7, 8, 2, 1)] };

@@ -1,8 +1,10 @@
 /** The share state of one broker over fake storage, with one shard and one topic. */
+
+import { SHARE_STATE_TOPIC } from "../../../../src/config/topics/topic-names.ts";
 import type { DeliveryState, SharePartitionKey, ShareState, StateRange } from "../../../../src/coordinator/share-state-port.ts";
 import { Ownership } from "../../../../src/partition/ownership.ts";
 import { ClusterShareState } from "../../../../src/share/state/cluster-share-state.ts";
-import { SHARE_STATE_TOPIC, ShareStateCoordinator } from "../../../../src/share/state/share-state-coordinator.ts";
+import { ShareStateCoordinator } from "../../../../src/share/state/share-state-coordinator.ts";
 import { ApiHarness, loseVolatile, NO_PEERS } from "../../support/api-harness.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { FakeStorage, type FakeStream } from "../../support/fake-storage.ts";

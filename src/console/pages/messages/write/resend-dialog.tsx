@@ -1,5 +1,6 @@
 /** "Edit and resend": appends a copy of a record to any topic. It reads the record again, because a list truncates a long one. */
 import { useState } from "preact/hooks";
+import { isTopicName } from "../../../../config/topics/topic-names.ts";
 import type { TopicRecord } from "../../../api/records/record-schemas.ts";
 import type { TopicDetail } from "../../../api/topics/topic-schemas.ts";
 import {
@@ -19,7 +20,7 @@ import {
   useApi,
   useLoad,
 } from "../../kit/kit.ts";
-import { isErrorHeader, isTopicName, type Origin, tryGuessOriginalTopic, tryReadOrigin } from "../dead-letter-origin.ts";
+import { isErrorHeader, type Origin, tryGuessOriginalTopic, tryReadOrigin } from "../dead-letter-origin.ts";
 import { type Columns, nameDecoder } from "../decoder-choices.tsx";
 import { type Column, type Part, type PartName, pickDecoder, tryGetPart } from "../pick-decoder.ts";
 import { EVEN_UNCOMMITTED, recordPath, recordUrl } from "../record-urls.ts";
