@@ -7,7 +7,7 @@ import { runMain } from "./lib/process.ts";
 import { blankComments, type Finding, lineOf, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
 
 const serving = ["protocol", "security", "config", "telemetry", "base"];
-const storageAndBelow = ["objectstore", "native"];
+const storageAndBelow = ["objectstore", "flow", "native"];
 const metadataAndStorage = ["metadata", "storage"];
 
 /**
@@ -56,8 +56,9 @@ export const allowedImports: Readonly<Record<string, readonly string[]>> = (() =
     peer: [...storageAndBelow, ...serving],
     metadata: ["storage", ...storageAndBelow, "config", "telemetry", "base"],
     storage: [...storageAndBelow, "config", "telemetry", "base"],
-    config: ["objectstore", "telemetry", "base"],
-    objectstore: ["native", "telemetry", "base"],
+    config: ["objectstore", "flow", "telemetry", "base"],
+    objectstore: ["flow", "native", "telemetry", "base"],
+    flow: ["telemetry", "base"],
     native: ["telemetry", "base"],
     security: ["metadata", "protocol", "config", "telemetry", "base"],
     protocol: ["native", "config", "telemetry", "base"],

@@ -18,6 +18,7 @@ import { declareSlowVolumeMetric } from "../src/cluster/load/volume-watch.ts";
 import { ReplicaMetrics } from "../src/cluster/replicas/replica-metrics.ts";
 import { loadConfig } from "../src/config/load-config.ts";
 import { STANDARD_AUTHORIZER } from "../src/config/security/authorizer-settings.ts";
+import { VolumeBudget } from "../src/flow/volume/volume-budget.ts";
 import { loadAddon } from "../src/native/load-addon.ts";
 import { MemoryStore } from "../src/objectstore/memory-store.ts";
 import { MeteredStore } from "../src/objectstore/metered-store.ts";
@@ -27,7 +28,6 @@ import { declareDecoderMetrics } from "../src/schema/decoder/decoder-metrics.ts"
 import { declareConfirmationMetrics } from "../src/storage/wal/confirmations.ts";
 import { BucketMeters } from "../src/storage/wal/sides/bucket-report.ts";
 import { declareExpressMetrics, declareMirrorMetrics, declareSideMetrics } from "../src/storage/wal/sides/side-metrics.ts";
-import { VolumeBudget } from "../src/storage/wal/volume/volume-budget.ts";
 import { declareTableMetrics } from "../src/table/commit/table-metrics.ts";
 import { declareHoldMetrics } from "../src/table/hold/table-hold.ts";
 import { declareJobMetrics } from "../src/table/jobs/job-metrics.ts";

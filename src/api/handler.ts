@@ -1,10 +1,10 @@
 /** The interface between the server's dispatcher and the handler of a Kafka API. One file per API key implements it. */
 
 import type { Signal } from "../base/waits/plain-signal.ts";
+import type { Reader } from "../flow/catch-up-share.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import type { Who } from "../security/authorizer.ts";
 import type { Quotas } from "../security/quotas.ts";
-import type { Reader } from "../storage/catch-up-share.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
 import type { ApiError } from "./answers.ts";
 import type { ClientActivity } from "./applications/client-activity.ts";

@@ -2,7 +2,7 @@
  * The network as the code sees it: byte streams that are accepted, read by events and written without buffering. Implementations:
  * `server/bun-transport.ts` (sockets) and the simulator's.
  */
-import type { Movement } from "./network/progress.ts";
+import type { Movement } from "./waits/progress.ts";
 
 export interface TransportConnection {
   /** "127.0.0.1:51234", "[::1]:51234". */

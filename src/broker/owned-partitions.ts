@@ -6,9 +6,9 @@
 import type { Config } from "../config/config.ts";
 import { deriveSizeLimits, findBatchSizeWarning } from "../config/limits.ts";
 import type { LiveConfig } from "../config/live-config.ts";
-import type { StatedVolumeLimits } from "../config/volume-settings.ts";
 import { changesSides, getWalKind } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { StatedVolumeLimits } from "../flow/volume/volume-budget.ts";
 import { getCutMsPerRange } from "../metadata/crowding.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import { isBatchCompressed } from "../partition/batch/batch-layout.ts";

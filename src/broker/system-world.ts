@@ -1,7 +1,6 @@
 /** The real outside dependencies of a broker: system clock, kernel sockets, native devices, the configured object store. */
 
 import { existsSync } from "node:fs";
-import { Bandwidth } from "../base/network/bandwidth.ts";
 import { readProcessEnvironment } from "../base/system/process-environment.ts";
 import { SystemClock } from "../base/system/system-clock.ts";
 import { SystemProfiler } from "../base/system/system-profiler.ts";
@@ -20,6 +19,7 @@ import { findSideStore } from "../config/storage-urls.ts";
 import { getWalKind, usesPeers } from "../config/wal-kinds.ts";
 import { getZoneBucketPrices } from "../config/zones/zone-bucket-prices.ts";
 import { startHttpServer } from "../console/http-server.ts";
+import { Bandwidth } from "../flow/network/bandwidth.ts";
 import type { ConfinedProcess, ProcessListener, StreamingProcess } from "../machine/confined-process.ts";
 import { describeMachine } from "../machine/describe-machine.ts";
 import { EvacuatorProcesses } from "../machine/evacuator-process.ts";

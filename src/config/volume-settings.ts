@@ -1,14 +1,9 @@
 /** Reads the configured IOPS and throughput limits of the volume that holds the write-ahead log. */
 
+import type { StatedVolumeLimits } from "../flow/volume/volume-budget.ts";
 import type { Config } from "./config.ts";
 import type { SettingName } from "./settings.ts";
 import { getWalKind } from "./wal-kinds.ts";
-
-/** A limit that is undefined is measured. */
-export interface StatedVolumeLimits {
-  readonly iops?: number | undefined;
-  readonly bytesPerSecond?: number | undefined;
-}
 
 /** Undefined for a WAL in memory without stated limits: nothing is paced there. */
 export function readVolumeLimits(config: Config): StatedVolumeLimits | undefined {

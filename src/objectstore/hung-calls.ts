@@ -3,7 +3,7 @@
  * evidence: a call of its kind and of at least half its size has taken less than 1 s, and none has been slow since. So on a
  * slow store or network only the calls that are open at its beginning are given up.
  */
-import { SMALL_BYTES } from "../base/network/delivery-window.ts";
+import { SMALL_BYTES } from "../flow/network/delivery-window.ts";
 import { countMovedBytes } from "./scheduled-store.ts";
 import type { StoreCall } from "./store-decorator.ts";
 

@@ -7,9 +7,9 @@
  * 404 is `undefined`.
  */
 
-import type { Priority } from "../base/network/bandwidth.ts";
-import type { Progress } from "../base/network/progress.ts";
 import type { Trouble } from "../base/trouble.ts";
+import type { Progress } from "../base/waits/progress.ts";
+import type { Priority } from "../flow/network/bandwidth.ts";
 import { assertFolder } from "./keys.ts";
 
 export interface PutResult {

@@ -1,6 +1,6 @@
 /** Opens an object store with its decorators. From the outside in: bandwidth scheduling, retries, outage detection, metrics. */
 
-import { Bandwidth, type Priority } from "../base/network/bandwidth.ts";
+import { Bandwidth, type Priority } from "../flow/network/bandwidth.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { BodyParts, StorePlace } from "./kinds/store-kind.ts";
 import { MeteredStore } from "./metered-store.ts";

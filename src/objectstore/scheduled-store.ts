@@ -1,6 +1,6 @@
-/** Gives each request its turn on the network (`base/network/bandwidth.ts`). It lies above the retries, so waiting uses up no deadline. */
-import type { Bandwidth, Priority } from "../base/network/bandwidth.ts";
-import { SMALL_BYTES } from "../base/network/delivery-window.ts";
+/** Gives each request its turn on the network (`flow/network/bandwidth.ts`). It lies above the retries, so waiting uses up no deadline. */
+import type { Bandwidth, Priority } from "../flow/network/bandwidth.ts";
+import { SMALL_BYTES } from "../flow/network/delivery-window.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "./store-decorator.ts";
 

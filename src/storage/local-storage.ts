@@ -8,15 +8,15 @@ import { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Jobs } from "../base/jobs.ts";
-import { Bandwidth } from "../base/network/bandwidth.ts";
 import type { Random } from "../base/random.ts";
 import type { Pacer } from "../base/rates/pacer.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
+import { Admission } from "../flow/admission.ts";
+import { Bandwidth } from "../flow/network/bandwidth.ts";
 import { EndlessRetry } from "../objectstore/endless-retry.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { StoreUsage } from "../objectstore/store-usage.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
-import { Admission } from "./admission.ts";
 import { AppendHold } from "./append-hold.ts";
 import { MemoryBudget } from "./cache/memory-budget.ts";
 import { SegmentCache } from "./cache/segment-cache.ts";
@@ -207,6 +207,7 @@ export class LocalStorage implements Storage, MovableStorage {
     this.admission = new Admission({
       ...lasting,
       bandwidth,
+      getSide: () => wal.sides?.listed.side,
       getBacklogBytes: () => this.#uploader.backlogBytes,
       isUploadAwaited: () => this.#uploader.awaitedCount > this.#unhurriedCount,
     });

@@ -1,7 +1,7 @@
 /** The interface of a broker's record storage: append, read, upload to the bucket, recover. It knows no Kafka messages. */
 
-import type { Admission } from "./admission.ts";
-import type { CatchUpShare } from "./catch-up-share.ts";
+import type { Admission } from "../flow/admission.ts";
+import type { CatchUpShare } from "../flow/catch-up-share.ts";
 import type { CommittedRange } from "./ports.ts";
 import type { CheckpointSource, ReadLimits, RecordsSlice, Reservation, Stream, StreamId } from "./types.ts";
 
@@ -32,7 +32,7 @@ export interface RangeReader {
 export interface Storage {
   readonly state: StorageState;
 
-  /** Space in ring and WAL, or undefined if there is none. `sender` is any object for the client, whom `admission.ts` must admit too. */
+  /** Space in ring and WAL, or undefined if there is none. `sender` is any object for the client, whom `flow/admission.ts` must admit too. */
   tryReserve(bytes: number, batches: number, sender?: object): Reservation | undefined;
   /**
    * Waits, first come first served. Rejects when `signal` aborts or storage has failed. A request larger than could ever fit rejects with

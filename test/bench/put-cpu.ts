@@ -7,9 +7,9 @@
  * process count. The timer that sets the pace is measured alone and subtracted. A hedge counts as a PUT.
  */
 
-import { Bandwidth } from "../../src/base/network/bandwidth.ts";
 import { SystemClock } from "../../src/base/system/system-clock.ts";
 import { SystemRandom } from "../../src/base/system/system-random.ts";
+import { Bandwidth } from "../../src/flow/network/bandwidth.ts";
 import { loadAddon } from "../../src/native/load-addon.ts";
 import { S3_KIND } from "../../src/objectstore/kinds/s3-kind.ts";
 import { openSideStore } from "../../src/objectstore/open-store.ts";

@@ -21,7 +21,7 @@
  * - Permissions come before existence. What is rejected takes no part in the transaction.
  * - Takeovers: a duplicate, and an error about a producer's sequence, epoch or transaction, come from memory and wait for a confirmation. A broker
  *   without its lease appends nothing.
- * - Overload: a request waits until it can be durable soon (`storage/admission.ts`). Its response then carries a throttle time.
+ * - Overload: a request waits until it can be durable soon (`flow/admission.ts`). Its response then carries a throttle time.
  * - Quotas: a request above its client's quota is served. Its response carries the throttle time, and the connection is paused.
  *
  * A function with a closure allocates at every call, so the rare ways that need one have functions of their own.

@@ -16,7 +16,7 @@
  * A client that names a replica id is served like a consumer: Weir has no followers.
  *
  * ACLs are checked for every topic of a session, and again each time that a waiting fetch looks.
- * On a full network, a consumer that is behind gets its share (`storage/catch-up-share.ts`). Only bytes that are sent count for it.
+ * On a full network, a consumer that is behind gets its share (`flow/catch-up-share.ts`). Only bytes that are sent count for it.
  * A client above its quota gets an empty answer with the throttle time, before anything is read.
  *
  * For a relayed topic, the leader sends a client of another zone to the relay there (KIP-392), which asks the leader

@@ -1,6 +1,6 @@
 /** The end of one call: the caller's signal or a deadline on the boot-time clock, whichever comes first, as one AbortSignal. */
 import type { Clock, TimerHandle } from "../clock.ts";
-import { type Progress, whenSilent } from "../network/progress.ts";
+import { type Progress, whenSilent } from "./progress.ts";
 
 export class CallTimeout {
   readonly #controller = new AbortController();

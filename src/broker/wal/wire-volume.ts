@@ -3,9 +3,9 @@ import { VolumeWatch } from "../../cluster/load/volume-watch.ts";
 import type { Config } from "../../config/config.ts";
 import { readVolumeLimits } from "../../config/volume-settings.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
+import { GP3_BASELINE } from "../../flow/volume/allowance.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { isAnswering } from "../../peer/peer-network.ts";
-import { GP3_BASELINE } from "../../storage/wal/volume/allowance.ts";
 import type { ServingParts } from "../parts.ts";
 
 /** Undefined: the WAL has no device. */

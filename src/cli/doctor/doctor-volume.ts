@@ -5,11 +5,11 @@ import { formatHostAndPort } from "../../base/ip-address.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { AskWeb } from "../../base/web.ts";
 import type { HttpListenerConfig } from "../../config/config.ts";
-import { GP3_BASELINE } from "../../storage/wal/volume/allowance.ts";
-import { StallWatch } from "../../storage/wal/volume/stall-watch.ts";
-import { ThrottleDetector } from "../../storage/wal/volume/throttle-detector.ts";
-import { USUAL_WRITES_PER_SECOND } from "../../storage/wal/volume/volume-budget.ts";
-import { VOLUME_REMEDY } from "../../storage/wal/volume/volume-report.ts";
+import { GP3_BASELINE } from "../../flow/volume/allowance.ts";
+import { StallWatch } from "../../flow/volume/stall-watch.ts";
+import { ThrottleDetector } from "../../flow/volume/throttle-detector.ts";
+import { USUAL_WRITES_PER_SECOND } from "../../flow/volume/volume-budget.ts";
+import { VOLUME_REMEDY } from "../../flow/volume/volume-report.ts";
 import { WAL_BLOCK_BYTES } from "../../storage/wal/wal-device.ts";
 import { type Check, ok, warning } from "./doctor-rows.ts";
 

@@ -3,9 +3,9 @@
  * and some proxies and networks lose only large requests. A healthy broker probes once, when it joins others.
  */
 import type { Clock } from "../../base/clock.ts";
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
+import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import { probeKey } from "../../metadata/log/keys.ts";
 import type { ObjectStore, StoreCallOptions } from "../../objectstore/object-store.ts";
 import type { StoreRequest, Work } from "./store-work.ts";

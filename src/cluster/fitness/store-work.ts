@@ -3,9 +3,9 @@
  * only some methods and keys. `objectstore/store-watch.ts` only asks whether the store answers at all.
  */
 import type { Clock } from "../../base/clock.ts";
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
-import type { Progress } from "../../base/network/progress.ts";
 import { Trouble } from "../../base/trouble.ts";
+import type { Progress } from "../../base/waits/progress.ts";
+import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import { DATA_PREFIX, LOG_PREFIX } from "../../metadata/log/keys.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { watchCall } from "../../objectstore/scheduled-store.ts";

@@ -3,10 +3,10 @@
  * waited for the network, the volume or room in the WAL. Its capacity is then the work that it did in that time (`lowered-capacity.ts`).
  */
 import type { Clock } from "../../base/clock.ts";
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
+import type { Admission } from "../../flow/admission.ts";
+import { RESOURCES, type Resource } from "../../flow/bottleneck.ts";
+import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import type { Processor } from "../../machine/processor.ts";
-import type { Admission } from "../../storage/admission.ts";
-import { RESOURCES, type Resource } from "../../storage/bottleneck.ts";
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";

@@ -7,10 +7,10 @@
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
-import type { Progress } from "../../base/network/progress.ts";
 import type { TransportConnection } from "../../base/transport.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
+import type { Progress } from "../../base/waits/progress.ts";
+import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
 import { FrameSender } from "../../peer/frame-sender.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";

@@ -1,10 +1,10 @@
 /** The dependencies of the code that copies partitions from a link's source cluster. */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
 import type { Random } from "../../base/random.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { Config } from "../../config/config.ts";
+import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
 import type { Ownership } from "../../partition/ownership.ts";

@@ -7,7 +7,7 @@
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
-import { Progress, whenSilent } from "../../base/network/progress.ts";
+import { Progress, whenSilent } from "../../base/waits/progress.ts";
 import type { ObjectInfo, ObjectStore, PutResult, StoreCallOptions } from "../../objectstore/object-store.ts";
 
 /** A stalled request is first repeated after 500 ms. The pause before each further repetition grows up to 2 s. */

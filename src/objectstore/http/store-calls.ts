@@ -1,7 +1,8 @@
 /** Limits concurrent requests to an object store, gives each call a deadline, tracks the server's clock, and verifies what is read. */
-import type { Progress } from "../../base/network/progress.ts";
+
 import type { Trouble } from "../../base/trouble.ts";
 import { CallTimeout } from "../../base/waits/call-timeout.ts";
+import type { Progress } from "../../base/waits/progress.ts";
 import { checkPrefix } from "../keys.ts";
 import type { BodyParts } from "../kinds/store-kind.ts";
 import type { StoreCallOptions } from "../object-store.ts";

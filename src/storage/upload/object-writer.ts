@@ -3,7 +3,7 @@
  * the object's last bytes (size and CRCs) tell whose it is. If it is another writer's, a new key is taken: a key has one content for ever.
  */
 
-import type { Priority } from "../../base/network/bandwidth.ts";
+import type { Priority } from "../../flow/network/bandwidth.ts";
 import type { EndlessRetry } from "../../objectstore/endless-retry.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { FOOTER_BYTES } from "../segment/segment-format.ts";

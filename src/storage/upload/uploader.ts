@@ -15,10 +15,10 @@
 
 import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
 import { messageOf, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 import { noteWork } from "../../base/work/loop-work.ts";
+import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import type { EndlessRetry } from "../../objectstore/endless-retry.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { StoreUsage } from "../../objectstore/store-usage.ts";

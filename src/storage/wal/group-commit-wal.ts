@@ -7,7 +7,7 @@
  * - With fewer writes in flight than allowed, it is written once it has GATHER_BYTES. A large commit does not wait for the end of the turn.
  * - Otherwise it is written when another write completes. It is closed earlier if the next entry does not fit.
  *
- * A commit stays open for longer while the volume is at its limit (`volume/volume-budget.ts`), or while the remote replica would not send
+ * A commit stays open for longer while the volume is at its limit (`flow/volume/volume-budget.ts`), or while the remote replica would not send
  * it yet. With a remote replica, a commit is released only when both the device and the replica have it.
  *
  * A batch that is too large for an ordinary commit gets a commit of its own. The first such batch waits until the header allows longer
@@ -25,6 +25,9 @@
 import { assert } from "../../base/assert.ts";
 import type { TimerHandle } from "../../base/clock.ts";
 import { nonRetryable, Trouble } from "../../base/trouble.ts";
+import { OPERATION_BYTES } from "../../flow/volume/allowance.ts";
+import type { ReadPurpose } from "../../flow/volume/read-queue.ts";
+import { VolumeBudget } from "../../flow/volume/volume-budget.ts";
 import type { MemoryRing } from "../ring/memory-ring.ts";
 import type { Lsn, Reservation, WalPosition } from "../types.ts";
 import { type Commit, endOf, openCommit, waitFor } from "./commit.ts";
@@ -36,9 +39,7 @@ import { Prewriter } from "./prewriter.ts";
 import { ReadWatch } from "./read-watch.ts";
 import { Reservations } from "./reservations.ts";
 import { RemoteSides } from "./sides/remote-sides.ts";
-import { OPERATION_BYTES } from "./volume/allowance.ts";
-import { VolumeBudget } from "./volume/volume-budget.ts";
-import type { OwnPayload, PayloadPlace, ReadPurpose, TakePayload, Wal, WalCut, WalEntryInput, WalLocation, WalState } from "./wal.ts";
+import type { OwnPayload, PayloadPlace, TakePayload, Wal, WalCut, WalEntryInput, WalLocation, WalState } from "./wal.ts";
 import { WalCondition } from "./wal-condition.ts";
 import { WAL_BLOCK_BYTES } from "./wal-device.ts";
 import {

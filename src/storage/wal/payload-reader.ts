@@ -12,8 +12,9 @@
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { nonRetryable } from "../../base/trouble.ts";
+import type { ReadPurpose } from "../../flow/volume/read-queue.ts";
 import { MemoryBudget } from "../cache/memory-budget.ts";
-import type { OwnPayload, PayloadPlace, ReadPurpose, TakePayload } from "./wal.ts";
+import type { OwnPayload, PayloadPlace, TakePayload } from "./wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import { decodeEntryHeader, deviceOffsetOf, ENTRY_HEADER_BYTES, type WalHeader } from "./wal-format.ts";
 

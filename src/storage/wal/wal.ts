@@ -13,7 +13,8 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { Random } from "../../base/random.ts";
-import type { StatedVolumeLimits } from "../../config/volume-settings.ts";
+import type { ReadPurpose } from "../../flow/volume/read-queue.ts";
+import type { StatedVolumeLimits } from "../../flow/volume/volume-budget.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import type { Lsn, Reservation, StreamId, WalPosition } from "../types.ts";
 import type { RemoteSides } from "./sides/remote-sides.ts";
@@ -68,12 +69,6 @@ export interface OwnPayload {
 
 /** Receives one payload from `Wal.readAll`. `index` is the position of that payload in the list that was requested. */
 export type TakePayload = (index: number, bytes: Uint8Array) => void;
-
-/**
- * Why the WAL device is read: for an upload to the bucket, or for a reader that catches up (the default). Uploads go first when the volume
- * is at its limit.
- */
-export type ReadPurpose = "upload" | "catch-up";
 
 /** A WAL entry that was found when the WAL was scanned on opening. Its payload is not included, and can be read with `Wal.readAll`. */
 export interface RecoveredEntry extends EntryFields {

@@ -1,8 +1,8 @@
 /** Hedges the object store requests that relay records between zones: a slow one delays all behind it, so a second one is sent. */
 import type { Clock } from "../../base/clock.ts";
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
-import { whenSilent } from "../../base/network/progress.ts";
 import { Trouble } from "../../base/trouble.ts";
+import { whenSilent } from "../../base/waits/progress.ts";
+import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import type { StoreCallOptions } from "../../objectstore/object-store.ts";
 
 export interface CallTimes {

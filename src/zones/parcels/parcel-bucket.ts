@@ -2,8 +2,9 @@
  * A bucket for the temporary objects that relay records between zones (parcels). After a failure it is not used until an empty parcel has
  * been stored in time.
  */
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
+
 import { Trouble } from "../../base/trouble.ts";
+import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import type { LentBytes } from "../relay-buffers.ts";
 import { getTransferMs, HedgedCalls } from "./hedged-calls.ts";
 import { ParcelBin, type ParcelBinOptions } from "./parcel-bin.ts";

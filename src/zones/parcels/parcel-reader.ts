@@ -2,8 +2,8 @@
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
 import { Trouble } from "../../base/trouble.ts";
+import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import { parcelKey } from "../../metadata/log/keys.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";

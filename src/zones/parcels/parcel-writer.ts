@@ -8,7 +8,7 @@
 
 import type { TimerHandle } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
-import type { Bandwidth } from "../../base/network/bandwidth.ts";
+import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import { parcelKey } from "../../metadata/log/keys.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import type { Counter, Metrics } from "../../telemetry/telemetry.ts";

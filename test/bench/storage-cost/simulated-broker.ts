@@ -1,7 +1,6 @@
 /** A whole broker whose clock, object store, WAL device and network are simulated, so that days pass in minutes. All that decides what is stored is its own. */
 
 import { drainMicrotasks } from "bun:jsc";
-import { Bandwidth } from "../../../src/base/network/bandwidth.ts";
 import type { ConnectionEvents, Transport, TransportConnection } from "../../../src/base/transport.ts";
 import { makeLocalJobs } from "../../../src/base/work/local-job.ts";
 import type { Broker, BrokerParts } from "../../../src/broker/broker.ts";
@@ -11,6 +10,7 @@ import type { World } from "../../../src/broker/world.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
 import { NO_FILES } from "../../../src/config/sources/config-files.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
+import { Bandwidth } from "../../../src/flow/network/bandwidth.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";
 import { MeteredStore } from "../../../src/objectstore/metered-store.ts";
 import { RetryingStore } from "../../../src/objectstore/retrying-store.ts";

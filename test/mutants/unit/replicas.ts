@@ -116,9 +116,9 @@ export const COPY_RULES: readonly Mutant[] = [
   {
     name: "copy-writes-not-paced-around",
     harm: "a holder's own commits and its copies together exceed the volume's limit",
-    file: "src/storage/wal/volume/volume-budget.ts",
+    file: "src/flow/volume/volume-budget.ts",
     find: "allowed - this.#copyOperationsPerSecond",
     replace: "allowed",
-    tests: ["test/unit/storage/wal/volume/volume-budget.test.ts"],
+    tests: ["test/unit/flow/volume/volume-budget.test.ts"],
   },
 ];

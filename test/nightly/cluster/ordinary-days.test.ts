@@ -1,4 +1,4 @@
-// Watches: src/base/network src/cluster/fitness src/cluster/takeover src/storage/admission.ts test/chaos/ordinary-days test/chaos/ordinary-days.ts
+// Watches: src/base/waits/progress.ts src/cluster/fitness src/cluster/takeover src/flow test/chaos/ordinary-days test/chaos/ordinary-days.ts
 /** The hiccups of `bun test/chaos/ordinary-days.ts`, one right after the other. That program also compares rates and latencies. */
 import { expect } from "bun:test";
 import { whyNoApplications } from "../../chaos/ordinary-days/application.ts";

@@ -2,7 +2,7 @@
  * Hosts whose network has a limited rate in each direction, and a queue. Each flow has little on its way, so flows share the rate evenly,
  * as with TCP. A small packet waits no longer than the queue allows, but a full queue may lose it, and it is then sent again.
  */
-import type { Movement } from "../../../src/base/network/progress.ts";
+import type { Movement } from "../../../src/base/waits/progress.ts";
 import type { SimProcess } from "./process.ts";
 
 export interface NetworkLimit {

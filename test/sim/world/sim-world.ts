@@ -4,11 +4,11 @@
  */
 
 import type { Jobs } from "../../../src/base/jobs.ts";
-import { Bandwidth, type Priority } from "../../../src/base/network/bandwidth.ts";
 import type { World } from "../../../src/broker/world.ts";
 import type { Config } from "../../../src/config/config.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
 import { NO_FILES } from "../../../src/config/sources/config-files.ts";
+import { Bandwidth, type Priority } from "../../../src/flow/network/bandwidth.ts";
 import type { Evacuators } from "../../../src/machine/evacuator-process.ts";
 import type { Neighbours } from "../../../src/machine/neighbours.ts";
 import { loadAddon } from "../../../src/native/load-addon.ts";

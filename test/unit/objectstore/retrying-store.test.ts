@@ -1,7 +1,7 @@
 /** What is repeated and what is not; faults that are the same for the same seed; metering; the probe against stores that lie. */
 import { describe, expect, test } from "bun:test";
-import { Progress } from "../../../src/base/network/progress.ts";
 import { Trouble } from "../../../src/base/trouble.ts";
+import { Progress } from "../../../src/base/waits/progress.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { MeteredStore } from "../../../src/objectstore/metered-store.ts";
 import type { PutResult, StoreCallOptions, TailOptions } from "../../../src/objectstore/object-store.ts";

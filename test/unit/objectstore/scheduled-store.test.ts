@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { Bandwidth, type Priority } from "../../../src/base/network/bandwidth.ts";
+import { Bandwidth, type Priority } from "../../../src/flow/network/bandwidth.ts";
 import type { ObjectStore, StoreCallOptions } from "../../../src/objectstore/object-store.ts";
 import { ScheduledStore } from "../../../src/objectstore/scheduled-store.ts";
 import { ManualClock } from "../support/manual-clock.ts";

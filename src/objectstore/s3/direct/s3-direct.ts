@@ -14,9 +14,9 @@
 import type { S3Client } from "@aws-sdk/client-s3";
 import type { Clock } from "../../../base/clock.ts";
 import type { RunningJob } from "../../../base/jobs.ts";
-import type { Progress } from "../../../base/network/progress.ts";
 import { readProcessEnvironment } from "../../../base/system/process-environment.ts";
 import { tryFindProxy } from "../../../base/system/proxy.ts";
+import type { Progress } from "../../../base/waits/progress.ts";
 import type { BulkRequests } from "../../http/bulk-requests.ts";
 import type { RenewedCredentials } from "../../http/renewed-credentials.ts";
 import type { ObjectRead } from "../../http/server-store.ts";

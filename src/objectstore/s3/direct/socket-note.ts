@@ -3,9 +3,10 @@
  * of the request, and the event loop asks the kernel. Layout: the descriptor as int32, or 0; at 8, the socket's bytes until then as
  * float64.
  */
-import type { Movement } from "../../../base/network/progress.ts";
+
 import { descriptorOf } from "../../../base/socket-connection.ts";
 import { readTcpMovement } from "../../../base/system/tcp-counts.ts";
+import type { Movement } from "../../../base/waits/progress.ts";
 
 export const SOCKET_NOTE_BYTES = 16;
 const BYTES_AT = 8;

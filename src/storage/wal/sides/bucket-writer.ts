@@ -16,10 +16,10 @@
  */
 import { drawPauseMs } from "../../../base/backoff.ts";
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
-import type { Bandwidth } from "../../../base/network/bandwidth.ts";
-import { type Progress, whenSilent } from "../../../base/network/progress.ts";
 import type { Random } from "../../../base/random.ts";
 import { Trouble } from "../../../base/trouble.ts";
+import { type Progress, whenSilent } from "../../../base/waits/progress.ts";
+import type { Bandwidth } from "../../../flow/network/bandwidth.ts";
 import type { ObjectStore } from "../../../objectstore/object-store.ts";
 import type { Logger, Metrics } from "../../../telemetry/telemetry.ts";
 import { BucketMeters, type CopyReason, FailureReport } from "./bucket-report.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { Progress } from "../../../../src/base/network/progress.ts";
 import { readTcpMovement } from "../../../../src/base/system/tcp-counts.ts";
+import { Progress } from "../../../../src/base/waits/progress.ts";
 
 test("bytes that wait for a process which does not read are no queue in the network", async () => {
   using server = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { open: (socket) => socket.pause(), data() {} } });

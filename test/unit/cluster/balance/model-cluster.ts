@@ -3,11 +3,11 @@
  * a function. A hand-over takes 200 ms.
  */
 
-import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import { type Balance, type BalanceInputs, wireBalance } from "../../../../src/broker/wire-balance.ts";
 import type { MoveRequest } from "../../../../src/cluster/cluster-admin.ts";
 import { IDLE_WORK } from "../../../../src/cluster/load/load-report.ts";
 import { MoveQueue, type MoveQueueOptions } from "../../../../src/cluster/moves/move-queue.ts";
+import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import { BROKER_MARKS, type Mark, markNote } from "../../../../src/metadata/balance/marks.ts";
 import { NEWEST_FORMAT } from "../../../../src/metadata/cluster-format.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";

@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { StallWatch } from "../../../../src/cluster/fitness/stall-watch.ts";
 import { StoreWork, WORKS } from "../../../../src/cluster/fitness/store-work.ts";
+import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";

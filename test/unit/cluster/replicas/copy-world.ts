@@ -1,12 +1,12 @@
 /** A holder and its owners on the simulated network. The test decides what the metadata log says, and when the device finishes a write. */
 
-import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import { Undo } from "../../../../src/broker/undo.ts";
 import type { World } from "../../../../src/broker/world.ts";
 import { RegionHolder, type RegionHolderOptions } from "../../../../src/cluster/replicas/region-holder.ts";
 import type { ReplicaImage } from "../../../../src/cluster/replicas/replica-status.ts";
 import type { StreamSide } from "../../../../src/cluster/replicas/stream-side.ts";
 import { StreamSides } from "../../../../src/cluster/replicas/stream-sides.ts";
+import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import type { SealedReplica } from "../../../../src/machine/evacuation-order.ts";
 import type { BrokerState } from "../../../../src/metadata/entities.ts";
 import type { ClusterImage } from "../../../../src/metadata/image.ts";

@@ -1,10 +1,10 @@
 /** The owner's end of a peer side: what it says when the holder is gone, silent or wrong, and what counts as a confirmation. */
 import { expect, test } from "bun:test";
-import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import type { TransportConnection } from "../../../../src/base/transport.ts";
 import { encodeReplicaMessage, type ReplicaMessage } from "../../../../src/cluster/replicas/replica-frames.ts";
 import { REPLICA_FAILURES } from "../../../../src/cluster/replicas/replicas.ts";
 import { StreamSide } from "../../../../src/cluster/replicas/stream-side.ts";
+import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import { introduce } from "../../peer/sim-peers.ts";
 import { crc32c } from "../../storage/wal/wal-harness.ts";
 import { ManualClock, settle } from "../../support/manual-clock.ts";

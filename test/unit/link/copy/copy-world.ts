@@ -1,6 +1,6 @@
 /** The copies of one broker, with real partition logs on a fake storage, and a scripted source. */
 
-import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
+import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import { GoneTopics } from "../../../../src/link/controller/gone-topics.ts";
 import { FollowingTimes } from "../../../../src/link/copy/following-times.ts";
 import { OwnedCopies } from "../../../../src/link/copy/owned-copies.ts";

@@ -1,9 +1,9 @@
 /** Which requests of a store leave through a job, and what a call promises while the job has not answered. */
 import { afterEach, beforeEach, describe, expect, spyOn, test } from "bun:test";
 import type { JobKind, JobSteps, Jobs, RunningJob } from "../../../../src/base/jobs.ts";
-import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import type { LocalJob } from "../../../../src/base/work/local-job.ts";
 import { StoreWork } from "../../../../src/cluster/fitness/store-work.ts";
+import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import { DATA_PREFIX } from "../../../../src/metadata/log/keys.ts";
 import { BULK_BYTES } from "../../../../src/objectstore/http/bulk-requests.ts";
 import { S3Store, type S3StoreOptions } from "../../../../src/objectstore/s3/s3-store.ts";

@@ -1,6 +1,6 @@
 /** A WAL's writer on a store with `sdkOnly=true`, and the remedy that names this option. */
 import { afterEach, beforeEach, expect, test } from "bun:test";
-import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
+import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import { toS3Place } from "../../../../src/objectstore/kinds/s3-kind.ts";
 import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";
 import { parseS3Bucket } from "../../../../src/objectstore/s3/s3-bucket.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
-import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
+import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import { ByteWriter } from "../../../../src/metadata/byte-codec.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";

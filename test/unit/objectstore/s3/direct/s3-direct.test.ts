@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Bandwidth } from "../../../../../src/base/network/bandwidth.ts";
 import { Trouble } from "../../../../../src/base/trouble.ts";
+import { Bandwidth } from "../../../../../src/flow/network/bandwidth.ts";
 import { probeAndRace } from "../../../../../src/objectstore/race-probe.ts";
 import { S3Store, type S3StoreOptions } from "../../../../../src/objectstore/s3/s3-store.ts";
 import { ScopedStore } from "../../../../../src/objectstore/scoped-store.ts";

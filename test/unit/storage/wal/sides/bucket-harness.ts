@@ -1,6 +1,6 @@
 /** A WAL whose only side is a bucket, over a store that a test can script. Time is virtual. */
 
-import { Bandwidth } from "../../../../../src/base/network/bandwidth.ts";
+import { Bandwidth } from "../../../../../src/flow/network/bandwidth.ts";
 import { MemoryStore } from "../../../../../src/objectstore/memory-store.ts";
 import type {
   FolderPage,

@@ -1,5 +1,5 @@
 /** A limit on the rate of bytes that is in force only at times. Unlike with `pacer.ts`, the caller asks how long it should pause. */
-import type { Clock } from "../clock.ts";
+import type { Clock } from "../../base/clock.ts";
 
 /** A rate that was not used is kept for so long. */
 const SAVED_MS = 500;

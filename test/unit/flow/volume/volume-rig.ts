@@ -1,14 +1,15 @@
 /** A real WAL on a modelled volume under a virtual clock, with producers and readers. Every figure is exact and repeats with the seed. */
-import type { Clock, TimerHandle } from "../../../../../src/base/clock.ts";
-import type { StatedVolumeLimits } from "../../../../../src/config/volume-settings.ts";
-import { MemoryWalDevice } from "../../../../../src/storage/wal/memory-wal-device.ts";
-import type { PayloadPlace, ReadPurpose, Wal } from "../../../../../src/storage/wal/wal.ts";
-import type { WalDevice } from "../../../../../src/storage/wal/wal-device.ts";
-import { PrometheusMetrics } from "../../../../../src/telemetry/prometheus-metrics.ts";
-import { ManualClock } from "../../../support/manual-clock.ts";
-import { RecordingLogger } from "../../../support/recording-telemetry.ts";
-import { SeededRandom } from "../../../support/seeded-random.ts";
-import { appendOne, entryOf, openTestWal, TOPIC_A } from "../wal-harness.ts";
+import type { Clock, TimerHandle } from "../../../../src/base/clock.ts";
+import type { ReadPurpose } from "../../../../src/flow/volume/read-queue.ts";
+import type { StatedVolumeLimits } from "../../../../src/flow/volume/volume-budget.ts";
+import { MemoryWalDevice } from "../../../../src/storage/wal/memory-wal-device.ts";
+import type { PayloadPlace, Wal } from "../../../../src/storage/wal/wal.ts";
+import type { WalDevice } from "../../../../src/storage/wal/wal-device.ts";
+import { PrometheusMetrics } from "../../../../src/telemetry/prometheus-metrics.ts";
+import { appendOne, entryOf, openTestWal, TOPIC_A } from "../../storage/wal/wal-harness.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
+import { RecordingLogger } from "../../support/recording-telemetry.ts";
+import { SeededRandom } from "../../support/seeded-random.ts";
 
 const MEBIBYTE = 2 ** 20;
 const OPERATION_BYTES = 256 * 1024;

@@ -1,6 +1,6 @@
 /** Tells the operator how much of the volume is used, and when it limits the broker: metrics, two log events and a warning. */
-import type { Clock, TimerHandle } from "../../../base/clock.ts";
-import type { Counter, Logger, Metrics } from "../../../telemetry/telemetry.ts";
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import type { Counter, Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { countOperations, type Rates } from "./allowance.ts";
 import type { Throttling } from "./throttle-detector.ts";
 import type { VolumeLimit } from "./volume-limit.ts";

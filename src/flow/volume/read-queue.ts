@@ -3,9 +3,11 @@
  * and catch-up reads each also have a small reserved rate that writes cannot take, so no read waits for ever. Uploads go first, because a
  * full WAL stops producers.
  */
-import type { Clock, TimerHandle } from "../../../base/clock.ts";
-import type { ReadPurpose } from "../wal.ts";
+import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { Allowance, type Rates } from "./allowance.ts";
+
+/** Why the WAL device is read: for an upload to the bucket, or for a reader that catches up. */
+export type ReadPurpose = "upload" | "catch-up";
 
 const PURPOSES: readonly ReadPurpose[] = ["upload", "catch-up"];
 /**

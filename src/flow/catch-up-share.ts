@@ -9,9 +9,9 @@
  * never slows a consumer, and a consumer that does not read its socket never slows a producer.
  */
 import type { Clock } from "../base/clock.ts";
-import type { Movement } from "../base/network/progress.ts";
-import { Pace } from "../base/rates/pace.ts";
+import type { Movement } from "../base/waits/progress.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
+import { Pace } from "./network/pace.ts";
 
 /** The connection of a consumer. */
 export interface Reader {

@@ -13,12 +13,10 @@
  *
  * The budget only delays operations. Ordering and durability do not depend on it.
  */
-import type { Clock } from "../../../base/clock.ts";
-import type { StatedVolumeLimits } from "../../../config/volume-settings.ts";
-import type { Logger, Metrics } from "../../../telemetry/telemetry.ts";
-import type { ReadPurpose } from "../wal.ts";
+import type { Clock } from "../../base/clock.ts";
+import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { Allowance, countOperations, GP3_BASELINE, NO_LIMIT, OPERATION_BYTES, type Rates } from "./allowance.ts";
-import { ReadQueue } from "./read-queue.ts";
+import { type ReadPurpose, ReadQueue } from "./read-queue.ts";
 import { StallWatch, type WatchedWrite } from "./stall-watch.ts";
 import { ThrottleDetector, type Throttling } from "./throttle-detector.ts";
 import { VolumeLimit } from "./volume-limit.ts";
@@ -71,6 +69,12 @@ const EXHAUSTED_REVIEWS = 4;
 const QUIET_MS = 200;
 /** The longest time for which one read should occupy the volume. A read that would take longer is split if possible. */
 const READ_MS = 2;
+
+/** A limit that is undefined is measured. */
+export interface StatedVolumeLimits {
+  readonly iops?: number | undefined;
+  readonly bytesPerSecond?: number | undefined;
+}
 
 export interface VolumeBudgetOptions {
   readonly stated: StatedVolumeLimits;

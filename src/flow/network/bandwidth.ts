@@ -1,20 +1,20 @@
 /**
  * How one process shares its network (docs/decisions/0043-the-network-is-a-resource.md). Each path to a bucket or a peer has a priority.
- * The network is *full* while the bytes of producers queue in it, which `storage/bottleneck.ts` finds out.
+ * The network is *full* while the bytes of producers queue in it, which `bottleneck.ts` finds out.
  *
  * | Priority     | Bytes in flight                                       | While the network is full                    |
  * |--------------|-------------------------------------------------------|----------------------------------------------|
  * | `metadata`   | never waits                                           |                                              |
- * | `wal`        | 0.4 s of delivery, kept by `storage/admission.ts`     | no second copies                             |
+ * | `wal`        | 0.4 s of delivery, kept by `admission.ts`     | no second copies                             |
  * | `parcels`    | 0.4 s                                                 | no second copies                             |
  * | `uploads`    | 4 s. Producers wait when more than that is waiting    | no more at once than the WAL has             |
  * | `reads`      | 1 s                                                   |                                              |
  * | `background` | 4 s                                                   | as `uploads`, and 1/64 of the WAL's rate     |
  */
-import type { Clock } from "../clock.ts";
-import { Pace } from "../rates/pace.ts";
+import type { Clock } from "../../base/clock.ts";
+import { Progress } from "../../base/waits/progress.ts";
 import { DeliveryWindow, type WindowShape } from "./delivery-window.ts";
-import { Progress } from "./progress.ts";
+import { Pace } from "./pace.ts";
 import { TransferLine, type TransferLineOptions } from "./transfer-line.ts";
 
 /** The priorities whose transfers may wait. `background`: merging, log compaction, tables and backfills. */

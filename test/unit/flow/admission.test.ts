@@ -1,7 +1,6 @@
 import { expect, test } from "bun:test";
-import { Bandwidth } from "../../../src/base/network/bandwidth.ts";
-import { Admission, type AdmissionOptions } from "../../../src/storage/admission.ts";
-import type { Reservation } from "../../../src/storage/types.ts";
+import { Admission } from "../../../src/flow/admission.ts";
+import { Bandwidth } from "../../../src/flow/network/bandwidth.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 
@@ -15,7 +14,7 @@ function makeAdmission() {
     listener = given;
   };
   const side = { isSending: false, isSendingSince: () => side.isSending };
-  const wal = { pendingBytes: 0, usedShare: 0, sides: { listed: { side } }, onDelivered, isVolumeLimiting: false };
+  const wal = { pendingBytes: 0, usedShare: 0, onDelivered, isVolumeLimiting: false };
   const logger = new RecordingLogger();
   const uploads = { backlogBytes: 0 };
   const options = {
@@ -24,16 +23,16 @@ function makeAdmission() {
     clock,
     logger,
     metrics: NO_METRICS,
+    getSide: () => side,
     getBacklogBytes: () => uploads.backlogBytes,
     isUploadAwaited: () => false,
   };
-  const admission = new Admission(options as unknown as AdmissionOptions);
+  const admission = new Admission(options);
   const admitted: string[] = [];
   const send = (name: string, bytes: number, sender: object = {}, signal?: AbortSignal) =>
     admission.admit(sender, bytes, signal, async () => {
       admitted.push(name);
       wal.pendingBytes += bytes;
-      return {} as Reservation;
     });
   const deliver = async (tookMs: number, isSideLast = true): Promise<void> => {
     await clock.advance(tookMs);

@@ -1,6 +1,7 @@
 /** Prometheus metrics of how this process divides its network bandwidth among object store requests, by priority. */
-import { type Bandwidth, LINES } from "../base/network/bandwidth.ts";
-import type { Metrics } from "./telemetry.ts";
+
+import type { Metrics } from "../../telemetry/telemetry.ts";
+import { type Bandwidth, LINES } from "./bandwidth.ts";
 
 export function declareNetworkMetrics(metrics: Metrics, bandwidth: Bandwidth): void {
   const fullHelp =

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { Progress } from "../../../../src/base/network/progress.ts";
 import { CallTimeout } from "../../../../src/base/waits/call-timeout.ts";
+import { Progress } from "../../../../src/base/waits/progress.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 /** A connection that moves a byte a millisecond, until `endBytes`. */

@@ -1,9 +1,9 @@
 /** Queues the network transfers of one priority, within the bytes in flight and the pace that `bandwidth.ts` allows. */
-import type { Clock, TimerHandle } from "../clock.ts";
-import type { Pace } from "../rates/pace.ts";
-import { abortableWait } from "../waits/abortable-wait.ts";
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { abortableWait } from "../../base/waits/abortable-wait.ts";
+import type { Progress } from "../../base/waits/progress.ts";
 import { DeliveryWindow, SMALL_BYTES, type WindowShape } from "./delivery-window.ts";
-import type { Progress } from "./progress.ts";
+import type { Pace } from "./pace.ts";
 
 export interface TransferLineOptions extends WindowShape {
   readonly clock: Clock;

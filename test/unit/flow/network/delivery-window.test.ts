@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { DeliveryWindow, LEAST_WINDOW_BYTES } from "../../../../src/base/network/delivery-window.ts";
+import { DeliveryWindow, LEAST_WINDOW_BYTES } from "../../../../src/flow/network/delivery-window.ts";
 
 const makeWindow = () => new DeliveryWindow({ queueMs: 400, firstBytes: 1_000_000 });
 

@@ -4,7 +4,7 @@
  * A pause of the event loop also makes a write look slow. So a write counts only if a timer finds it overdue twice, because the event loop
  * takes completions between two timers. The timer runs only for some seconds after a slow write, so a healthy volume costs nothing.
  */
-import type { Clock, TimerHandle } from "../../../base/clock.ts";
+import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { OPERATION_BYTES } from "./allowance.ts";
 
 /** A write is overdue after this time, plus OVERDUE_FACTOR times the volume's usual write time, plus 1 ms for each 256 KiB of its size. */
@@ -95,7 +95,7 @@ export class StallWatch {
       write.seenMs = nowMs;
     }
     // Polling for stalled writes stops if no write is in flight, or if one is more than 3 s overdue. Such a write is hanging and not
-    // throttled, and `hang-watch.ts` reports it.
+    // throttled, and `storage/wal/hang-watch.ts` reports it.
     if (nextMs === Number.POSITIVE_INFINITY || nowMs - nextMs > WATCH_MS) return;
     this.#timer = this.#clock.schedule(Math.max(LOOK_EVERY_MS, nextMs - nowMs), this.#look);
   };

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { CatchUpShare } from "../../../src/storage/catch-up-share.ts";
+import { CatchUpShare } from "../../../src/flow/catch-up-share.ts";
 import { ManualClock } from "../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../support/recording-telemetry.ts";
 

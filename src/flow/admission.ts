@@ -3,18 +3,15 @@
  * producers wait in order of arrival. One that uses far less than its share passes the others. Internal appends, such as those of
  * coordinators, never wait here.
  *
- * Nothing here is needed for safety. Neighbours: `base/network/bandwidth.ts` has the windows, `bottleneck.ts` finds what is full,
- * `catch-up-share.ts` leaves room for consumers that are behind, and `wal/reservations.ts` has the room itself.
+ * Nothing here is needed for safety. Neighbours: `network/bandwidth.ts` has the windows, `bottleneck.ts` finds what is full,
+ * `catch-up-share.ts` leaves room for consumers that are behind, and `storage/wal/reservations.ts` has the room itself.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import { abortableWait } from "../base/waits/abortable-wait.ts";
 import { Bottleneck, type BottleneckOptions, LOOK_EVERY_MS, type Resource } from "./bottleneck.ts";
 import { CatchUpShare } from "./catch-up-share.ts";
-import type { Reservation } from "./types.ts";
-import type { Wal } from "./wal/wal.ts";
 
 export interface AdmissionOptions extends BottleneckOptions {
-  readonly wal: Pick<Wal, "pendingBytes" | "onDelivered" | "usedShare" | "sides" | "isVolumeLimiting">;
   readonly clock: Clock;
 }
 
@@ -95,9 +92,9 @@ export class Admission {
   }
 
   /** Calls `reserve` when it is the sender's turn. Rejects with `signal.reason`. */
-  async admit(sender: object, bytes: number, signal: AbortSignal | undefined, reserve: () => Promise<Reservation>): Promise<Reservation> {
+  async admit<Room>(sender: object, bytes: number, signal: AbortSignal | undefined, reserve: () => Promise<Room>): Promise<Room> {
     if (this.tryAdmit(sender, bytes)) return reserve();
-    return abortableWait<Promise<Reservation>>(signal, (resolve) => {
+    return abortableWait<Promise<Room>>(signal, (resolve) => {
       const admit = (): void => {
         this.#findUsage(sender).bytes += bytes;
         this.catchUp.noteProduced(bytes);

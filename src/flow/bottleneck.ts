@@ -12,25 +12,20 @@
  *
  * A delivery is blamed on neither resource if this process was late itself for half of that time, as when it is short of CPU.
  *
- * Neighbours: `admission.ts` acts on the result, and `base/network/bandwidth.ts` passes it on to the other users of the network.
+ * Neighbours: `admission.ts` acts on the result, and `network/bandwidth.ts` passes it on to the other users of the network.
  */
 import type { Clock } from "../base/clock.ts";
-import type { Bandwidth } from "../base/network/bandwidth.ts";
-import { OwnDelay } from "../base/network/own-delay.ts";
-import type { Progress } from "../base/network/progress.ts";
+import type { Progress } from "../base/waits/progress.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
-import type { Wal } from "./wal/wal.ts";
+import type { Bandwidth } from "./network/bandwidth.ts";
+import { OwnDelay } from "./own-delay.ts";
+import type { StoragePort } from "./ports.ts";
 
 export const RESOURCES = ["network", "volume"] as const;
 export type Resource = (typeof RESOURCES)[number];
 
-export interface BottleneckOptions {
-  readonly wal: Pick<Wal, "usedShare" | "sides">;
+export interface BottleneckOptions extends StoragePort {
   readonly bandwidth: Bandwidth;
-  /** What uploads have yet to send. */
-  readonly getBacklogBytes: () => number;
-  /** A hand-over or a drain waits for uploads. */
-  readonly isUploadAwaited: () => boolean;
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -93,11 +88,11 @@ export class Bottleneck {
 
   /** While the bucket is slow or unavailable, the WAL goes on filling. So does one that has only its device, because that takes no bandwidth. */
   get areUploadsBehind(): boolean {
-    const { wal, bandwidth, getBacklogBytes, isUploadAwaited } = this.#options;
+    const { wal, bandwidth, getSide, getBacklogBytes, isUploadAwaited } = this.#options;
     if (bandwidth.uploads.openBytes === 0) return false;
     // The pause of a hand-over is short only if little arrives during the upload before it.
     if (isUploadAwaited() && bandwidth.isFull) return [...bandwidth.uploads.open].some(({ progress }) => isBelievedToSend(progress));
-    const isLong = wal.sides !== undefined && getBacklogBytes() >= bandwidth.uploads.window.bytes;
+    const isLong = getSide() !== undefined && getBacklogBytes() >= bandwidth.uploads.window.bytes;
     return (isLong || wal.usedShare >= NEARLY_FULL) && this.#isUploadSending(UPLOAD_SENDING.afterMs);
   }
 
@@ -115,9 +110,9 @@ export class Bottleneck {
 
   /** As in `Wal.onDelivered`. `hasLine`: producers wait for room in the window. */
   noteDelivered(bytes: number, tookMs: number, isSideLast: boolean, hasLine: boolean): void {
-    const { wal, bandwidth, clock } = this.#options;
+    const { getSide, bandwidth, clock } = this.#options;
     const [window, nowMs] = [bandwidth.wal, clock.monotonicMs()];
-    window.heldMs = wal.sides?.listed.side.intervalMs ?? 0;
+    window.heldMs = getSide()?.intervalMs ?? 0;
     const isSeen = nowMs - this.#seenMs <= tookMs;
     const delivery = window.note(bytes, tookMs, nowMs, isSeen);
     if (delivery !== "quick" && !isSeen && this.ownDelay.sumMs(nowMs, tookMs) >= OWN_DELAY_SHARE * tookMs) {
@@ -136,9 +131,9 @@ export class Bottleneck {
 
   /** Call it every LOOK_EVERY_MS while commits are on their way, producers wait, or `isOverloaded` holds. */
   look(hasLine: boolean): void {
-    const { wal, clock } = this.#options;
+    const { getSide, clock } = this.#options;
     this.ownDelay.noteRun(clock.monotonicMs());
-    const isSideSending = wal.sides?.listed.side.isSendingSince?.(SIDE_SENDING_MS) === true;
+    const isSideSending = getSide()?.isSendingSince?.(SIDE_SENDING_MS) === true;
     if (isSideSending && this.#wasSideSending) {
       this.#seenMs = clock.monotonicMs();
       this.#noteSideQueue(LOOK_EVERY_MS, hasLine);
