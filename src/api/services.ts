@@ -17,7 +17,7 @@ import type { PartitionRegistry } from "../partition/partition-registry.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
 import type { TransactionGate } from "../partition/transaction-ports.ts";
 import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
-import type { ReportPart, ReportParts } from "../protocol/bug-report/report-call.ts";
+import type { ReportPart, ReportParts } from "../protocol/bug-report-call.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import type { RegistryPort } from "../registry/registry.ts";
 import type { StartChecker } from "../schema/decoder/batch-checker.ts";

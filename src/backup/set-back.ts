@@ -7,7 +7,7 @@
  */
 import type { AuditedCluster } from "../audit/audited-cluster.ts";
 import { codeOf, ignoreTrouble, mistake } from "../base/trouble.ts";
-import { EVENTS, listEventKeys } from "../metadata/events/event-maps.ts";
+import { EVENTS, listEventKeys } from "../metadata/maps/event-maps.ts";
 import { PAGE_DAMAGED } from "../metadata/pages/page-reader.ts";
 import type { Backup } from "./backup.ts";
 import type { BackupWorld } from "./backup-world.ts";

@@ -27,7 +27,7 @@ import type { StoreUsage } from "../objectstore/store-usage.ts";
 import type { MeterPeer } from "../peer/metered-transport.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { PeerTransport } from "../peer/peer-transport.ts";
-import type { MachineFields } from "../protocol/bug-report/report-call.ts";
+import type { MachineFields } from "../protocol/bug-report-call.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import type { SchemaDecoder } from "../schema/schema-decoder.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";

@@ -56,7 +56,7 @@ export const OwnResourceType = {
   LINKED_GROUP: 220,
   /** Stores which ACLs and quotas each cluster link has added (`links/linked-permissions.ts`). */
   LINKED_RIGHT: 225,
-  /** Stores the recent events and the last failure of each broker (`events/event-maps.ts`). */
+  /** Stores the recent events and the last failure of each broker (`maps/event-maps.ts`). */
   EVENT: 230,
   /** Stores the built-in Iceberg catalog, by table name (`maps/table-pointers.ts`). */
   TABLE_POINTER: 231,

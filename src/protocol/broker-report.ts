@@ -102,7 +102,7 @@ export interface EventReport {
   /** The same at every broker. */
   readonly id: string;
   readonly atMs: number;
-  /** As in `metadata/events/event-maps.ts`. */
+  /** As in `metadata/maps/event-maps.ts`. */
   readonly kind: string;
   readonly severity: "error" | "warning" | "info";
   readonly broker: number | null;

@@ -9,7 +9,6 @@ import { readBatchProducer } from "../../partition/batch/batch-validation.ts";
 import { getInt32, getInt64Number } from "../../protocol/big-endian.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { Records } from "../../protocol/field-types.ts";
-import { ONLY_TRANSACTION } from "../../protocol/lag/transaction-abort.ts";
 import { type FetchRequest, type FetchResponse, fetchApi } from "../../protocol/messages/fetch.ts";
 import type { FindCoordinatorRequest } from "../../protocol/messages/find-coordinator.ts";
 import { type InitProducerIdRequest, type InitProducerIdResponse, initProducerIdApi } from "../../protocol/messages/init-producer-id.ts";
@@ -23,6 +22,7 @@ import {
 } from "../../protocol/messages/produce.ts";
 import { type ShareFetchResponse, shareFetchApi } from "../../protocol/messages/share-fetch.ts";
 import { BASE_SEQUENCE_AT, BATCH_HEADER_BYTES, PRODUCER_ID_AT, RECORD_COUNT_AT } from "../../protocol/record-batch.ts";
+import { ONLY_TRANSACTION } from "../../protocol/transaction-abort.ts";
 import type { WrittenError } from "../../protocol/writer.ts";
 import { AclResource, type Denial } from "../../security/authorizer.ts";
 import type { Throttling } from "../../security/quotas.ts";

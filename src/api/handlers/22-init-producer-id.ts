@@ -11,13 +11,13 @@
 
 import { messageOf } from "../../base/trouble.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { ONLY_TRANSACTION } from "../../protocol/lag/transaction-abort.ts";
 import {
   type InitProducerIdRequest,
   type InitProducerIdResponse,
   initProducerIdApi,
   newInitProducerIdResponse,
 } from "../../protocol/messages/init-producer-id.ts";
+import { ONLY_TRANSACTION } from "../../protocol/transaction-abort.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import { codeForVersion, toProducerId } from "../transaction-answers.ts";

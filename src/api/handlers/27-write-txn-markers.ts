@@ -9,7 +9,6 @@
 import type { MarkerResult } from "../../coordinator/marker-writer.ts";
 import type { TransactionMarker } from "../../partition/transaction-ports.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { ONLY_FIRST_OFFSET } from "../../protocol/lag/transaction-abort.ts";
 import {
   newWriteTxnMarkersResponse,
   type WritableTxnMarker,
@@ -18,6 +17,7 @@ import {
   type WriteTxnMarkersResponse,
   writeTxnMarkersApi,
 } from "../../protocol/messages/write-txn-markers.ts";
+import { ONLY_FIRST_OFFSET } from "../../protocol/transaction-abort.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { toProducerId } from "../transaction-answers.ts";

@@ -4,7 +4,7 @@
  */
 
 import { Trouble } from "../../base/trouble.ts";
-import { FAILURES } from "../../metadata/events/event-maps.ts";
+import { FAILURES } from "../../metadata/maps/event-maps.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newUnregisterBrokerResponse,

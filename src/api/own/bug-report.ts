@@ -1,5 +1,5 @@
 /** Serves `weir cluster report` with what only this broker knows. */
-import { REPORT_CALL, type ReportPart, type ReportParts } from "../../protocol/bug-report/report-call.ts";
+import { REPORT_CALL, type ReportPart, type ReportParts } from "../../protocol/bug-report-call.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import type { OwnService } from "./own-service.ts";
 

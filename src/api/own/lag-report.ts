@@ -18,7 +18,7 @@ import {
   toFindingKind,
   weighTransaction,
 } from "../../protocol/lag/lag-report.ts";
-import { TRANSACTION_OUTCOME_CALL, type TransactionOutcome, type TransactionPlace } from "../../protocol/lag/transaction-abort.ts";
+import { TRANSACTION_OUTCOME_CALL, type TransactionOutcome, type TransactionPlace } from "../../protocol/transaction-abort.ts";
 import type { RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";

@@ -8,7 +8,7 @@
 import { noteWork } from "../../base/work/loop-work.ts";
 import type { Profiler } from "../../base/work/profiler.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
-import { MAX_PROFILE_SECONDS, PROFILE_CALL, type ProfileRequest, type ProfileResponse } from "../../protocol/profile/profile-call.ts";
+import { MAX_PROFILE_SECONDS, PROFILE_CALL, type ProfileRequest, type ProfileResponse } from "../../protocol/profile-call.ts";
 import type { ApiError } from "../answers.ts";
 import { logAction } from "../audit.ts";
 import type { RequestContext } from "../handler.ts";

@@ -4,7 +4,7 @@
  */
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
-import { checkFailure, EVENTS, FAILURES, listEventKeys, RECENT_MS, type StoredEvent } from "../../metadata/events/event-maps.ts";
+import { checkFailure, EVENTS, FAILURES, listEventKeys, RECENT_MS, type StoredEvent } from "../../metadata/maps/event-maps.ts";
 
 /** A broker that has stopped cleanly and stays away for longer was removed on purpose. */
 const RESTART_WITHIN_MS = 3_600_000;

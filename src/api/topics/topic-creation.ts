@@ -8,7 +8,7 @@ import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import { isRunning } from "../../metadata/broker-status.ts";
 import { findTopicFormatError } from "../../metadata/cluster-format.ts";
 import type { ImageView, NewTopic, TopicOutcome } from "../../metadata/cluster-metadata.ts";
-import { FAILURES } from "../../metadata/events/event-maps.ts";
+import { FAILURES } from "../../metadata/maps/event-maps.ts";
 import { findPartitionExcess } from "../../metadata/maps/tenant-rules.ts";
 import { findNamePrefix } from "../../metadata/maps/tenants.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

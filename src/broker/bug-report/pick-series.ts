@@ -1,5 +1,5 @@
 /** Takes a bounded part of the text of /metrics. With 100,000 partitions, that text has tens of megabytes. */
-import type { ReportParts } from "../../protocol/bug-report/report-call.ts";
+import type { ReportParts } from "../../protocol/bug-report-call.ts";
 
 export const SERIES_OF_METRIC = 400;
 const MAX_CHARACTERS = 512 * 1024;

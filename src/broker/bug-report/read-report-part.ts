@@ -5,7 +5,7 @@ import type { Config } from "../../config/config.ts";
 import { readConnectSettings } from "../../config/security/connect-settings.ts";
 import { findBrokerSetting, showBrokerValue } from "../../config/sources/harmless-values.ts";
 import type { Instance } from "../../console/api/connect/connect-client.ts";
-import type { ReportPart, ReportParts, SettingFields } from "../../protocol/bug-report/report-call.ts";
+import type { ReportPart, ReportParts, SettingFields } from "../../protocol/bug-report-call.ts";
 import type { World } from "../world.ts";
 import { pickSeries } from "./pick-series.ts";
 

@@ -1,7 +1,7 @@
 /** The parts of a bug report that each broker gives about itself. The command connects to its address, also if Metadata omits it. */
 import { isUnusualProxyMode } from "../../config/rest-proxy-setting.ts";
 import { findBrokerSetting, HIDDEN, showBrokerValue } from "../../config/sources/harmless-values.ts";
-import { REPORT_CALL, type ReportPart, type ReportParts, type SettingFields } from "../../protocol/bug-report/report-call.ts";
+import { REPORT_CALL, type ReportPart, type ReportParts, type SettingFields } from "../../protocol/bug-report-call.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { unsupported } from "../admin/brokers.ts";
 import { describeConfigs, nameSource } from "../admin/configs.ts";

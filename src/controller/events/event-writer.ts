@@ -12,7 +12,7 @@ import {
   listFailures,
   RECENT_MS,
   type Shelf,
-} from "../../metadata/events/event-maps.ts";
+} from "../../metadata/maps/event-maps.ts";
 import type { DraftEditor } from "../registration.ts";
 
 export const SHELF_EVENTS_MAX = 500;

@@ -1,7 +1,7 @@
 /** Derives cluster events from registrations: a broker joins, stops, fails, is failed over, and returns or is replaced. */
 import { hasLeft, isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
-import { checkFailure, FAILURES, type Failure } from "../../metadata/events/event-maps.ts";
+import { checkFailure, FAILURES, type Failure } from "../../metadata/maps/event-maps.ts";
 import type { BrokerRegistration } from "../changes.ts";
 import type { EventWriter } from "./event-writer.ts";
 import { claimReplacement, replaceLost } from "./replacements.ts";

@@ -16,7 +16,7 @@ import {
   listEventKeys,
   listFailures,
   type StoredEvent,
-} from "../../metadata/events/event-maps.ts";
+} from "../../metadata/maps/event-maps.ts";
 import type { BrokerRegistration } from "../changes.ts";
 import type { EventWriter } from "./event-writer.ts";
 

@@ -5,9 +5,9 @@
 import { hasMark, MARKS } from "../../metadata/balance/marks.ts";
 import { hasLeft, isRunning } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
-import { EVENTS, FAILURES, listEventKeys } from "../../metadata/events/event-maps.ts";
 import type { ImageDraft } from "../../metadata/image-draft.ts";
 import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
+import { EVENTS, FAILURES, listEventKeys } from "../../metadata/maps/event-maps.ts";
 import { CLUSTER_STORE, trySideStore } from "../../storage/wal/sides/wal-side.ts";
 import type { Change, Request } from "../changes.ts";
 import type { EventWriter } from "./event-writer.ts";

@@ -5,7 +5,6 @@ import { isPinned, PINS } from "../../../src/metadata/balance/pins.ts";
 import { QUARANTINES } from "../../../src/metadata/balance/quarantines.ts";
 import { readUnreached, UNREACHED } from "../../../src/metadata/balance/unreached.ts";
 import type { BrokerState } from "../../../src/metadata/entities.ts";
-import { EVENTS, FAILURES } from "../../../src/metadata/events/event-maps.ts";
 import {
   DELETED_AFTER_SWITCH,
   EARLY_PRODUCER_IDS,
@@ -18,6 +17,7 @@ import { LINKED_PERMISSIONS } from "../../../src/metadata/links/linked-permissio
 import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES, TOKEN_KEY_NOTES } from "../../../src/metadata/maps/broker-notes.ts";
 import { CLUSTER_DEFAULTS } from "../../../src/metadata/maps/cluster-defaults.ts";
 import { ENDED_EPOCHS, electionNotes, isAwaitingSweep } from "../../../src/metadata/maps/ended-epochs.ts";
+import { EVENTS, FAILURES } from "../../../src/metadata/maps/event-maps.ts";
 import { MetadataMap, NUMBER } from "../../../src/metadata/maps/metadata-map.ts";
 import { PARCEL_BUCKETS, PARCEL_SWEEPS } from "../../../src/metadata/maps/parcel-buckets.ts";
 import { isRebootOf, REBOOTS } from "../../../src/metadata/maps/reboots.ts";

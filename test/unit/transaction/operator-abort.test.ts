@@ -5,8 +5,8 @@ import type { KafkaClient } from "../../../src/client/kafka-client.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import { CLIENTS_CALL } from "../../../src/protocol/clients/clients-report.ts";
 import { OPEN_TRANSACTIONS_CALL } from "../../../src/protocol/lag/lag-report.ts";
-import { TRANSACTION_OUTCOME_CALL } from "../../../src/protocol/lag/transaction-abort.ts";
 import type { OwnCall, Tagged } from "../../../src/protocol/own-tags.ts";
+import { TRANSACTION_OUTCOME_CALL } from "../../../src/protocol/transaction-abort.ts";
 import { LagWorld } from "../group/lag/lag-world.ts";
 import { end, init, rounds } from "../support/transaction-world.ts";
 

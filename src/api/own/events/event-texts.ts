@@ -1,7 +1,7 @@
 /** The texts of cluster events. The broker writes them, so that an older client can show kinds that it does not know. */
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import type { Mark } from "../../../metadata/balance/marks.ts";
-import type { EventFacts, Failure, TakeoverFacts } from "../../../metadata/events/event-maps.ts";
+import type { EventFacts, Failure, TakeoverFacts } from "../../../metadata/maps/event-maps.ts";
 import type { EventReport } from "../../../protocol/broker-report.ts";
 
 type Wording = readonly [severity: EventReport["severity"], message: string];

@@ -3,7 +3,7 @@
  * of them.
  */
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
-import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RECENT_MS } from "../../../metadata/events/event-maps.ts";
+import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RECENT_MS } from "../../../metadata/maps/event-maps.ts";
 import type { EventReport, EventRequest, EventsReport, FailureReport } from "../../../protocol/broker-report.ts";
 import { wordEvent, wordFailure } from "./event-texts.ts";
 

@@ -5,7 +5,7 @@ import { invalidValue, messageOf } from "../../../base/trouble.ts";
 import { unsupported } from "../../../client/admin/brokers.ts";
 import { askBroker } from "../../../client/own-calls.ts";
 import { task } from "../../../client/plain-errors.ts";
-import { MAX_PROFILE_SECONDS, PROFILE_CALL } from "../../../protocol/profile/profile-call.ts";
+import { MAX_PROFILE_SECONDS, PROFILE_CALL } from "../../../protocol/profile-call.ts";
 import { counted, renderJson, renderLines, renderTable } from "../../output.ts";
 import { showWait } from "../../progress.ts";
 import type { BrokerSession } from "../broker-session.ts";

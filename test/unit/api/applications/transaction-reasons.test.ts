@@ -1,13 +1,13 @@
 import { expect, test } from "bun:test";
 import { explainByAborts } from "../../../../src/client/admin/clients/add-applications.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
-import { ONLY_TRANSACTION } from "../../../../src/protocol/lag/transaction-abort.ts";
 import { endTxnApi, newEndTxnRequest, newEndTxnResponse } from "../../../../src/protocol/messages/end-txn.ts";
 import {
   initProducerIdApi,
   newInitProducerIdRequest,
   newInitProducerIdResponse,
 } from "../../../../src/protocol/messages/init-producer-id.ts";
+import { ONLY_TRANSACTION } from "../../../../src/protocol/transaction-abort.ts";
 import type { ForcedAbort } from "../../../../src/transaction/forced-aborts.ts";
 import { Rig } from "./rig.ts";
 

@@ -4,7 +4,7 @@ import { MAX_PROFILE_BYTES } from "../../../../src/api/own/profile-request.ts";
 import type { Profiler } from "../../../../src/base/work/profiler.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../../../src/protocol/messages/describe-cluster.ts";
-import { PROFILE_CALL } from "../../../../src/protocol/profile/profile-call.ts";
+import { PROFILE_CALL } from "../../../../src/protocol/profile-call.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { settle } from "../../support/manual-clock.ts";
 

@@ -2,17 +2,16 @@
 
 import { BALANCE_CALL } from "../../../../src/protocol/balance-report.ts";
 import { BROKERS_CALL, EVENTS_CALL, FORMAT_CALL } from "../../../../src/protocol/broker-report.ts";
-import { REPORT_CALL } from "../../../../src/protocol/bug-report/report-call.ts";
+import { REPORT_CALL } from "../../../../src/protocol/bug-report-call.ts";
 import { CLIENT_FINDINGS_CALL } from "../../../../src/protocol/clients/client-findings-report.ts";
 import { CLIENTS_CALL } from "../../../../src/protocol/clients/clients-report.ts";
 import { COSTS_CALL } from "../../../../src/protocol/cost-report.ts";
 import { GAPS_CALL } from "../../../../src/protocol/lag/gaps-call.ts";
 import { GROUP_HISTORY_CALL } from "../../../../src/protocol/lag/group-history.ts";
 import { GROUP_LAG_CALL, LAG_FINDINGS_CALL, OPEN_TRANSACTIONS_CALL } from "../../../../src/protocol/lag/lag-report.ts";
-import { TRANSACTION_OUTCOME_CALL } from "../../../../src/protocol/lag/transaction-abort.ts";
 import { LINK_CALL } from "../../../../src/protocol/links/link-call.ts";
 import type { OwnCall } from "../../../../src/protocol/own-tags.ts";
-import { PROFILE_CALL } from "../../../../src/protocol/profile/profile-call.ts";
+import { PROFILE_CALL } from "../../../../src/protocol/profile-call.ts";
 import { SCHEMAS_CALL } from "../../../../src/protocol/registry-request.ts";
 import { STATS_CALL } from "../../../../src/protocol/stats-report.ts";
 import { DROP_TABLE_CALL, RESUME_TABLE_CALL, TABLES_CALL } from "../../../../src/protocol/tables/table-calls.ts";
@@ -20,6 +19,7 @@ import { TENANT_CALL } from "../../../../src/protocol/tenants/tenant-call.ts";
 import { TENANT_COSTS_CALL } from "../../../../src/protocol/tenants/tenant-costs.ts";
 import { DELETED_TOPICS_CALL } from "../../../../src/protocol/topics/deleted-topics.ts";
 import { RESTORE_CALL } from "../../../../src/protocol/topics/restore-call.ts";
+import { TRANSACTION_OUTCOME_CALL } from "../../../../src/protocol/transaction-abort.ts";
 
 /**
  * Under every rule, a member's answer does not depend on what exists outside its tenant, and nothing changes there.

@@ -1,7 +1,7 @@
 /** A tool reads back the replicas that it was granted. */
 import { describe, expect, test } from "bun:test";
 import { FORK_AT, FORK_SOURCE } from "../../../../src/config/fork-settings.ts";
-import { EVENTS, type EventFacts, FAILURES, type Failure } from "../../../../src/metadata/events/event-maps.ts";
+import { EVENTS, type EventFacts, FAILURES, type Failure } from "../../../../src/metadata/maps/event-maps.ts";
 import { ConfigResourceType } from "../../../../src/protocol/config-resource.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import {

@@ -7,6 +7,7 @@ import type { BrokerMetadata } from "../../../../src/controller/broker-metadata.
 import { Evaluation } from "../../../../src/controller/evaluate.ts";
 import { BROKER_EVENTS_MAX, EventWriter, ORPHANED_FAILURES_MAX, SHELF_EVENTS_MAX } from "../../../../src/controller/events/event-writer.ts";
 import type { RegisterOptions } from "../../../../src/controller/open-cluster-metadata.ts";
+import { ImageDraft } from "../../../../src/metadata/image-draft.ts";
 import {
   checkFailure,
   EVENT_AGE_MAX_MS,
@@ -15,8 +16,7 @@ import {
   listEventKeys,
   listFailures,
   RECENT_MS,
-} from "../../../../src/metadata/events/event-maps.ts";
-import { ImageDraft } from "../../../../src/metadata/image-draft.ts";
+} from "../../../../src/metadata/maps/event-maps.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
 import { CLUSTER_STORE } from "../../../../src/storage/wal/sides/wal-side.ts";
 import { ManualClock } from "../../support/manual-clock.ts";

@@ -1,6 +1,6 @@
 /** What only a broker itself knows, for `weir cluster report`. The broker has removed what can be a secret or a part of a record. */
-import type { RecentLine } from "../../telemetry/recent-log.ts";
-import { checked, json, ownCall } from "../own-tags.ts";
+import type { RecentLine } from "../telemetry/recent-log.ts";
+import { checked, json, ownCall } from "./own-tags.ts";
 
 export interface MachineFields {
   readonly version: string;

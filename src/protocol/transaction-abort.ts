@@ -1,5 +1,5 @@
 /** What Weir adds to Kafka's protocol, so that `weir transaction abort` ends only the transaction that it names, and learns the outcome. */
-import { checked, json, ownCall, ownField } from "../own-tags.ts";
+import { checked, json, ownCall, ownField } from "./own-tags.ts";
 
 /**
  * In InitProducerId: it only aborts this transaction, and is answered CONCURRENT_TRANSACTIONS. If the transaction is no longer ongoing,

@@ -14,8 +14,8 @@ import { tryParseJson } from "../../base/text/json.ts";
 import type { Mark } from "../balance/marks.ts";
 import { isRunning } from "../broker-status.ts";
 import type { BrokerView } from "../cluster-metadata.ts";
-import { type Codec, MetadataMap, type ResourceSource } from "../maps/metadata-map.ts";
 import { OwnResourceType } from "../own-resources.ts";
+import { type Codec, MetadataMap, type ResourceSource } from "./metadata-map.ts";
 
 /** A broker failure counts as recent, and as needing an operator's attention, for this long (one day). */
 export const RECENT_MS = 86_400_000;

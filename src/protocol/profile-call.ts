@@ -1,5 +1,5 @@
 /** The call with which `weir cluster profile` takes a CPU profile of the broker that it is connected to. */
-import { checked, ownCall } from "../own-tags.ts";
+import { checked, ownCall } from "./own-tags.ts";
 
 export const MAX_PROFILE_SECONDS = 60;
 
