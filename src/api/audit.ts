@@ -5,6 +5,7 @@
  * Names and keys are logged, and never values: settings, passwords and tokens are secrets.
  */
 
+import { listSome } from "../base/text/list-some.ts";
 import { UNDELETE_SOURCE } from "../config/fork-settings.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { MARK_ORDER } from "../protocol/balance-report.ts";
@@ -198,10 +199,9 @@ export function auditHandlers(logger: Logger, handlers: readonly ApiHandler[]): 
 function log(logger: Logger, { connection, apiName }: RequestContext, changes: readonly Change[]): void {
   for (const [errorCode, same] of Map.groupBy(changes, ({ errorCode }) => errorCode)) {
     if (REFUSALS.has(errorCode)) continue;
-    const names = same.slice(0, MAX_NAMED).map(({ name }) => name);
+    const names = listSome(same, MAX_NAMED, { show: ({ name }) => name, and: ", and" });
     const result = errorInfo(errorCode)?.name ?? String(errorCode);
-    const more = same.length > names.length ? `, and ${same.length - names.length} more` : "";
-    logAction(logger, connection, names.join(", ") + more, { api: apiName, count: same.length, result });
+    logAction(logger, connection, names, { api: apiName, count: same.length, result });
   }
 }
 

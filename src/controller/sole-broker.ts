@@ -9,6 +9,7 @@
  * The check is made for the very log entry that would hold the registration. So of two brokers that start at once, one is rejected.
  */
 
+import { listSome } from "../base/text/list-some.ts";
 import { Trouble } from "../base/trouble.ts";
 import { isRunning } from "../metadata/broker-status.ts";
 import type { ClusterImage } from "../metadata/image.ts";
@@ -45,8 +46,7 @@ export async function occupiedTrouble({ by, topicNames }: Occupation, nodeId: nu
   const { description } = clusterStore;
   const common = { code: "cluster-occupied", retryable: false, exitCode: 2 } as const;
   if (topicNames !== undefined) {
-    const more = topicNames.length - TOPICS_NAMED;
-    const topics = topicNames.slice(0, TOPICS_NAMED).join(", ") + (more > 0 ? ` and ${more} more` : "");
+    const topics = listSome(topicNames, TOPICS_NAMED);
     return new Trouble({
       ...common,
       message: `node.id=${nodeId} cannot use object.store ${description}: its topics (${topics}) belong to node.id=${by.nodeId}, and a broker with cluster.brokers=one cannot move them`,

@@ -4,6 +4,7 @@
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
+import { listSome } from "../../base/text/list-some.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { TopicInfo } from "../../group/streams/topology.ts";
 import type { NewTopic } from "../../metadata/cluster-metadata.ts";
@@ -50,8 +51,8 @@ export class StreamsTopics {
 
     const failed = names.filter((name) => this.#failures.has(name));
     if (failed.length === 0) return undefined;
-    const named = failed.slice(0, MAX_NAMED).map((name) => `${name} (${this.#failures.get(name)?.message})`);
-    return `Creation failed: ${named.join(", ")}${failed.length > MAX_NAMED ? ` and ${failed.length - MAX_NAMED} more` : ""}.`;
+    const show = (name: string): string => `${name} (${this.#failures.get(name)?.message})`;
+    return `Creation failed: ${listSome(failed, MAX_NAMED, { show })}.`;
   }
 
   #plan(topics: readonly TopicInfo[], context: RequestContext, pauseMs: number): NewTopic[] {

@@ -1,6 +1,8 @@
 /**
  * `weir cluster balance` shows the load of each broker. `weir cluster undrain` uncordons a broker, so that it receives partitions again.
  */
+
+import { listSome } from "../../base/text/list-some.ts";
 import { describeBalance, orderMark } from "../../client/admin/brokers.ts";
 import type { BalanceReport, NamedPartition } from "../../protocol/balance-report.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
@@ -43,8 +45,8 @@ export function renderBalance(report: BalanceReport): string {
 function renderExplanation({ nextRound, holds }: BalanceReport): readonly string[] {
   if (nextRound === undefined || holds === undefined) return [];
   const moves = nextRound.map(({ from, to, why, partitions }) => {
-    const more = partitions.length > NAMED_PARTITIONS ? ` and ${partitions.length - NAMED_PARTITIONS} more` : "";
-    return `  ${partitions.slice(0, NAMED_PARTITIONS).map(nameOf).join(", ")}${more} from broker ${from} to broker ${to}: ${why}\n`;
+    const names = listSome(partitions, NAMED_PARTITIONS, { show: nameOf });
+    return `  ${names} from broker ${from} to broker ${to}: ${why}\n`;
   });
   const rules = holds.map(({ rule, message, partition }) => `  ${rule}: ${message}${partition ? ` (${nameOf(partition)})` : ""}\n`);
   const next = moves.length === 0 ? "Next round: no moves\n" : `Next round:\n${moves.join("")}`;

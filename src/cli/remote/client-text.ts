@@ -1,4 +1,6 @@
 /** Texts that clients have chosen, for a terminal. They cannot command it, reorder a line, begin another or flood the screen. */
+
+import { listSome } from "../../base/text/list-some.ts";
 import { escapeControls } from "../../base/trouble.ts";
 import type { NamedApplication } from "../../client/admin/findings/finding.ts";
 
@@ -37,8 +39,7 @@ export function nameApplication({ principal, clientId, addresses }: ApplicationN
 
 /** The first few, and how many others there are. */
 export function nameApplications(applications: readonly ApplicationName[]): string {
-  const more = applications.length > NAMED_APPLICATIONS ? [`and ${applications.length - NAMED_APPLICATIONS} more`] : [];
-  return [...applications.slice(0, NAMED_APPLICATIONS).map(nameApplication), ...more].join(", ");
+  return listSome(applications, NAMED_APPLICATIONS, { show: nameApplication, and: ", and" });
 }
 
 /** "Application: checkout (user alice)". No line if there is none. */

@@ -16,7 +16,7 @@ import { POLL_WAIT_MS } from "../controller/controlled-link.ts";
 import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import { lossNotAccepted } from "../link-problems.ts";
 import type { PlannedLink } from "../link-services.ts";
-import { listSome } from "../permissions/source-permissions.ts";
+import { listEscaped } from "../permissions/source-permissions.ts";
 import { type AdminParts, edit, listTopics, type NamedTopic, REPORT_DEADLINE_MS, readOnBriefly, reportCopies } from "./admin-parts.ts";
 import { findCopyProblem } from "./link-status.ts";
 
@@ -178,6 +178,6 @@ async function expectNoLastCopy(parts: AdminParts, link: Link, topics: readonly 
     return problem === null || isEmpty ? [] : `the records of ${topic.name} (${problem.code})`;
   });
   if (losses.length === 0) return;
-  const message = `this permanently deletes data that the source may lack: ${listSome(losses)}. ${obstacle.replace(/\.$/, "")}`;
+  const message = `this permanently deletes data that the source may lack: ${listEscaped(losses)}. ${obstacle.replace(/\.$/, "")}`;
   throw lossNotAccepted(message, `keep those topics with \`weir link failover ${link.name} --topic NAME\``);
 }

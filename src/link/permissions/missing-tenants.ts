@@ -12,7 +12,7 @@ import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { describeClusterApi } from "../../protocol/messages/describe-cluster.ts";
 import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";
 import type { Acl } from "../../security/acl.ts";
-import { listSome } from "./source-permissions.ts";
+import { listEscaped } from "./source-permissions.ts";
 
 /** The tenant whose member the ACL's principal would be. */
 export const tryReadMembership = ({ principal }: Acl): string | undefined => tryReadMemberTenant(principal);
@@ -37,7 +37,7 @@ export function describeMissingTenants(names: ReadonlySet<string>): LinkProblem[
   return [
     {
       code: "tenants-missing",
-      message: `this cluster lacks these tenants of the source, so their members would be ordinary users here, and their ACLs are not copied: ${listSome([...names])}`,
+      message: `this cluster lacks these tenants of the source, so their members would be ordinary users here, and their ACLs are not copied: ${listEscaped([...names])}`,
       remedy: "create each with `weir tenant create NAME --adopt`",
     },
   ];

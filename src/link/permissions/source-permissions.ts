@@ -1,6 +1,7 @@
 /** Reads the ACLs and quotas of a link's source cluster. What this cluster could not store or obey is set aside here. */
 
 import { canonicalAddressOrLocalhost } from "../../base/ip-address.ts";
+import { listSome } from "../../base/text/list-some.ts";
 import { escapeControls, keepTrouble } from "../../base/trouble.ts";
 import { everythingOf, findAcls } from "../../client/admin/acl-requests.ts";
 import { expectNone } from "../../client/client-troubles.ts";
@@ -93,14 +94,15 @@ export function warnOfLeftPermissions(acls: Listing<Acl>, quotas: Listing<Quota>
   const remedy = "allow the link DESCRIBE_CONFIGS on the source's cluster, or set them in the console";
   return [
     ...(quotas === "denied" ? [{ code: "source-quotas-unreadable", message: "the link may not read the source's quotas", remedy }] : []),
-    ...(unusable.length === 0 ? [] : [{ code: "rights-dropped", message: `Weir cannot use these ACLs or quotas: ${listSome(unusable)}` }]),
+    ...(unusable.length === 0
+      ? []
+      : [{ code: "rights-dropped", message: `Weir cannot use these ACLs or quotas: ${listEscaped(unusable)}` }]),
   ];
 }
 
-/** "a, b and 3 more". A source has chosen the names. */
-export function listSome(names: readonly string[]): string {
-  const shown = names.slice(0, SHOWN_NAMES).map((name) => escapeControls(name.slice(0, 300)));
-  return `${shown.join(", ")}${names.length > SHOWN_NAMES ? ` and ${names.length - SHOWN_NAMES} more` : ""}`;
+/** A source has chosen the names, so they may be long or have control characters. */
+export function listEscaped(names: readonly string[]): string {
+  return listSome(names, SHOWN_NAMES, { show: (name) => escapeControls(name.slice(0, 300)) });
 }
 
 function isUsableAcl({ resourceType, resourceName, patternType, operation, permission, principal, host }: Acl): boolean {

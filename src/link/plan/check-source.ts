@@ -13,7 +13,7 @@ import { nameOf, Operation } from "../../security/authorizer.ts";
 import type { CopiedSettings, SourceSetting } from "../controller/copied-settings.ts";
 import { toSourceSetting } from "../controller/source-topics.ts";
 import type { PlannedLink } from "../link-services.ts";
-import { listSome } from "../permissions/source-permissions.ts";
+import { listEscaped } from "../permissions/source-permissions.ts";
 import type { Findings } from "./findings.ts";
 
 const TOPICS_PER_REQUEST = 200;
@@ -67,8 +67,8 @@ export async function checkAccess(
     const message = "the link sees only those groups of the source on which it has DESCRIBE";
     warnings.push({ code: "source-groups-hidden", message, remedy: "allow it DESCRIBE on the source's cluster and on all groups" });
   }
-  if (dropped.length > 0) warnings.push({ code: "settings-dropped", message: `these settings are not copied: ${listSome(dropped)}` });
-  if (lowered.length > 0) warnings.push({ code: "settings-lowered", message: `these settings are lower here: ${listSome(lowered)}` });
+  if (dropped.length > 0) warnings.push({ code: "settings-dropped", message: `these settings are not copied: ${listEscaped(dropped)}` });
+  if (lowered.length > 0) warnings.push({ code: "settings-lowered", message: `these settings are lower here: ${listEscaped(lowered)}` });
   const obstacles = [...lacking].flatMap(([operation, names]) => (names.length === 0 ? [] : [lacksPermission(operation, "topics", names)]));
   return { warnings, obstacles };
 }
@@ -89,7 +89,7 @@ export async function checkGroupAccess(
 
 function lacksPermission(operation: number, kind: string, names: readonly string[]): LinkProblem {
   const permission = nameOf(Operation, operation);
-  const message = `the link lacks ${permission} on these ${kind} of the source: ${listSome(names)}`;
+  const message = `the link lacks ${permission} on these ${kind} of the source: ${listEscaped(names)}`;
   return { code: "source-right-missing", message, remedy: `allow the link's principal ${permission} on them` };
 }
 
@@ -106,6 +106,6 @@ export async function checkTransactions(source: KafkaClient): Promise<Findings> 
     expectNone(errorCode, "the source's transactions cannot be listed");
     for (const { transactionalId } of transactionStates) ids.add(transactionalId);
   }
-  const message = `the writes of these transactional producers are not forwarded: ${listSome([...ids].sort())}`;
+  const message = `the writes of these transactional producers are not forwarded: ${listEscaped([...ids].sort())}`;
   return { warnings: ids.size === 0 ? [] : [{ code: "transactional-producers", message, remedy }] };
 }

@@ -13,7 +13,7 @@ import type { LinkPlan, LinkProblem } from "../../protocol/links/link-reports.ts
 import { isChosen, matchesPattern } from "../../protocol/links/topic-patterns.ts";
 import { toProblem } from "../link-problems.ts";
 import type { PlannedLink } from "../link-services.ts";
-import { listSome } from "../permissions/source-permissions.ts";
+import { listEscaped } from "../permissions/source-permissions.ts";
 import { findRegistryRefusal } from "../schemas/whole-registry.ts";
 import type { LinkSources } from "../source/link-sources.ts";
 import { findOwnTenants } from "../tenants/own-tenants.ts";
@@ -119,10 +119,10 @@ function warnOfChoice(link: PlannedLink, chosen: readonly string[], conflicts: r
   );
   if (idle.length > 0) {
     const remedy = "check the patterns, and that the link has DESCRIBE on the source's topics";
-    warnings.push({ code: "no-topic-matches", message: `no topic of the source matches ${listSome(idle)} yet`, remedy });
+    warnings.push({ code: "no-topic-matches", message: `no topic of the source matches ${listEscaped(idle)} yet`, remedy });
   }
   if (conflicts.length > 0) {
-    const message = `this cluster has other topics with these names, so they are not copied: ${listSome(conflicts)}`;
+    const message = `this cluster has other topics with these names, so they are not copied: ${listEscaped(conflicts)}`;
     warnings.push({ code: "name-conflict", message, remedy: "delete them here, exclude them, or use weir link resync" });
   }
   return warnings;

@@ -9,7 +9,7 @@ import type { PlannedLink } from "../link-services.ts";
 import {
   findAclObstacle,
   itemsOf,
-  listSome,
+  listEscaped,
   readSourceAcls,
   readSourceQuotas,
   warnOfLeftPermissions,
@@ -65,8 +65,8 @@ function warnOfLockOut(acls: readonly Acl[], { superUsers, isAllowedWithoutAcl }
   const denied = ofCluster.filter(({ permission, operation }) => permission === Permission.DENY && governing.includes(operation));
   const closesCluster = isAllowedWithoutAcl && ofCluster.length > 0;
   if (denied.length === 0 && !closesCluster) return [];
-  const who = closesCluster ? "everybody whom no ACL allows it" : listSome([...new Set(denied.map(({ principal }) => principal))]);
-  const supers = superUsers.size === 0 ? "This cluster has no super user" : `The super users are ${listSome([...superUsers])}`;
+  const who = closesCluster ? "everybody whom no ACL allows it" : listEscaped([...new Set(denied.map(({ principal }) => principal))]);
+  const supers = superUsers.size === 0 ? "This cluster has no super user" : `The super users are ${listEscaped([...superUsers])}`;
   return [
     {
       code: "acls-may-lock-out",
@@ -84,7 +84,7 @@ function warnOfMissingUsers(acls: readonly Acl[], { hasUser }: PermissionsPlanOp
   return [
     {
       code: "principals-without-user",
-      message: `passwords cannot be copied, and these principals have no user here: ${listSome(missing)}`,
+      message: `passwords cannot be copied, and these principals have no user here: ${listEscaped(missing)}`,
       remedy: "create them with weir user, unless they authenticate with a certificate or a token",
     },
   ];

@@ -9,13 +9,13 @@ import { TENANTS, tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { Acl } from "../../security/acl.ts";
 import { describeMissingTenants, readSourceTenants, tryReadMembership } from "../permissions/missing-tenants.ts";
-import { listSome } from "../permissions/source-permissions.ts";
+import { listEscaped } from "../permissions/source-permissions.ts";
 import { describeOtherTenantsTopic } from "../tenants/own-tenants.ts";
 import type { Findings } from "./findings.ts";
 
 export function warnOfOtherTenants(topics: readonly string[]): LinkProblem[] {
   if (topics.length === 0) return [];
-  const message = `these topics are not copied, because they would belong to tenants that the source lacks: ${listSome(topics)}`;
+  const message = `these topics are not copied, because they would belong to tenants that the source lacks: ${listEscaped(topics)}`;
   return [{ ...describeOtherTenantsTopic(topics[0]!), message }];
 }
 
@@ -24,7 +24,7 @@ export function checkRoom(image: ImageView, topics: readonly TopicInfo[]): Findi
   const obstacles: LinkProblem[] = [];
   const long = topics.map(({ name }) => name).filter((name) => name.length > MAX_TOPIC_NAME_LENGTH);
   if (long.length > 0) {
-    const message = `these names have more than ${MAX_TOPIC_NAME_LENGTH} characters with the tenant's prefix: ${listSome(long)}`;
+    const message = `these names have more than ${MAX_TOPIC_NAME_LENGTH} characters with the tenant's prefix: ${listEscaped(long)}`;
     obstacles.push({
       code: "topic-name-too-long",
       message,
@@ -55,11 +55,11 @@ export async function planTenants(
   const [withoutAcls, onlyHere] = [[...missing.difference(ofMembers)], prefixes.filter((name) => isHere(name) && !there.has(name))];
   const warnings: LinkProblem[] = [];
   if (withoutAcls.length > 0) {
-    const message = `this cluster lacks these tenants of the source, so their topics and members would be ordinary ones here: ${listSome(withoutAcls)}`;
+    const message = `this cluster lacks these tenants of the source, so their topics and members would be ordinary ones here: ${listEscaped(withoutAcls)}`;
     warnings.push({ code: "topics-without-tenant", message, remedy: "create each with `weir tenant create`, or exclude its topics" });
   }
   if (onlyHere.length > 0) {
-    const message = `the source shows no such tenants, and these tenants here get its topics and principals with their prefix: ${listSome(onlyHere)}`;
+    const message = `the source shows no such tenants, and these tenants here get its topics and principals with their prefix: ${listEscaped(onlyHere)}`;
     warnings.push({ code: "tenants-adopt-copies", message, remedy: "exclude the topics that are not theirs" });
   }
   return { warnings, obstacles: describeMissingTenants(missing.intersection(ofMembers) as Set<string>) };

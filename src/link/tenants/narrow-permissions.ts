@@ -7,7 +7,7 @@ import { type Acl, EVERY_USER } from "../../security/acl.ts";
 import { describe } from "../../security/acl-text.ts";
 import { AclResource } from "../../security/authorizer.ts";
 import { MAX_TENANT_ENTRIES } from "../../security/tenants/tenant-acls.ts";
-import { describeQuota, listSome, type Quota } from "../permissions/source-permissions.ts";
+import { describeQuota, listEscaped, type Quota } from "../permissions/source-permissions.ts";
 import { aclReaches, quotaReaches } from "./tenant-reach.ts";
 
 export interface Permissions {
@@ -24,7 +24,7 @@ export interface NarrowedPermissions extends Permissions {
 }
 
 function note(code: string, what: string, items: readonly string[], remedy: string): LinkProblem[] {
-  return items.length === 0 ? [] : [{ code, message: `${what}: ${listSome(items)}`, remedy }];
+  return items.length === 0 ? [] : [{ code, message: `${what}: ${listEscaped(items)}`, remedy }];
 }
 
 /** `others`: the tenants that the link must not change. */
@@ -40,7 +40,7 @@ function keepBesideTenants(source: Permissions, tenants: readonly string[]): Nar
   const { cluster = [], names = [] } = Object.groupBy(wide, ({ resourceType }) =>
     resourceType === AclResource.CLUSTER ? "cluster" : "names",
   );
-  const why = `are not copied, because they would apply to tenants that the source lacks (${listSome(tenants)})`;
+  const why = `are not copied, because they would apply to tenants that the source lacks (${listEscaped(tenants)})`;
   const intoTenant = "move the team into a tenant with --tenant NAME, narrow those ACLs at the source, or use --acls none";
   return {
     ...{ acls, quotas, withheld: { acls: wide, quotas: shared } },

@@ -10,7 +10,7 @@ import { ACLS, readAcls } from "../../security/acl-store.ts";
 import { describe } from "../../security/acl-text.ts";
 import { QUOTAS, readQuotas } from "../../security/quota-entity.ts";
 import type { Sources } from "../link-ports.ts";
-import { describeQuota, idOf, listSome, toRight } from "../permissions/source-permissions.ts";
+import { describeQuota, idOf, listEscaped, toRight } from "../permissions/source-permissions.ts";
 import { findOwnTenants } from "./own-tenants.ts";
 import { aclReaches, quotaReaches } from "./tenant-reach.ts";
 
@@ -35,7 +35,7 @@ export async function findTenantObstacle(image: ImageView, sources: Sources, ten
     if ((await ask().catch(ignoreTrouble))?.includes(tenant) === true) continue;
     return {
       code: "tenant-reached-by-link",
-      message: `The link ${link.name} has copied these from its source, and they would apply to the tenant: ${listSome(written)}.`,
+      message: `The link ${link.name} has copied these from its source, and they would apply to the tenant: ${listEscaped(written)}.`,
       remedy:
         "If the source is another region, create the tenant there first. Otherwise replace those ACLs and quotas by narrower ones, " +
         `and promote ${SCHEMAS_TOPIC} if it is named.`,

@@ -1,4 +1,5 @@
 /** What `weir tenant create --adopt` would give to a tenant, and what would change its meaning. */
+import { listSome } from "../../base/text/list-some.ts";
 
 export interface AdoptedName {
   readonly kind: "topic" | "deleted topic" | "table" | "subject" | "group" | "transactional id";
@@ -32,9 +33,8 @@ export function joinPlans(parts: readonly Partial<AdoptionPlan>[]): AdoptionPlan
 }
 
 /** "a, b, c, d, e and 7 more" */
-export function nameSome(names: Iterable<string>): string {
-  const all = [...new Set(names)].sort();
-  return all.slice(0, MAX_SHOWN).join(", ") + (all.length > MAX_SHOWN ? ` and ${all.length - MAX_SHOWN} more` : "");
+export function listSorted(names: Iterable<string>): string {
+  return listSome([...new Set(names)].sort(), MAX_SHOWN);
 }
 
 export function describeConflicts(conflicts: readonly AdoptionFinding[]): { readonly message: string; readonly remedy: string } {

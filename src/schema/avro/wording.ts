@@ -1,4 +1,6 @@
 /** Short forms of Avro types, values and paths for error messages. None grows with its input. */
+
+import { listSome } from "../../base/text/list-some.ts";
 import { type ExactJson, ExactNumber, printExactJson } from "../exact-json.ts";
 import { type AvroType, isNamed } from "./model.ts";
 
@@ -16,8 +18,7 @@ export function quote(text: string): string {
 }
 
 export function quoteAll(texts: readonly string[]): string {
-  const listed = texts.slice(0, MAX_LISTED).map(quote).join(", ");
-  return texts.length > MAX_LISTED ? `${listed} and ${texts.length - MAX_LISTED} more` : listed;
+  return listSome(texts, MAX_LISTED, { show: quote });
 }
 
 export function showValue(value: ExactJson | undefined): string {

@@ -8,7 +8,7 @@ import { findCopy } from "../../../metadata/links/link-maps.ts";
 import { TABLE_BINDINGS } from "../../../metadata/maps/table-bindings.ts";
 import { findNamePrefix, findTenantOfMember, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { ConfigResourceType } from "../../../protocol/config-resource.ts";
-import { type AdoptionFinding, type AdoptionPlan, joinPlans, nameSome } from "../../../protocol/tenants/adoption.ts";
+import { type AdoptionFinding, type AdoptionPlan, joinPlans, listSorted } from "../../../protocol/tenants/adoption.ts";
 import { type Acl, EVERY_USER, PatternType, Permission, WILDCARD } from "../../../security/acl.ts";
 import { readAcls } from "../../../security/acl-store.ts";
 import { AclResource } from "../../../security/authorizer.ts";
@@ -37,7 +37,7 @@ export async function planAdoption(services: ApiServices, tenant: Tenant): Promi
 
 /** One finding for all `names`, or none. */
 function findingOf(code: string, names: readonly string[], what: string, remedy: string): AdoptionFinding[] {
-  return names.length === 0 ? [] : [{ code, message: `${what}: ${nameSome(names)}.`, remedy }];
+  return names.length === 0 ? [] : [{ code, message: `${what}: ${listSorted(names)}.`, remedy }];
 }
 
 function planTopics(image: ImageView, { name: tenant, limits }: Tenant, topics: readonly TopicView[]): Part {

@@ -5,7 +5,7 @@ import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
 import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
 import { TENANTS, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { OwnResourceType } from "../../../metadata/own-resources.ts";
-import { type AdoptionFinding, type AdoptionPlan, nameSome } from "../../../protocol/tenants/adoption.ts";
+import { type AdoptionFinding, type AdoptionPlan, listSorted } from "../../../protocol/tenants/adoption.ts";
 import { TenantSubjects, toTenantContext } from "../../../registry/tenant-subjects.ts";
 import { qualify, trySplitVersion } from "../../../schema/subject-names.ts";
 import { PatternType } from "../../../security/acl.ts";
@@ -44,7 +44,7 @@ export async function planSubjects(services: ApiServices, tenant: Tenant): Promi
   const outside = listed.map(({ subject }) => subject).filter((subject) => subject.startsWith(prefix) && !isOwn(subject));
   const warning = {
     code: "subjects-stay-outside",
-    message: `These subjects stay outside the tenant, so members can neither read nor write their schemas: ${nameSome(outside)}.`,
+    message: `These subjects stay outside the tenant, so members can neither read nor write their schemas: ${listSorted(outside)}.`,
     remedy: `Before applications become members, register these schemas in the context ${toTenantContext(tenant.name)} with their ids.`,
   };
   return {
@@ -120,7 +120,7 @@ function checkVersions(own: readonly Listed[], isOwn: (subject: string) => boole
     };
     const ofAliases = {
       code: "alias-into-tenant",
-      message: `Topics outside the tenant could no longer validate or decode with ${subject}, which has the aliases ${nameSome(aliases)}.`,
+      message: `Topics outside the tenant could no longer validate or decode with ${subject}, which has the aliases ${listSorted(aliases)}.`,
       remedy: "Replace each alias by a subject that has the schemas.",
     };
     return [...(subject.startsWith(prefix) && bySubject.has(twin) ? [ofTwin] : []), ...(aliases.length > 0 ? [ofAliases] : [])];
@@ -129,7 +129,7 @@ function checkVersions(own: readonly Listed[], isOwn: (subject: string) => boole
     .filter(([, versions]) => versions.some(({ guid }) => guid !== versions[0]!.guid))
     .map(([id, versions]) => ({
       code: "schema-ids-collide",
-      message: `The id ${id} would stand for different schemas in the tenant: ${nameSome(versions.map(({ subject }) => subject))}.`,
+      message: `The id ${id} would stand for different schemas in the tenant: ${listSorted(versions.map(({ subject }) => subject))}.`,
       remedy: "Delete one of them permanently, or choose another name for the tenant.",
     }));
   return [...ofSubjects, ...ofIds];
@@ -146,7 +146,7 @@ function checkAcls(image: ImageView, subjects: ReadonlySet<string>, after: Tenan
       patternType === PatternType.PREFIXED ? was.startsWith(name) && !would.startsWith(name) : was === name,
     );
     if (lost.length === 0) return [];
-    const message = `The subject ${subject} would follow the ACLs of ${would}, and no longer those of ${nameSome(lost.map(({ principal }) => principal))} on ${was}.`;
+    const message = `The subject ${subject} would follow the ACLs of ${would}, and no longer those of ${listSorted(lost.map(({ principal }) => principal))} on ${was}.`;
     return [
       { code: "subject-acls-change", message, remedy: `Add the same ACLs for the topic resource ${would}, and remove the former ones.` },
     ];

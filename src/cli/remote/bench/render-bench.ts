@@ -74,7 +74,7 @@ export function renderResult(result: BenchResult, cluster: ClusterFacts): string
 
 /** The cluster's events are below the stall that they are near to. */
 function renderStalls({ stalls, stallCount, startedAtMs }: BenchResult, { events, eventCount }: ClusterFacts): string {
-  const listSome = (some: readonly RunEvent[], count = some.length): string[] =>
+  const listEvents = (some: readonly RunEvent[], count = some.length): string[] =>
     [
       ...some.slice(0, EVENTS_SHOWN).map(({ atMs, message }) => `${showRunTime(Math.max(0, atMs))}  ${showSentence(message)}`),
       ...more(count - Math.min(some.length, EVENTS_SHOWN), "more event"),
@@ -87,12 +87,12 @@ function renderStalls({ stalls, stallCount, startedAtMs }: BenchResult, { events
   ]);
   const [header = "", ...lines] = renderTable(["stall at", "time", "length", "where"], rows).split("\n");
   const near = groupByStall(stalls, events);
-  const table = stalls.length === 0 ? [] : [header, ...near.flatMap((some, at) => [lines[at]!, ...listSome(some)])];
+  const table = stalls.length === 0 ? [] : [header, ...near.flatMap((some, at) => [lines[at]!, ...listEvents(some)])];
   const shown = new Set(near.flat());
   const others = events.filter((event) => !shown.has(event));
   return joinParts([
     renderLines([...table, ...more(stallCount - stalls.length, "shorter stall")]),
-    renderLines(others.length === 0 ? [] : ["Events without a stall:", ...listSome(others, eventCount - shown.size)]),
+    renderLines(others.length === 0 ? [] : ["Events without a stall:", ...listEvents(others, eventCount - shown.size)]),
   ]);
 }
 

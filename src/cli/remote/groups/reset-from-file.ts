@@ -3,6 +3,8 @@
  * the first group is changed. Kafka's tool creates a group that does not exist. Here that needs --create, because a name that an editor has
  * changed would otherwise become a new group, and the real group would keep its offsets.
  */
+
+import { listSome } from "../../../base/text/list-some.ts";
 import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
 import { keepTrouble, nonRetryable } from "../../../base/trouble.ts";
 import { comparePartitions, keyOf } from "../../../client/admin/groups/group-view.ts";
@@ -16,7 +18,7 @@ import { badLine, type OffsetRow, type OffsetsFile } from "./offsets-file.ts";
 type GroupPlan = Awaited<ReturnType<typeof planGroup>>;
 type FittedRow = OffsetRow & { readonly to: bigint };
 
-const MAX_LISTED = 5;
+const listGroups = (names: readonly string[]): string => listSome(names, 5, { and: ", and" });
 
 export interface FileResetOptions {
   /** If the command names a group, its JSON has the form of any other reset. Otherwise the JSON has a list of groups. */
@@ -53,7 +55,7 @@ export async function resetFromFile(session: BrokerSession, file: OffsetsFile, o
     if (doubt !== undefined) warn(`the new group ${spellName(group.group)} ${doubt.text}`);
   }
   if (skipped.length > 0) {
-    const others = listSome([...new Set(skipped.map(({ group }) => spellName(group)))]);
+    const others = listGroups([...new Set(skipped.map(({ group }) => spellName(group)))]);
     warn(`left out ${counted(skipped.length, "line")} of other groups (${others}); to reset all groups of the file, name no group`);
   }
 }
@@ -95,7 +97,7 @@ async function applyPlans(client: KafkaClient, plans: readonly GroupPlan[]): Pro
   const done: string[] = [];
   for (const { group, partitions } of plans) {
     const positions = partitions.map(({ topic, partition, to }) => ({ topic, partition, offset: to }));
-    const progress = done.length === 0 ? "" : `only the first ${done.length} of ${plans.length} groups were reset (${listSome(done)}): `;
+    const progress = done.length === 0 ? "" : `only the first ${done.length} of ${plans.length} groups were reset (${listGroups(done)}): `;
     await client.retrying(() => writeOffsets(client, group, positions, describeFailure(group.group))).catch(addContext(progress));
     done.push(spellName(group.group));
   }
@@ -118,6 +120,3 @@ const addContext =
     trouble.message = context + trouble.message;
     throw trouble;
   };
-
-const listSome = (names: readonly string[]): string =>
-  names.slice(0, MAX_LISTED).join(", ") + (names.length > MAX_LISTED ? `, and ${names.length - MAX_LISTED} more` : "");

@@ -5,6 +5,7 @@
  */
 
 import { countBigRecords } from "../../../base/collections/offset-gaps.ts";
+import { listSome } from "../../../base/text/list-some.ts";
 import { usage } from "../../../base/trouble.ts";
 import { earlierOf } from "../../../client/admin/groups/partition-bounds.ts";
 import { readGaps, type TopicGaps } from "../../../client/admin/topics/read-gaps.ts";
@@ -70,7 +71,7 @@ export async function consume(session: BrokerSession, args: ConsumeArguments): P
   }
   const unread = [...reader.timedOutAt].filter(([partition, offset]) => offset < found.get(partition)!.end);
   const places = unread.map(([partition, offset]) => `partition ${partition} from offset ${offset}`);
-  if (places.length > 0) session.warn(`the timeout has passed, but stored records were not read: ${listSome(places)}`);
+  if (places.length > 0) session.warn(`the timeout has passed, but stored records were not read: ${listPlaces(places)}`);
 }
 
 const toEndless = (ranges: Ranges, from: "start" | "end"): Ranges =>
@@ -126,7 +127,7 @@ async function findRanges({ client, warn }: BrokerSession, args: ConsumeArgument
     ranges.set(partition, { start: start < 0n ? end : start, end: stop < 0n ? end : earlierOf(stop, end) });
     if (end < (stop < 0n ? logEnd : earlierOf(stop, logEnd))) held.push(`partition ${partition} from offset ${end}`);
   }
-  if (args.untilEnd && held.length > 0) warn(`records behind an open transaction are left out: ${listSome(held)}`);
+  if (args.untilEnd && held.length > 0) warn(`records behind an open transaction are left out: ${listPlaces(held)}`);
   return { topic, ranges };
 }
 
@@ -135,8 +136,7 @@ function isAfter(from: Place, to: Place): boolean {
   return from.kind === "place" && to.kind === "place" && to.timestamp >= 0n && from.timestamp >= to.timestamp;
 }
 
-const listSome = (items: readonly string[]): string =>
-  items.slice(0, 3).join(", ") + (items.length > 3 ? `, and ${items.length - 3} more` : "");
+const listPlaces = (places: readonly string[]): string => listSome(places, 3, { and: ", and" });
 
 class RangeReader {
   /** By partition: the offset after the last round, and after the transaction markers in it. */
@@ -221,7 +221,7 @@ class RangeReader {
       wait.warnAtMs = Number.POSITIVE_INFINITY;
       due.push(`partition ${partition} from offset ${offset}`);
     }
-    if (due.length > 0) this.#session.warn(`records wait behind an open transaction: ${listSome(due)}`);
+    if (due.length > 0) this.#session.warn(`records wait behind an open transaction: ${listPlaces(due)}`);
   }
 }
 

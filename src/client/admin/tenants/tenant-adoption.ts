@@ -2,7 +2,7 @@
 import { ErrorCodes } from "../../../protocol/error-codes.ts";
 import { consumerGroupDescribeApi, newConsumerGroupDescribeRequest } from "../../../protocol/messages/consumer-group-describe.ts";
 import { listTransactionsApi, newListTransactionsRequest } from "../../../protocol/messages/list-transactions.ts";
-import { type AdoptionFinding, type AdoptionPlan, joinPlans, nameSome } from "../../../protocol/tenants/adoption.ts";
+import { type AdoptionFinding, type AdoptionPlan, joinPlans, listSorted } from "../../../protocol/tenants/adoption.ts";
 import { expectNone } from "../../client-troubles.ts";
 import type { KafkaClient } from "../../kafka-client.ts";
 import { readApplications } from "../clients/read-applications.ts";
@@ -37,7 +37,7 @@ async function planGroup(client: KafkaClient, prefix: string, { groupId, groupTy
   const outside = [...stored, ...assigned, ...(view?.inputTopics ?? [])].filter((topic) => !topic.startsWith(prefix));
   const warnings: AdoptionFinding[] = [];
   if (outside.length > 0) {
-    const message = `The group ${groupId} reads topics outside the tenant: ${nameSome(outside)}. Members cannot read them, nor join with such a subscription or topology.`;
+    const message = `The group ${groupId} reads topics outside the tenant: ${listSorted(outside)}. Members cannot read them, nor join with such a subscription or topology.`;
     warnings.push({ code: "group-reads-outside", message, remedy: "Keep its applications on users that are no members." });
   }
   const adopted = [{ kind: "group" as const, name: groupId }];

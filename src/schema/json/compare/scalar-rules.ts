@@ -1,4 +1,6 @@
 /** The compatibility rules of JSON Schema for types, enums, strings and numbers. */
+
+import { listSome } from "../../../base/text/list-some.ts";
 import type { ExactJson } from "../../exact-json.ts";
 import { findNextInteger, isMultiple, parseDecimal } from "../decimal.ts";
 import { type Bound, type CountKeyword, isWithin, pickTighter, type SchemaNode } from "../schema-node.ts";
@@ -61,8 +63,7 @@ export function reportValues(writer: Writer, reader: SchemaNode, refused: readon
 }
 
 function showValues(values: readonly ExactJson[]): string {
-  const shown = values.slice(0, MAX_SHOWN_VALUES).map(show).join(", ");
-  return values.length > MAX_SHOWN_VALUES ? `${shown} and ${values.length - MAX_SHOWN_VALUES} more` : shown;
+  return listSome(values, MAX_SHOWN_VALUES, { show });
 }
 
 /** @param actual The writer's limit, if other keywords imply a tighter one. */
