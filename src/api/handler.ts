@@ -81,7 +81,7 @@ export interface RequestContext {
    * Aborts when the request should wait for records no longer. For a Fetch, a FindCoordinator is queued behind it or the connection has closed.
    * For a part of a ShareFetch, another part has news.
    */
-  readonly hurry?: Signal | undefined;
+  readonly stopWaiting?: Signal | undefined;
   /** The time of the request's work in turns that no quota has counted yet (`listings/split-work.ts`). */
   splitMs?: number;
   /** Missing if a relay has forwarded the request. */

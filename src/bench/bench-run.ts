@@ -143,7 +143,7 @@ export class BenchRun {
   }
 
   async #poll(): Promise<void> {
-    this.#leaders.hurry();
+    this.#leaders.refreshSoon();
     await this.#world.client.clock.sleep(POLL_MS);
   }
 

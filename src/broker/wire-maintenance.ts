@@ -30,7 +30,7 @@ export function wireMaintenance(parts: ServingParts, hold: RecordHold): Service 
     rewriter: storage.createRewriter(metadata, pacer),
     isMergedSoon: (range) => merging.isMergedSoon(range),
     noteCompacted: (stream, endOffset) => storage.noteCompacted(stream, endOffset),
-    upload: (signal) => storage.flushUnhurried(signal),
+    upload: (signal) => storage.flushInBackground(signal),
     opener,
   });
   const paging = new Paging({ ...common, merger, opener, wholeObjects, isCompacting: (stream) => compaction.isRunning(stream) });

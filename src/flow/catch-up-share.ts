@@ -45,7 +45,7 @@ const PERIOD_MS = 1_000;
 const AVERAGED_PERIODS = 3;
 /** A queue is noticed only now and then, so it counts for so long. */
 const QUEUE_LASTS_MS = 500;
-/** The limits are lifted so long after the last queue, which shows whether the network is still full. */
+/** The limits end so long after the last queue, which shows whether the network is still full. */
 const AFTER_QUEUE_MS = 10_000;
 /** Limits that return within this time continue the same entry of the log. */
 const LOG_END_AFTER_MS = 4_000;
@@ -127,7 +127,7 @@ export class CatchUpShare {
     if (sinceQueueMs >= AFTER_QUEUE_MS) {
       if (this.#period !== undefined) for (const behind of this.#behind.values()) behind.movedBytes = undefined;
       this.#period = undefined;
-      this.#lift();
+      this.#endLimits();
       return;
     }
     const nowMs = this.#clock.monotonicMs();
@@ -155,7 +155,7 @@ export class CatchUpShare {
     const { groupCount, readerCount } = this.#takeCounts();
     const former = this.#limits;
     if (sendingLooks < looks * (former === undefined ? SENDING_SHARE.toBegin : SENDING_SHARE.toGoOn)) {
-      this.#lift();
+      this.#endLimits();
       return;
     }
     const [read, produced] = [readBytes / tookMs, producedBytes / tookMs];
@@ -195,7 +195,7 @@ export class CatchUpShare {
     return { groupCount: Math.min(groupCount, MAX_GROUPS), readerCount: Math.max(1, readerCount) };
   }
 
-  #lift(): void {
+  #endLimits(): void {
     this.#limits = undefined;
     if (this.#renewedMs === undefined || this.#clock.monotonicMs() - this.#renewedMs < LOG_END_AFTER_MS) return;
     this.#renewedMs = undefined;

@@ -86,7 +86,7 @@ export class RetryingStore extends StoreDecorator {
 
   protected override async pass<Answer>(call: StoreCall, send: SendCall<Answer>): Promise<Answer> {
     const { operation, options } = call;
-    const mayRepeat = (trouble: Trouble): boolean =>
+    const mayRetry = (trouble: Trouble): boolean =>
       operation === "createOnce" ? CERTAINLY_NOT_APPLIED.has(trouble.code) : trouble.retryable;
     const { maxAttempts, defaultDeadlineMs, attemptMs = Number.POSITIVE_INFINITY } = this.#policy;
     const endMs = this.#clock.monotonicMs() + (options?.deadlineMs ?? defaultDeadlineMs);
@@ -105,7 +105,7 @@ export class RetryingStore extends StoreDecorator {
         this.#hung.note(call, this.#clock.monotonicMs() - sentMs, false);
         options?.signal?.throwIfAborted();
         if (options?.isSingleAttempt === true) throw error;
-        if (!(error instanceof Trouble) || !mayRepeat(error) || attempt >= maxAttempts) throw error;
+        if (!(error instanceof Trouble) || !mayRetry(error) || attempt >= maxAttempts) throw error;
         const pauseMs = drawPauseMs(this.#policy, attempt, this.#random);
         if (this.#clock.monotonicMs() + pauseMs >= endMs) throw error;
         const cost = this.#budget === undefined || wasGivenUpEarly(error, deadlineMs) ? 0 : this.#budget.tryTake(error.code);

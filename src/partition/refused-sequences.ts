@@ -48,7 +48,7 @@ export class RefusedSequences {
     const known = this.#refused.get(key);
     if (known !== undefined && known.epoch > epoch) return;
     // The batches behind it do not prolong the wait for a batch that may have gone to another broker.
-    if (this.isBehind(place, nowMs)) return;
+    if (this.followsRefused(place, nowMs)) return;
     this.#refused.delete(key);
     this.#refused.set(key, { epoch, lowestSequence: baseSequence, untilMs: nowMs + this.#rememberedMs });
     if (this.#refused.size <= MAX_REFUSED) return;
@@ -59,7 +59,7 @@ export class RefusedSequences {
   }
 
   /** An earlier batch of this producer epoch was refused and has not been retried. */
-  isBehind(place: SequencePlace, nowMs: number): boolean {
+  followsRefused(place: SequencePlace, nowMs: number): boolean {
     if (this.#refused.size === 0) return false;
     const known = this.#refused.get(keyOf(place));
     if (known === undefined || known.epoch !== place.producerEpoch || nowMs >= known.untilMs) return false;

@@ -236,7 +236,7 @@ class BunListener implements TransportListener {
   #opened(socket: ServerSocket): void {
     if (this.#tls !== undefined && (readAbandonedMs(descriptorOf(socket)) ?? 0) >= GIVEN_UP_AFTER_MS) {
       socket.terminate();
-      this.#pace?.lift();
+      this.#pace?.acceptAll();
       return;
     }
     this.#accept(socket);
@@ -266,7 +266,7 @@ class BunListener implements TransportListener {
     const events = this.#events.accept(connection);
     // Turned away: it is closed already, and nothing more comes of it.
     if (connection.isTerminated) return;
-    const isCrowded = this.#pace?.wasLifted === true;
+    const isCrowded = this.#pace?.hasAcceptedAll === true;
     const reason = `no TLS handshake within ${HANDSHAKE_MS} ms${isCrowded ? ", because too many clients connected at once" : ""}`;
     const timer = this.#transport.clock.schedule(HANDSHAKE_MS, () => this.#refuse(socket, reason, isCrowded));
     socket.data = { events, loginChunksLeft: this.#pace === undefined ? 0 : LOGIN_CHUNKS, handshake: { connection, timer } };
@@ -305,7 +305,7 @@ class BunListener implements TransportListener {
     const state = socket.data;
     const isLogin = state !== undefined && state.loginChunksLeft > 0;
     if (isLogin) state.loginChunksLeft--;
-    this.#reads.take(socket, chunk, this.#pace?.isBehind === true, isLogin);
+    this.#reads.take(socket, chunk, this.#pace?.isBacklogged === true, isLogin);
   }
 
   #ended(socket: ServerSocket): void {

@@ -208,7 +208,7 @@ export class Dispatcher {
     return reader;
   }
 
-  contextOf(request: RoutedRequest, connection: ConnectionView, hurry: Signal | undefined): RequestContext {
+  contextOf(request: RoutedRequest, connection: ConnectionView, stopWaiting: Signal | undefined): RequestContext {
     const { handler, apiVersion, correlationId, clientId, frame, arrival } = request;
     return {
       apiName: handler.api.name,
@@ -218,7 +218,7 @@ export class Dispatcher {
       requestBytes: frame.length,
       connection,
       arrival,
-      hurry,
+      stopWaiting,
       largeResponses: this.#largeResponses,
     };
   }

@@ -51,7 +51,7 @@ export class RequestLine {
   #isClosed = false;
   #isAdvancing = false;
   /** Ends the wait of a Fetch. The connection's fetches share it until it is aborted. */
-  #hurry: PlainSignal | undefined;
+  #stopWaiting: PlainSignal | undefined;
 
   constructor(dispatcher: Dispatcher, view: ConnectionView, events: RequestLineEvents) {
     this.#dispatcher = dispatcher;
@@ -94,15 +94,15 @@ export class RequestLine {
   }
 
   #endLongPoll(): void {
-    this.#hurry?.abort();
-    this.#hurry = undefined;
+    this.#stopWaiting?.abort();
+    this.#stopWaiting = undefined;
   }
 
   /** For a Fetch that begins now. */
-  #getHurry(): Signal {
+  #getStopWaiting(): Signal {
     if (this.#turns.length > 1 && this.#turns.some(({ request }) => isFindCoordinator(request))) return AbortSignal.abort();
-    this.#hurry ??= new PlainSignal();
-    return this.#hurry;
+    this.#stopWaiting ??= new PlainSignal();
+    return this.#stopWaiting;
   }
 
   #advance(): void {
@@ -147,7 +147,7 @@ export class RequestLine {
     this.#nextToBegin++;
     const isFetch = request.handler.api.key === fetchApi.key;
     if (isFetch) this.#view.rack = (request.message as FetchRequest).rackId;
-    const context = this.#dispatcher.contextOf(request, this.#view, isFetch ? this.#getHurry() : undefined);
+    const context = this.#dispatcher.contextOf(request, this.#view, isFetch ? this.#getStopWaiting() : undefined);
     if (isLarge) this.#beginLarge(turn, request, context).catch((error: unknown) => this.#failed(turn, request, error));
     else this.#begin(turn, request, context);
     return true;

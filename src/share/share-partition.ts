@@ -199,7 +199,7 @@ export class SharePartition implements FetchWaiter {
       member.look(this);
       hasWork &&= this.findWork() !== undefined;
     }
-    if (!hasWork) this.hurryHolders();
+    if (!hasWork) this.shortenWaitsOfHolders();
     if (this.failure !== undefined || this.#sessionCount > 0) return;
     if (this.#loaded === undefined || (this.#loaded.writer.isIdle && this.#loaded.window.isAtRest)) this.end("ended", true);
   }
@@ -208,7 +208,7 @@ export class SharePartition implements FetchWaiter {
    * A member that fetches ahead cannot acknowledge until that fetch is answered. If the window is full, every member would wait for that.
    * So its fetch waits only as long as it has held its records, which doubles the wait each time.
    */
-  hurryHolders(): void {
+  shortenWaitsOfHolders(): void {
     const { window, waiting } = this;
     if (waiting.size === 0 || window?.isFull(this.batches.endOffset) !== true) return;
     const locks = window.listLocks();

@@ -15,7 +15,7 @@ export interface Demand {
   readonly minBytes: number;
   readonly maxWaitMs: number;
   /** When it aborts, the time is over. */
-  readonly hurry?: Signal | undefined;
+  readonly stopWaiting?: Signal | undefined;
   readonly isRecordLimit: boolean;
   readonly batchSize: number;
   /** Asked before records are acquired. Undefined: the member may have none now, and its wait ends. */
@@ -45,13 +45,13 @@ export class WaitingFetch implements WaitingMember {
     this.memberId = demand.memberId;
     this.#timer = timers.create(() => (this.isOverdue ? this.#giveUp() : this.#becomeOverdue()));
     for (const partition of demand.partitions) partition.waiting.add(this);
-    if (demand.maxWaitMs <= 0 || demand.hurry?.aborted === true) this.#becomeOverdue();
+    if (demand.maxWaitMs <= 0 || demand.stopWaiting?.aborted === true) this.#becomeOverdue();
     else {
       this.look();
       if (this.#isDone) return;
       this.#timer.start(demand.maxWaitMs);
-      for (const partition of demand.partitions) partition.hurryHolders();
-      demand.hurry?.addEventListener("abort", () => {
+      for (const partition of demand.partitions) partition.shortenWaitsOfHolders();
+      demand.stopWaiting?.addEventListener("abort", () => {
         if (!this.#isDone && !this.isOverdue) this.#becomeOverdue();
       });
     }

@@ -127,7 +127,7 @@ export class LocalStorage implements Storage, MovableStorage {
   /** Open streams, and closed ones whose tail is not in objects yet. */
   readonly #logs = new Map<StreamKey, StreamLog>();
   readonly #releaseListeners: ((streams: readonly Stream[]) => void)[] = [];
-  #unhurriedCount = 0;
+  #backgroundFlushCount = 0;
   #uploadFailure: string | undefined;
 
   constructor(options: LocalStorageOptions) {
@@ -209,7 +209,7 @@ export class LocalStorage implements Storage, MovableStorage {
       bandwidth,
       getSide: () => wal.sides?.listed.side,
       getBacklogBytes: () => this.#uploader.backlogBytes,
-      isUploadAwaited: () => this.#uploader.awaitedCount > this.#unhurriedCount,
+      isUploadAwaited: () => this.#uploader.awaitedCount > this.#backgroundFlushCount,
     });
     wal.onStateChange(({ kind }) => {
       if (kind === "failed") this.admission.close();
@@ -476,9 +476,9 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   /** As `flushToObjects`, for background work. Producers do not pause for it. */
-  async flushUnhurried(signal: AbortSignal): Promise<void> {
-    this.#unhurriedCount += 1;
-    await this.#uploader.flush(signal).finally(() => this.#unhurriedCount--);
+  async flushInBackground(signal: AbortSignal): Promise<void> {
+    this.#backgroundFlushCount += 1;
+    await this.#uploader.flush(signal).finally(() => this.#backgroundFlushCount--);
   }
 
   /** Everything was uploaded, in part by `flushStreams`: the next start need not scan it again. */

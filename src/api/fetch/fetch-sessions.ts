@@ -53,7 +53,10 @@ export const MIN_EVICTION_AGE_MS = 120_000;
 /** A session that has shrunk is noticed after this time at the latest. */
 const REFUSAL_MS = 1_000;
 
-/** For `mayRepeat`: by the low bits of a partition's number, its place in the list. What earlier requests have left there does no harm. */
+/**
+ * For `mayHaveDuplicates`: by the low bits of a partition's number, its place in the list. What earlier requests have left there does no
+ * harm.
+ */
 const lastPlaces = new Int32Array(4096);
 
 function keyOf(usesTopicIds: boolean, target: PartitionName): string {
@@ -183,7 +186,7 @@ export class FetchSessions {
  * False if no partition is named twice. It makes no key for each partition, because clients without sessions name all of theirs in every
  * request. Such clients list the partitions of a topic together.
  */
-export function mayRepeat(targets: readonly FetchTarget[]): boolean {
+export function mayHaveDuplicates(targets: readonly FetchTarget[]): boolean {
   const topics = new Set<string>();
   let topicStart = 0;
   for (let at = 0; at < targets.length; at++) {
@@ -204,7 +207,7 @@ export function mayRepeat(targets: readonly FetchTarget[]): boolean {
 
 /** A partition named twice counts once: the last one, at the first one's place. */
 function dropRepeated(request: FetchSessionRequest): readonly FetchTarget[] {
-  if (!mayRepeat(request.targets)) return request.targets;
+  if (!mayHaveDuplicates(request.targets)) return request.targets;
   const byKey = new Map<string, FetchTarget>();
   for (const target of request.targets) byKey.set(keyOf(request.usesTopicIds, target), target);
   return byKey.size === request.targets.length ? request.targets : [...byKey.values()];

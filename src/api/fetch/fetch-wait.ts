@@ -30,7 +30,7 @@ export interface FetchWaitOptions extends FetchReadOptions {
   /** The part of `maxWaitMs` that has passed already. */
   readonly waitedMs?: number;
   /** Ends the wait, but not a read that has begun. It must abort when the connection closes. */
-  readonly hurry: Signal;
+  readonly stopWaiting: Signal;
 }
 
 /** Never rejects. The caller releases the read. Of a session, it has only the partitions that are awake. */
@@ -40,7 +40,7 @@ export async function readWhenEnough(
   options: FetchWaitOptions,
 ): Promise<FetchRead> {
   const { clock, waiters, fencing } = services;
-  const { context, isReadCommitted, maxWaitMs, hurry } = options;
+  const { context, isReadCommitted, maxWaitMs, stopWaiting } = options;
   const minBytes = Math.min(options.minBytes, options.maxBytes);
   const deadlineMs = clock.monotonicMs() + maxWaitMs - (options.waitedMs ?? 0);
   let targets = "session" in wanted ? [] : wanted;
@@ -59,14 +59,14 @@ export async function readWhenEnough(
     const hasOnlyGaps = read.bytes === 0 && read.reads.some(isInLastGap);
     const isEnough = hasOnlyGaps ? context.apiVersion >= PASSES_GAPS_FROM_VERSION : read.bytes >= minBytes;
     const leftMs = deadlineMs + (hasOnlyGaps && maxWaitMs > 0 ? GAP_DELAY_MS : 0) - clock.monotonicMs();
-    const isCutShort = hurry.aborted || waiters.isDraining;
+    const isCutShort = stopWaiting.aborted || waiters.isDraining;
     const hasLogs = hasWoken || session?.hasSleepers === true || read.reads.some(({ log }) => log !== undefined);
     if (isEnough || read.isUrgent || leftMs <= 0 || isCutShort || !hasLogs) {
       if (fencing !== undefined && read.isUrgent) await confirmResets(fencing, read);
       if (read.bytes === 0 && fencing?.hasLease() === false)
         for (const one of read.reads) if (one.log !== undefined) rejectUnverifiedLeader(one);
       // Readers of older versions must have waited their whole time.
-      if (!waiters.isDraining && (!hurry.aborted || context.apiVersion >= PASSES_GAPS_FROM_VERSION))
+      if (!waiters.isDraining && (!stopWaiting.aborted || context.apiVersion >= PASSES_GAPS_FROM_VERSION))
         coverGaps(read, options.maxBytes, services.crc32c);
       return read;
     }
@@ -75,7 +75,7 @@ export async function readWhenEnough(
     const logs: Awaitable[] = session === undefined ? listLogs(read) : [session];
     releaseRead(read);
     if (!("session" in wanted)) former = read;
-    if (!hasMoved) await waiters.wait(logs, missingBytes, leftMs, hurry, isReadCommitted);
+    if (!hasMoved) await waiters.wait(logs, missingBytes, leftMs, stopWaiting, isReadCommitted);
   }
 }
 

@@ -8,7 +8,7 @@ import { hasClosed, type RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import type { RecordCounts } from "../topics/record-counts.ts";
 import { type FetchTarget, releaseRead, tryReadTargets } from "./fetch-read.ts";
-import { mayRepeat } from "./fetch-sessions.ts";
+import { mayHaveDuplicates } from "./fetch-sessions.ts";
 import { listTargets } from "./fetch-targets.ts";
 import { type RepeatedRequest, RepeatedRequests } from "./repeated-requests.ts";
 import { SharedResponse, writeResponse } from "./shared-response.ts";
@@ -100,15 +100,15 @@ export class RepeatedFetches {
     const { services, counts, bytesOut } = this.#options;
     const { waiters, fencing } = services;
     const { repeated, context, maxBytes } = poll;
-    const hurry = context.hurry ?? context.connection.closed;
+    const stopWaiting = context.stopWaiting ?? context.connection.closed;
     const response = this.#findResponse(repeated, context, maxBytes, nowMs);
-    if (response === undefined || response.recordsBytes > maxBytes || hurry.aborted || waiters.isDraining) return false;
+    if (response === undefined || response.recordsBytes > maxBytes || stopWaiting.aborted || waiters.isDraining) return false;
     const { logs, recordsBytes } = response;
     const missingBytes = Math.min(repeated.request.minBytes, maxBytes) - recordsBytes;
     const deadlineMs = poll.beganMs + repeated.request.maxWaitMs;
     if (missingBytes > 0 && nowMs < deadlineMs) {
       poll.awaited = response;
-      waiters.add([logs], missingBytes, deadlineMs, hurry, logs.isReadCommitted, poll);
+      waiters.add([logs], missingBytes, deadlineMs, stopWaiting, logs.isReadCommitted, poll);
       logs.follow();
       return true;
     }
@@ -128,7 +128,7 @@ export class RepeatedFetches {
     const targets = listTargets(request);
     const isReadCommitted = request.isolationLevel === 1;
     const options = { context, usesTopicIds: version >= 13, isReadCommitted, maxBytes };
-    const read = mayRepeat(targets) ? undefined : tryReadTargets(services, targets, options);
+    const read = mayHaveDuplicates(targets) ? undefined : tryReadTargets(services, targets, options);
     const response = read && SharedResponse.tryMake(read, options, namePrefix, nowMs);
     if (read !== undefined) releaseRead(read);
     repeated.kept = response;

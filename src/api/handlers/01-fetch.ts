@@ -135,10 +135,10 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
       maxBytes,
       maxWaitMs: request.maxWaitMs,
       waitedMs,
-      hurry: context.hurry ?? context.connection.closed,
+      stopWaiting: context.stopWaiting ?? context.connection.closed,
       findReplica: this.#chooseReplicas(request, context),
     };
-    if (share !== undefined && share.pauseMs > 0) await this.services.waiters.wait([], 1, Math.ceil(share.pauseMs), options.hurry);
+    if (share !== undefined && share.pauseMs > 0) await this.services.waiters.wait([], 1, Math.ceil(share.pauseMs), options.stopWaiting);
     const read = await this.#read(fetch, options);
     if (hasClosed(context.connection)) {
       releaseRead(read);

@@ -135,7 +135,7 @@ export class ShareFetchHandler extends BaseHandler<ShareFetchRequest, ShareFetch
         partitions: served.map(({ shared }) => shared!),
         maxRecords: request.maxRecords,
         minBytes: Math.min(request.minBytes, request.maxBytes, this.#maxBytes),
-        hurry: context.hurry,
+        stopWaiting: context.stopWaiting,
         maxWaitMs: isUrgent ? 0 : fetch.deadlineMs - services.clock.monotonicMs(),
         isRecordLimit: request.shareAcquireMode === RECORD_LIMIT_MODE,
         batchSize: request.batchSize,

@@ -60,11 +60,11 @@ export class FirstBatchGuard {
     if (log.hasGap) this.#refused.forgetBefore(place, nowMs - EARLY_REMEMBERED_MS);
     if (producerId >= 0) {
       const byName = { ...place, topicId: append.topic.name };
-      if (this.#early.isBehind(place, nowMs) || this.#early.isBehind(byName, nowMs)) return true;
+      if (this.#early.followsRefused(place, nowMs) || this.#early.followsRefused(byName, nowMs)) return true;
       this.#early.clear(place);
       this.#early.clear(byName);
     }
-    if (baseSequence <= 0 || !this.#mayBeElsewhere(append.topic, log, context, nowMs)) return this.#refused.isBehind(place, nowMs);
+    if (baseSequence <= 0 || !this.#mayBeElsewhere(append.topic, log, context, nowMs)) return this.#refused.followsRefused(place, nowMs);
     this.#refused.note(place, nowMs);
     return true;
   }
@@ -102,7 +102,7 @@ export class FirstBatchGuard {
   /** The batch will not be retried, so later ones no longer wait for it. */
   noteRejected(append: VerifiedAppend): void {
     const place = placeOf(append);
-    if (!this.#refused.isBehind(place, this.#services.clock.monotonicMs())) this.#refused.clear(place);
+    if (!this.#refused.followsRefused(place, this.#services.clock.monotonicMs())) this.#refused.clear(place);
   }
 }
 

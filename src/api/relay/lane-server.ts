@@ -47,7 +47,7 @@ export class LaneServer implements LaneHandler {
   readonly #connection: ConnectionView & { groups?: readonly string[] | undefined };
   readonly #clientId: string;
   readonly #polls: PollServer;
-  #hurry = new AbortController();
+  #stopWaiting = new AbortController();
 
   constructor(parts: LaneServerParts, { principal, host, listenerName, clientId }: LaneClient, closed: AbortSignal) {
     this.#parts = parts;
@@ -55,12 +55,12 @@ export class LaneServer implements LaneHandler {
     const software = { clientSoftwareName: "unknown", clientSoftwareVersion: "unknown" };
     this.#connection = { id: -1, principal, host, listenerName, remoteAddress: host, ...software, closed, pauseReading: () => {} };
     this.#polls = new PollServer(parts.services, parts.relay, parts.shipper);
-    closed.addEventListener("abort", () => this.hurry());
+    closed.addEventListener("abort", () => this.endWait());
   }
 
-  hurry(): void {
-    this.#polls.hurry();
-    this.#hurry.abort();
+  endWait(): void {
+    this.#polls.endWait();
+    this.#stopWaiting.abort();
   }
 
   begin(request: LaneRequest, body: Uint8Array): Begun {
@@ -73,8 +73,8 @@ export class LaneServer implements LaneHandler {
     if (apiKey === produceApi.key) return this.#beginProduce(request, body);
     const handler = this.#parts.others.get(apiKey);
     if (handler === undefined) throw new DamagedBytes(`API key ${apiKey} is not relayed`);
-    this.#hurry = new AbortController();
-    const context = { ...this.#makeContext(handler.api.name, apiVersion, body), hurry: this.#hurry.signal };
+    this.#stopWaiting = new AbortController();
+    const context = { ...this.#makeContext(handler.api.name, apiVersion, body), stopWaiting: this.#stopWaiting.signal };
     const { api } = handler;
     const { clock } = this.#parts.services;
     const message = readSplit(clock, context, new Reader(body), api.readRequest, api.readRequestInSteps);

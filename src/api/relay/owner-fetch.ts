@@ -61,7 +61,7 @@ export class OwnerFetch {
       if (this.#pollCount > 0) return;
       // An earlier Fetch began it.
       client.onAnswered = onAnswered;
-      if (isAwaited || leftMs <= 0 || this.#wanted.entries().some(([partition, wanted]) => !isAsked(partition, wanted))) client.hurry();
+      if (isAwaited || leftMs <= 0 || this.#wanted.entries().some(([partition, wanted]) => !isAsked(partition, wanted))) client.endWait();
     } else if (isAwaited || !this.isDone) {
       this.#poll(client, isAwaited ? 0 : leftMs, leftMs, onAnswered);
     }
@@ -76,7 +76,7 @@ export class OwnerFetch {
     if (client === undefined || client.hasFailed) return false;
     if (!this.#wanted.entries().some(([partition, wanted]) => this.#hasOldEnds(partition, wanted, nowMs))) return false;
     this.#renewal = "asked";
-    if (client.isPolling) client.hurry();
+    if (client.isPolling) client.endWait();
     else this.#poll(client, 0, leftMs, onAnswered);
     return true;
   }

@@ -66,7 +66,7 @@ export class PollClient {
   readonly #byHandle: PolledPartition[] = [];
   /** Those of deleted topics. The owner's table has no position for them, and takes another partition under the same handle. */
   readonly #freeHandles: number[] = [];
-  #state: "idle" | "polling" | "hurried" | "failed" = "idle";
+  #state: "idle" | "polling" | "ending" | "failed" = "idle";
   #expiry: TimerHandle | undefined;
   #directUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -77,7 +77,7 @@ export class PollClient {
   }
 
   get isPolling(): boolean {
-    return this.#state === "polling" || this.#state === "hurried";
+    return this.#state === "polling" || this.#state === "ending";
   }
 
   get hasFailed(): boolean {
@@ -95,10 +95,10 @@ export class PollClient {
     return partition;
   }
 
-  hurry(): void {
+  endWait(): void {
     if (this.#state !== "polling") return;
-    this.#state = "hurried";
-    this.lane.hurry();
+    this.#state = "ending";
+    this.lane.endWait();
   }
 
   /** Only while no poll is under way. Results that are left are dropped. */

@@ -35,7 +35,7 @@ export class PollServer {
    * reader has moved on. Named ranges do not show that, because their first batch may be too large for the relay to take.
    */
   readonly #targets = new Map<number, PolledTarget>();
-  #hurry = new AbortController();
+  #stopWaiting = new AbortController();
 
   constructor(services: ApiServices, relay: Relay, shipper: TailShipper) {
     this.#services = services;
@@ -44,14 +44,14 @@ export class PollServer {
     this.#shipper = shipper;
   }
 
-  hurry(): void {
-    this.#hurry.abort();
+  endWait(): void {
+    this.#stopWaiting.abort();
   }
 
   async answer(body: Uint8Array, maxWaitMs: number, context: RequestContext): Promise<Uint8Array> {
     const poll = decodePoll(body);
     this.#apply(poll);
-    this.#hurry = new AbortController();
+    this.#stopWaiting = new AbortController();
     const { isReadCommitted, isDirect, minBytes } = poll;
     const read = await this.#read(isDirect, {
       context,
@@ -60,7 +60,7 @@ export class PollServer {
       minBytes,
       maxBytes: Math.min(poll.maxBytes, POLL_BYTES_MAX),
       maxWaitMs,
-      hurry: this.#hurry.signal,
+      stopWaiting: this.#stopWaiting.signal,
       namesRanges: (target) => !isDirect && !(target as PolledTarget).ownerReads,
     });
     try {

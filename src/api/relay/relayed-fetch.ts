@@ -70,10 +70,10 @@ export class RelayedFetch {
   ): Promise<FetchRead> {
     const relayed = new Set([...owners.values()].flatMap((ofOwner) => ofOwner.map(({ target }) => target)));
     const own = targets.filter((target) => !relayed.has(target));
-    const hurry = new AbortController();
-    const local = own.length === 0 ? undefined : readWhenEnough(this.#services, own, { ...options, hurry: hurry.signal });
+    const stopWaiting = new AbortController();
+    const local = own.length === 0 ? undefined : readWhenEnough(this.#services, own, { ...options, stopWaiting: stopWaiting.signal });
     const endedMs = await this.#wait([...owners.keys()], local, options);
-    hurry.abort();
+    stopWaiting.abort();
     // Results expire, so they are taken before the next wait. They come first, because this broker's records can be read again for free.
     const reads = new Map<FetchTarget, TargetRead>();
     let bytes = 0;
@@ -94,7 +94,7 @@ export class RelayedFetch {
   async #wait(
     owners: readonly OwnerFetch[],
     local: Promise<FetchRead> | undefined,
-    { maxWaitMs, context, hurry }: FetchWaitOptions,
+    { maxWaitMs, context, stopWaiting }: FetchWaitOptions,
   ): Promise<number> {
     const { clock, waiters } = this.#services;
     const signal = context.connection.closed;
@@ -110,7 +110,7 @@ export class RelayedFetch {
     const step = (): void => {
       if (isOver) return;
       const nowMs = clock.monotonicMs();
-      const hasNews = ofOwn === "news" || owners.some((owner) => owner.hasNews) || waiters.isDraining || hurry.aborted;
+      const hasNews = ofOwn === "news" || owners.some((owner) => owner.hasNews) || waiters.isDraining || stopWaiting.aborted;
       const leftMs = Math.max(0, deadlineMs - nowMs);
       for (const owner of owners) owner.advance(leftMs, step);
       if (owners.some((owner) => owner.isAwaited)) return;
@@ -123,11 +123,11 @@ export class RelayedFetch {
     });
     const timers = [clock.schedule(Math.max(0, maxWaitMs), step), clock.schedule(Math.max(0, maxWaitMs) + LATE_MS, giveUp)];
     signal.addEventListener("abort", giveUp);
-    hurry.addEventListener("abort", step);
+    stopWaiting.addEventListener("abort", step);
     step();
     const endedMs = await promise;
     signal.removeEventListener("abort", giveUp);
-    hurry.removeEventListener("abort", step);
+    stopWaiting.removeEventListener("abort", step);
     for (const timer of timers) timer.cancel();
     return endedMs;
   }

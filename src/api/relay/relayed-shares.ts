@@ -3,7 +3,7 @@
  * share consumers come here too. Their requests and records cross zones over the network.
  *
  * This broker's own handler gets every request, with its own partitions, and so checks the member and the session. A response holds locks
- * and cannot be kept for later. So when one broker has news, the others are hurried, and the client gets all their responses.
+ * and cannot be kept for later. So when one broker has news, the others stop waiting, and the client gets all their responses.
  */
 import { randomUuid } from "../../base/random.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -119,40 +119,40 @@ export class RelayedShares {
     const { quotas, clock } = this.#services;
     const room = quotas.getFetchRoom(context);
     const limitsOf = divideLimits(request, room, parts);
-    const hurry = new AbortController();
+    const stopWaiting = new AbortController();
     const ownRequest = { ...request, ...describeChange(here, parts.get(HERE)!), ...limitsOf(HERE) };
     const { own, legs } = this.#beginOwn(request, context, parts.keys(), () =>
-      handler.handle(ownRequest, { ...context, hurry: hurry.signal }),
+      handler.handle(ownRequest, { ...context, stopWaiting: stopWaiting.signal }),
     );
     if (legs === undefined) return (await own)!;
     const asks = [...legs].map(async ([owner, leg]) => {
-      const answer = await this.#fetchAt(leg, parts.get(owner)!, { ...request, ...limitsOf(owner) }, context, hurry.signal);
+      const answer = await this.#fetchAt(leg, parts.get(owner)!, { ...request, ...limitsOf(owner) }, context, stopWaiting.signal);
       return answer ?? fetching.newShareFetchResponse();
     });
     const all = [Promise.resolve(own as Promise<fetching.ShareFetchResponse>), ...asks];
-    for (const answer of all) answer.then((one) => hasNews(one) && hurry.abort()).catch(() => undefined);
+    for (const answer of all) answer.then((one) => hasNews(one) && stopWaiting.abort()).catch(() => undefined);
     const [response, ...others] = (await Promise.all(all)) as [fetching.ShareFetchResponse, ...fetching.ShareFetchResponse[]];
     const relayed = others.flatMap(({ responses }) => responses.flatMap(({ partitions }) => partitions));
     const bytes = relayed.reduce((sum, { records }) => sum + ((records as Uint8Array | null)?.length ?? 0), 0);
     if (bytes > 0) this.#relay.count("ShareFetch", "peer", bytes);
     response.throttleTimeMs = Math.max(response.throttleTimeMs, room.throttleMs, quotas.countFetched(context, bytes));
-    if (!hurry.signal.aborted && relayed.some(({ errorCode }) => errorCode === NOT_LEADER)) await clock.sleep(FAILURE_PAUSE_MS);
+    if (!stopWaiting.signal.aborted && relayed.some(({ errorCode }) => errorCode === NOT_LEADER)) await clock.sleep(FAILURE_PAUSE_MS);
     return join(response, others);
   }
 
-  async #fetchAt(leg: ShareLeg, part: SharePart, request: fetching.ShareFetchRequest, context: RequestContext, hurry: AbortSignal) {
+  async #fetchAt(leg: ShareLeg, part: SharePart, request: fetching.ShareFetchRequest, context: RequestContext, stopWaiting: AbortSignal) {
     leg.wanted = part.wanted;
     const acknowledged = part.named.filter(({ batches }) => batches.length > 0);
     const mayAsk = leg.isOpen || (request.shareSessionEpoch !== CLOSING_EPOCH && acknowledged.length === 0);
     if (part.wanted.size + acknowledged.length + leg.known.size === 0 && request.shareSessionEpoch !== CLOSING_EPOCH) return undefined;
     const change = describeChange(leg.known, part);
     if (mayAsk) leg.known = part.wanted;
-    const onHurry = (): void => leg.hurry();
-    hurry.addEventListener("abort", onHurry);
+    const endLegWait = (): void => leg.endWait();
+    stopWaiting.addEventListener("abort", endLegWait);
     const answer = mayAsk
       ? await this.#relay.track(leg.ask(fetching.shareFetchApi, context.apiVersion, { ...request, ...change }))
       : undefined;
-    hurry.removeEventListener("abort", onHurry);
+    stopWaiting.removeEventListener("abort", endLegWait);
     return answer ?? refuseFetch(part, acknowledged);
   }
 

@@ -45,8 +45,8 @@ export class ShareLeg {
     this.#lane = lane;
   }
 
-  hurry(): void {
-    this.#lane?.hurry();
+  endWait(): void {
+    this.#lane?.endWait();
   }
 
   /** Undefined: the owner was not reached, or has refused the whole request. The next request opens another session. */

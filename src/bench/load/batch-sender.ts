@@ -120,7 +120,7 @@ export class BatchSender {
     this.#connections.tick();
     for (const [partition, { inFlight, sentTo, sentMs }] of this.#busy) {
       if (inFlight === 0 || nowMs - sentMs < ABANDON_MS) continue;
-      if (sentTo!.nodeId === leaders.get(partition).nodeId) leaders.hurry();
+      if (sentTo!.nodeId === leaders.get(partition).nodeId) leaders.refreshSoon();
       else sentTo!.connection.close();
     }
     this.send();
@@ -215,7 +215,7 @@ export class BatchSender {
 
   #noteTrouble(trouble: Trouble): void {
     const { leaders, onError, onFailure } = this.#options;
-    leaders.hurry();
+    leaders.refreshSoon();
     if (trouble.retryable) {
       onError(trouble);
       return;

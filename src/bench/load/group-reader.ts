@@ -126,7 +126,7 @@ export class GroupReader {
     this.#connections.tick();
     for (const { partition, askedAt, askedMs } of this.#positions.values()) {
       if (askedAt === undefined || nowMs - askedMs < MAX_WAIT_MS + ABANDON_MS) continue;
-      if (askedAt.nodeId === leaders.get(partition).nodeId) leaders.hurry();
+      if (askedAt.nodeId === leaders.get(partition).nodeId) leaders.refreshSoon();
       else askedAt.connection.close();
     }
     this.check.reportMissing(nowMs - MISSING_MS);
@@ -272,7 +272,7 @@ export class GroupReader {
       position.retryMs = measurements.nowMs + RETRY_MS;
       position.emptySinceMs = undefined;
     }
-    leaders.hurry();
+    leaders.refreshSoon();
     if (trouble.retryable || trouble.code === "unknown-server-error") measurements.noteError(trouble);
     else onFailure(trouble);
   }

@@ -70,7 +70,7 @@ export class LeaderConnections {
     } catch (error) {
       const trouble = keepTrouble(error);
       if (!this.#isClosed) this.#onError(trouble);
-      this.#leaders.hurry();
+      this.#leaders.refreshSoon();
     }
     entry.retryMs = options.clock.monotonicMs() + RETRY_MS;
     if (entry.open !== undefined) this.#onOpen();

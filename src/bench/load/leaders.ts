@@ -9,7 +9,7 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type MetadataResponse, metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../../protocol/messages/metadata.ts";
 
 const REFRESH_MS = 1_000;
-const HURRIED_REFRESH_MS = 50;
+const EARLY_REFRESH_MS = 50;
 const REMEMBERED_CHANGES = 4;
 /** One broker can lag. The topic is deleted if no broker has known it for so long, and in so many responses. */
 const DELETED = { afterMs: 3_000, responses: 10 };
@@ -43,7 +43,7 @@ export class Leaders {
   #askedMs = Number.NEGATIVE_INFINITY;
   #unknown: { readonly sinceMs: number; responses: number } | undefined;
   #turn = 0;
-  #isHurried = false;
+  #wantsEarlyRefresh = false;
   #isClosed = false;
 
   constructor(options: KafkaClientOptions, topic: string, partitions: number) {
@@ -75,16 +75,16 @@ export class Leaders {
   }
 
   /** A request has failed, or waits. */
-  hurry(): void {
-    this.#isHurried = true;
+  refreshSoon(): void {
+    this.#wantsEarlyRefresh = true;
     this.tick();
   }
 
   tick(): void {
     const nowMs = this.options.clock.monotonicMs();
-    if (this.#isClosed || nowMs - this.#askedMs < (this.#isHurried ? HURRIED_REFRESH_MS : REFRESH_MS)) return;
+    if (this.#isClosed || nowMs - this.#askedMs < (this.#wantsEarlyRefresh ? EARLY_REFRESH_MS : REFRESH_MS)) return;
     this.#askedMs = nowMs;
-    this.#isHurried = false;
+    this.#wantsEarlyRefresh = false;
     const places = this.listPlaces().filter((place) => this.#sources.get(formatPlace(place))?.isAsked !== true);
     if (places.length > 0) void this.#ask(places[this.#turn++ % places.length]!);
   }

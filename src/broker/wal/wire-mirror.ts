@@ -105,7 +105,7 @@ function makePreference(inputs: MirrorInputs, sides: RemoteSides): SidePreferenc
     preferences,
     choice,
     isNetworkFull: () => bandwidth.isFull,
-    isHolderStrained: (place) => peer.isStrained(place),
+    hasSlowWrites: (place) => peer.hasSlowWrites(place),
     hasZoneBuckets,
     windowMs,
     clock,

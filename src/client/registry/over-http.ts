@@ -51,9 +51,9 @@ export function askOverHttp({ urls, readHeaders, tls }: HttpRegistry, world: Htt
       const isLimited = !(result instanceof Trouble) && result.status === TOO_MANY_REQUESTS;
       const isPassing = result instanceof Trouble ? result.retryable : result.status >= 500;
       // A second deletion of the latest version would delete another one.
-      const mayRepeat = isLimited ? tries <= retries + MORE_TRIES_WHEN_LIMITED : isPassing && method !== "DELETE" && tries <= retries;
+      const mayRetry = isLimited ? tries <= retries + MORE_TRIES_WHEN_LIMITED : isPassing && method !== "DELETE" && tries <= retries;
       if (isPassing) current = (used + 1) % urls.length;
-      if (mayRepeat) await clock.sleep(drawPauseMs(backoff, tries, random));
+      if (mayRetry) await clock.sleep(drawPauseMs(backoff, tries, random));
       else if (result instanceof Trouble) throw result;
       else return result;
     }

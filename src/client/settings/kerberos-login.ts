@@ -64,7 +64,7 @@ function readJavaSources(entry: JaasEntry): readonly TicketSource[] {
 }
 
 /** Gives the Trouble if the source has no ticket, and nothing was sent. Rejects after later failures. */
-async function tryLogIn(gssapi: Gssapi, source: TicketSource, target: string, send: Send, mayRepeat = true): Promise<Trouble | undefined> {
+async function tryLogIn(gssapi: Gssapi, source: TicketSource, target: string, send: Send, mayRetry = true): Promise<Trouble | undefined> {
   let hasSent = false;
   try {
     const context = await gssapi.initiate(source, target);
@@ -87,7 +87,7 @@ async function tryLogIn(gssapi: Gssapi, source: TicketSource, target: string, se
     const isStale = !hasSent && source.kind === "keytab" && trouble.message.includes("expired");
     // A refused ticket may be for a key that the broker no longer has.
     if (isRefused || isStale) await gssapi.forgetTickets(source).catch(ignoreTrouble);
-    if (isStale && mayRepeat) return await tryLogIn(gssapi, source, target, send, false);
+    if (isStale && mayRetry) return await tryLogIn(gssapi, source, target, send, false);
     if (isRefused) throw fail(`${trouble.message} (service ${target})`, "the broker's log names the cause");
     const explained = explain(trouble, source.kind, target);
     if (hasSent) throw explained;

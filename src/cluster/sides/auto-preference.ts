@@ -15,8 +15,8 @@ export interface AutoPreferenceOptions {
   readonly choice: Pick<ReplicaChoice, "wanted" | "isKnown" | "isSurging" | "isPeerOverloaded" | "reason" | "look">;
   /** The bytes of producers queue in the network. */
   readonly isNetworkFull: () => boolean;
-  /** As `PeerPreference.isStrained`. */
-  readonly isHolderStrained: (place: SidePlace) => boolean;
+  /** As `PeerPreference.hasSlowWrites`. */
+  readonly hasSlowWrites: (place: SidePlace) => boolean;
   readonly hasZoneBuckets: boolean;
   /** `wal.auto.window.ms` */
   readonly windowMs: number;
@@ -72,9 +72,9 @@ export class AutoPreference implements SidePreference {
   }
 
   takeBetter(place: SidePlace, mayMove: boolean): BetterPlace | undefined {
-    const { choice, isNetworkFull, isHolderStrained, windowMs, clock } = this.#options;
+    const { choice, isNetworkFull, hasSlowWrites, windowMs, clock } = this.#options;
     const nowMs = clock.monotonicMs();
-    choice.look(place.kind === "peer" && isNetworkFull(), place.kind === "peer" && isHolderStrained(place));
+    choice.look(place.kind === "peer" && isNetworkFull(), place.kind === "peer" && hasSlowWrites(place));
     if (this.#attempt?.isSurge === true && kindOf(place) === "express") this.#noteSurgeMove(nowMs);
     const notBeforeMs = choice.isSurging ? this.#nextSurgeMoveMs : this.#nextMoveMs;
     if (kindOf(place) === choice.wanted) this.#rightMs = nowMs;

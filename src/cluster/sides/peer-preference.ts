@@ -66,7 +66,7 @@ export class PeerPreference implements SidePreference {
         broker,
         replicaCount: listHeldBy(image.remoteWals(), broker.nodeId).length,
         rank: this.#findDrawback(broker.nodeId)?.rank ?? 0,
-        isStrained: this.isStrained({ kind: "peer", nodeId: broker.nodeId }),
+        hasSlowWrites: this.hasSlowWrites({ kind: "peer", nodeId: broker.nodeId }),
       }))
       .filter(({ replicaCount }) => replicaCount < REGION_COUNT - 1)
       .sort(
@@ -74,7 +74,7 @@ export class PeerPreference implements SidePreference {
           left.rank - right.rank ||
           // A broker without a rack may be in this zone after all.
           Number(left.broker.rack === undefined) - Number(right.broker.rack === undefined) ||
-          Number(left.isStrained) - Number(right.isStrained) ||
+          Number(left.hasSlowWrites) - Number(right.hasSlowWrites) ||
           left.replicaCount - right.replicaCount ||
           // Each owner begins behind its own node id, so owners that choose at the same moment spread out.
           Number(left.broker.nodeId < nodeId) - Number(right.broker.nodeId < nodeId),
@@ -103,7 +103,7 @@ export class PeerPreference implements SidePreference {
   }
 
   /** The holder's last writes have taken long, be it from load or from a fault. */
-  isStrained(place: SidePlace): boolean {
+  hasSlowWrites(place: SidePlace): boolean {
     return (this.#options.peers.getState(holderOf(place))?.volume?.writeMs ?? 0) >= SLOW_WRITE.leastMs;
   }
 

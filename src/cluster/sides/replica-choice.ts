@@ -5,9 +5,9 @@
  * The window is divided into ten slices. At the end of each, the load of the whole window is priced both ways. The choice changes if the
  * other place would have saved 5 %. Example: 14 MB/s cost $726 a month on a peer and $702 in a bucket, so either choice stays.
  *
- * A surge does not wait for the window. It is a load that, for 6 s, is far cheaper in a bucket or strains the holder's volume. It may be only
+ * A surge does not wait for the window. It is a load that, for 6 s, is far cheaper in a bucket or overloads the holder's volume. It may be only
  * clients that catch up, so it is left out of the window, and the load after it is priced as after a start.
- * For two hours after a surge, only a strain makes another one. So the window prices regular bursts together with the pauses between them.
+ * For two hours after a surge, only such an overload makes another one. So the window prices regular bursts together with the pauses between them.
  */
 import type { Clock } from "../../base/clock.ts";
 import { perMonth, priceReplica, type ZoneBucketPriceFields } from "../../protocol/cost-report.ts";
@@ -45,7 +45,7 @@ const FULL_WINDOWS = 6;
 /** With AWS's prices, both savings are reached at about 25 MB/s. */
 const SURGE = { periodMs: 2_000, periods: 3, leastSaving: 1 / 3, leastDollarsAMonth: 500, restWindows: 12 };
 /** A holder writes its own WAL and a replica, and reads for uploads. So a replica of this share of its throughput can fill it. */
-const STRAINING_SHARE = 0.3;
+const HEAVY_SHARE = 0.3;
 
 export class ReplicaChoice {
   readonly #options: ReplicaChoiceOptions;
@@ -57,7 +57,7 @@ export class ReplicaChoice {
   /** How many periods in a row had the load of a surge. */
   #surgePeriods = 0;
   #surgeEndMs = Number.NEGATIVE_INFINITY;
-  #hasStrainedHolder = false;
+  #hasOverloadedHolder = false;
   #fullUntilMs = Number.NEGATIVE_INFINITY;
   #cheaper: ReplicaKind = "peer";
   #costs = "a broker begins with a peer, until it knows its load";
@@ -84,7 +84,7 @@ export class ReplicaChoice {
 
   /** Producers wait for the peer. */
   get isPeerOverloaded(): boolean {
-    return this.avoidsPeers || (this.isSurging && this.#hasStrainedHolder);
+    return this.avoidsPeers || (this.isSurging && this.#hasOverloadedHolder);
   }
 
   get reason(): string {
@@ -99,12 +99,12 @@ export class ReplicaChoice {
   }
 
   /**
-   * Call it at regular intervals. `isFull`: the replica is on a peer, and its commits queue in the network. `isHolderStrained`: it is on a
+   * Call it at regular intervals. `isFull`: the replica is on a peer, and its commits queue in the network. `hasSlowWrites`: it is on a
    * peer whose writes take long.
    */
-  look(isFull: boolean, isHolderStrained: boolean): void {
+  look(isFull: boolean, hasSlowWrites: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
-    this.#endPeriodIfOver(nowMs, isHolderStrained);
+    this.#endPeriodIfOver(nowMs, hasSlowWrites);
     this.#endSliceIfOver(nowMs);
     this.#open.looks += 1;
     if (isFull) this.#open.fullLooks += 1;
@@ -115,23 +115,23 @@ export class ReplicaChoice {
     return this.#options.clock.monotonicMs() < this.#fullUntilMs;
   }
 
-  #endPeriodIfOver(nowMs: number, isHolderStrained: boolean): void {
+  #endPeriodIfOver(nowMs: number, hasSlowWrites: boolean): void {
     const [period, { puts, bytes }] = [this.#period, this.#count];
     if (nowMs - period.sinceMs < SURGE.periodMs) return;
     this.#period = { sinceMs: nowMs, puts, bytes };
     const load = { puts: puts - period.puts, bytes: bytes - period.bytes, elapsedMs: nowMs - period.sinceMs };
     const { peer, express, text } = this.#price(load);
     const isFarCheaper = peer - express >= Math.max(SURGE.leastSaving * peer, SURGE.leastDollarsAMonth);
-    const isHeavy = (1_000 * load.bytes) / load.elapsedMs >= STRAINING_SHARE * this.#options.volumeBytesPerSecond;
-    // From a zone bucket the broker cannot see whether the same load would strain a holder again.
-    const wouldStrain = isHeavy && (isHolderStrained || (this.#hasStrainedHolder && this.#slices.length < LEAST_SLICES));
+    const isHeavy = (1_000 * load.bytes) / load.elapsedMs >= HEAVY_SHARE * this.#options.volumeBytesPerSecond;
+    // From a zone bucket the broker cannot see whether the same load would overload a holder again.
+    const wouldOverload = isHeavy && (hasSlowWrites || (this.#hasOverloadedHolder && this.#slices.length < LEAST_SLICES));
     const isRested = nowMs - this.#surgeEndMs >= SURGE.restWindows * this.#options.windowMs;
-    const isSurge = (isFarCheaper && isRested) || wouldStrain;
+    const isSurge = (isFarCheaper && isRested) || wouldOverload;
     if (this.isSurging && !isSurge) this.#surgeEndMs = nowMs;
     this.#surgePeriods = isSurge ? this.#surgePeriods + 1 : 0;
     // If the window wants a zone bucket too, it has seen enough load without this surge, and is kept.
     if (!this.isSurging || (isFarCheaper && this.#cheaper === "express" && this.#slices.length >= LEAST_SLICES)) return;
-    this.#hasStrainedHolder = wouldStrain;
+    this.#hasOverloadedHolder = wouldOverload;
     this.#cheaper = "express";
     this.#costs = isFarCheaper ? text : `${formatRate(load)} are too much for the volume of a peer`;
     this.#slices.length = 0;

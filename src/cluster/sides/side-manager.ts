@@ -49,7 +49,7 @@ const FALLBACK: SidePlace = { kind: "bucket", store: CLUSTER_STORE };
 const LOOK_EVERY_MS = 50;
 const STALL_LIMIT_MS = 1_000;
 /** For a new side that no producer waits for. Its first request may need a connection and credentials. */
-const UNHURRIED_STALL_LIMIT_MS = 5_000;
+const UNAWAITED_STALL_LIMIT_MS = 5_000;
 /** Between a failed change to the cluster's bucket and the next one. */
 const FALLBACK_PAUSE_MS = 1_000;
 /** A side that works is not worth a pause or a full WAL. No space of the WAL is freed while a new side is filled. */
@@ -244,7 +244,7 @@ export class SideManager {
       return;
     }
     const isAwaited = this.#fault !== undefined || step !== "copying";
-    if (stallMs < (isAwaited ? STALL_LIMIT_MS : UNHURRIED_STALL_LIMIT_MS)) return;
+    if (stallMs < (isAwaited ? STALL_LIMIT_MS : UNAWAITED_STALL_LIMIT_MS)) return;
     if (this.#fault !== undefined && isFallback(to.side.listing.place) && typeof this.#choose(true) === "string") return;
     sides.abandonChange(
       new Trouble({

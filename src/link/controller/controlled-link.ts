@@ -64,7 +64,7 @@ export class ControlledLink {
     const runOthers = () => Promise.all(this.#others.map((runner) => runner.run()));
     const poll = async () => {
       if (!this.#link.hasCopiedRights) await runOthers();
-      this.#topicTask.hurry(topics);
+      this.#topicTask.compareSoon(topics);
       await this.#topics.run();
       runOthers().catch(this.#options.onBug);
     };

@@ -74,7 +74,7 @@ export class TopicTask implements LinkTask {
   }
 
   /** The next poll compares the settings of these topics out of turn. */
-  hurry(names: readonly string[]): void {
+  compareSoon(names: readonly string[]): void {
     for (const name of names) this.#urgent.add(name);
   }
 

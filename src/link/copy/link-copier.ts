@@ -98,7 +98,7 @@ export class LinkCopier implements FetcherOwner {
   }
 
   /** Ends the partition's pause after a failure. */
-  hurry(copy: CopiedPartition): void {
+  endPause(copy: CopiedPartition): void {
     if (copy.phase === "due") this.#schedule(copy, 0);
   }
 

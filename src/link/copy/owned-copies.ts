@@ -115,7 +115,7 @@ export class OwnedCopies implements LocalCopies {
       });
       await Promise.all(waits);
     };
-    for (const copy of copies) copier.hurry(copy);
+    for (const copy of copies) copier.endPause(copy);
     const listLeft = () => copies.filter((copy) => !reached.has(copy) && copy.phase !== "stopped" && copy.phase !== "ended");
     while (clock.monotonicMs() < endMs) {
       const fetching = listLeft().filter(({ phase }) => phase === "fetching");

@@ -16,7 +16,7 @@ import { HANDSHAKE_MS } from "../tls-sockets.ts";
  * A connection with TLS costs about 1 ms, so the next one is accepted after a turn that had nothing to do. The wait for such a turn outlasts
  * a garbage collection. If it was in vain, the loop is busy, and the following waits are short.
  */
-const QUIET = { turnMs: 0.1, awaitedMs: 30, awaitedAgainMs: 4 } as const;
+const IDLE = { turnMs: 0.1, awaitedMs: 30, awaitedAgainMs: 4 } as const;
 /** A listener without TLS takes more connections for each such time that its last turn lasted. One with TLS does after a long turn. */
 const TURN_MS_FOR_ONE_MORE = 4;
 const MAX_GROWTH = 5;
@@ -27,8 +27,8 @@ const MAX_GROWTH = 5;
 const MAX_HANDSHAKES = 2;
 /** So many connections without TLS cost as much as one with it. */
 const PLAIN_PER_HANDSHAKE = 8;
-/** A listener is behind after so many long turns in a row in which it has reached its limit. It stays so while it keeps reaching it. */
-const BEHIND = { afterTurns: 3, forMs: 1_000 } as const;
+/** A listener is backlogged after so many long turns in a row in which it has reached its limit. It stays so while it keeps reaching it. */
+const BACKLOGGED = { afterTurns: 3, forMs: 1_000 } as const;
 /** A shorter backlog would overflow while connections wait, and a client repeats a dropped attempt only after a second or more. */
 const MIN_BACKLOG = 1024;
 
@@ -46,12 +46,12 @@ export class AcceptPace {
   #limit = 0;
   /** When the last turn with a new connection accepted its first one. */
   #beganMs = 0;
-  /** The last wait for a quiet turn has found one. */
-  #wasQuiet = true;
+  /** The last wait for an idle turn has found one. */
+  #wasIdle = true;
   #longFullTurns = 0;
-  /** 0: it is not behind. */
-  #behindUntilMs = 0;
-  #liftedMs = Number.NEGATIVE_INFINITY;
+  /** 0: it is not backlogged. */
+  #backloggedUntilMs = 0;
+  #acceptedAllMs = Number.NEGATIVE_INFINITY;
   #hidden: { readonly descriptor: number; readonly duplicate: number } | undefined;
 
   constructor(clock: Clock, isTls: boolean) {
@@ -60,14 +60,14 @@ export class AcceptPace {
   }
 
   /** The whole backlog was accepted lately, so a handshake may time out through no fault of its client. */
-  get wasLifted(): boolean {
-    return this.#clock.monotonicMs() < this.#liftedMs + HANDSHAKE_MS;
+  get hasAcceptedAll(): boolean {
+    return this.#clock.monotonicMs() < this.#acceptedAllMs + HANDSHAKE_MS;
   }
 
   /** TLS connections wait because the turns are long (`read-pace.ts`). */
-  get isBehind(): boolean {
-    if (this.#behindUntilMs !== 0 && this.#clock.monotonicMs() >= this.#behindUntilMs) this.#behindUntilMs = 0;
-    return this.#behindUntilMs !== 0;
+  get isBacklogged(): boolean {
+    if (this.#backloggedUntilMs !== 0 && this.#clock.monotonicMs() >= this.#backloggedUntilMs) this.#backloggedUntilMs = 0;
+    return this.#backloggedUntilMs !== 0;
   }
 
   /** The listener with this descriptor has accepted a connection. `isSaturated`: turns are short only because requests wait (`read-pace.ts`). */
@@ -84,11 +84,11 @@ export class AcceptPace {
    * Accepts the whole backlog in this turn, because clients give up in it. One by one, each client would get its handshake just before
    * its own timeout. The runtime begins with the newest connection instead.
    */
-  lift(): void {
+  acceptAll(): void {
     if (this.#count++ === 0) this.#beginTurn();
     this.#limit = Number.POSITIVE_INFINITY;
-    this.#liftedMs = this.#beganMs;
-    this.#behindUntilMs = this.#beganMs + HANDSHAKE_MS;
+    this.#acceptedAllMs = this.#beganMs;
+    this.#backloggedUntilMs = this.#beganMs + HANDSHAKE_MS;
   }
 
   /** Gives the descriptor its socket again. It must be called before the descriptor is used or the listener is stopped. */
@@ -110,30 +110,30 @@ export class AcceptPace {
     const growth = Math.min(1 + Math.floor((nowMs - this.#beganMs) / TURN_MS_FOR_ONE_MORE), MAX_GROWTH);
     const isLong = growth === MAX_GROWTH;
     if (!this.#isTls) this.#limit = growth * PLAIN_PER_HANDSHAKE;
-    else this.#limit = !this.#wasQuiet && (isLong || isSaturated) ? MAX_HANDSHAKES : 1;
+    else this.#limit = !this.#wasIdle && (isLong || isSaturated) ? MAX_HANDSHAKES : 1;
     this.#beganMs = nowMs;
     this.#clock.defer(() => {
       const isFull = this.#isTls && this.#count >= MAX_HANDSHAKES;
       this.#longFullTurns = isFull && isLong ? this.#longFullTurns + 1 : 0;
-      if (this.#longFullTurns >= BEHIND.afterTurns || (isFull && this.isBehind))
-        this.#behindUntilMs = Math.max(this.#behindUntilMs, nowMs + BEHIND.forMs);
-      if (this.#isTls && !isFull) this.#endWhenQuiet(nowMs + (this.#wasQuiet ? QUIET.awaitedMs : QUIET.awaitedAgainMs));
+      if (this.#longFullTurns >= BACKLOGGED.afterTurns || (isFull && this.isBacklogged))
+        this.#backloggedUntilMs = Math.max(this.#backloggedUntilMs, nowMs + BACKLOGGED.forMs);
+      if (this.#isTls && !isFull) this.#endWhenIdle(nowMs + (this.#wasIdle ? IDLE.awaitedMs : IDLE.awaitedAgainMs));
       else this.#endTurn();
     });
   }
 
   /** The handshake comes in the next turn. Requests that arrive during it need a few turns more, and none of those gets another one. */
-  #endWhenQuiet(latestMs: number): void {
+  #endWhenIdle(latestMs: number): void {
     const beganMs = this.#clock.monotonicMs();
-    this.#wasQuiet = false;
+    this.#wasIdle = false;
     if (beganMs >= latestMs) {
       this.#endTurn();
       return;
     }
     this.#clock.defer(() => {
-      this.#wasQuiet = this.#clock.monotonicMs() - beganMs < QUIET.turnMs;
-      if (this.#wasQuiet) this.#endTurn();
-      else this.#endWhenQuiet(latestMs);
+      this.#wasIdle = this.#clock.monotonicMs() - beganMs < IDLE.turnMs;
+      if (this.#wasIdle) this.#endTurn();
+      else this.#endWhenIdle(latestMs);
     });
   }
 

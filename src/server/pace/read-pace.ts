@@ -23,22 +23,22 @@ export class ReadPace<Connection> {
   /** The oldest first. */
   readonly #waiting = new Map<Connection, Uint8Array>();
   #isScheduled = false;
-  /** The listener is behind, and the last turn has left chunks waiting. */
+  /** The listener is backlogged, and the last turn has left chunks waiting. */
   isSaturated = false;
-  /** Whether the listener was behind when the newest waiting chunk came. */
-  #isBehind = false;
+  /** Whether the listener was backlogged when the newest waiting chunk came. */
+  #isBacklogged = false;
 
   constructor(clock: Clock, deliver: (connection: Connection, chunk: Uint8Array) => void) {
     this.#clock = clock;
     this.#deliver = deliver;
   }
 
-  take(connection: Connection, chunk: Uint8Array, isBehind: boolean, isLogin = false): void {
-    if (this.flush(connection) || !(isBehind || isLogin) || chunk.length > MAX_CHUNK_BYTES) {
+  take(connection: Connection, chunk: Uint8Array, isBacklogged: boolean, isLogin = false): void {
+    if (this.flush(connection) || !(isBacklogged || isLogin) || chunk.length > MAX_CHUNK_BYTES) {
       this.#deliver(connection, chunk);
       return;
     }
-    this.#isBehind = isBehind;
+    this.#isBacklogged = isBacklogged;
     this.#waiting.set(connection, chunk);
     this.#schedule();
   }
@@ -59,7 +59,7 @@ export class ReadPace<Connection> {
   }
 
   async #runTurn(): Promise<void> {
-    const endMs = this.#clock.monotonicMs() + (this.#isBehind ? TURN_MS : LOGINS_TURN_MS);
+    const endMs = this.#clock.monotonicMs() + (this.#isBacklogged ? TURN_MS : LOGINS_TURN_MS);
     for (const connection of this.#waiting.keys()) {
       this.flush(connection);
       // The handler continues here, so that its time counts for this turn.
@@ -67,7 +67,7 @@ export class ReadPace<Connection> {
       if (this.#clock.monotonicMs() >= endMs) break;
     }
     this.#isScheduled = false;
-    this.isSaturated = this.#isBehind && this.#waiting.size > 0;
+    this.isSaturated = this.#isBacklogged && this.#waiting.size > 0;
     this.#schedule();
   }
 }

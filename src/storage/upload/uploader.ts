@@ -370,13 +370,13 @@ export class Uploader {
     const lease = await budget.acquire(PartBuilder.memoryBytes(payloadBytes, largestBlockBytes), signal);
     try {
       let failures = 0;
-      const mayRepeat = (trouble: Trouble): boolean => {
+      const mayRetry = (trouble: Trouble): boolean => {
         // The remote side has the same records, and a takeover reads it.
         // A thread that cannot start says nothing about the device.
         if (trouble.code !== "thread-not-started" && ++failures === MIRROR_READ_ATTEMPTS) this.#wal.sides?.fail(trouble);
         return true;
       };
-      const { bytes, hasYielded, reuse } = await walRetry.run("reading the WAL for an upload", signal, mayRepeat, () =>
+      const { bytes, hasYielded, reuse } = await walRetry.run("reading the WAL for an upload", signal, mayRetry, () =>
         builder.build(part.plan, () => this.awaitedCount > 0),
       );
       const name = (key: string): string => (hasYielded ? yieldedKey(uploadKey(key, part.proof)) : uploadKey(key, part.proof));

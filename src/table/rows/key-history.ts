@@ -25,7 +25,7 @@ export interface KeyHistory {
   readonly forms: readonly KeyForm[];
   /** The last growth of the topic that does not stop the table. */
   readonly partitionCount?: number | undefined;
-  /** An operator has let the table go on where keys may have changed their bytes or their partition. */
+  /** An operator has let the table go on where keys may have changed their bytes or their partition. A key may then have two rows. */
   readonly mayRepeat?: boolean | undefined;
 }
 

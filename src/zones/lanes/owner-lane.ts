@@ -14,7 +14,7 @@ import type { AskMessage, LaneClient, LaneContent, LaneRequest } from "./lane-me
 export interface LaneHandler {
   /** The next request begins when `admitted` resolves. A rejected `answer` ends the lane. `body` is reused once `answer` has settled. */
   begin(request: LaneRequest, body: Uint8Array): { readonly admitted: Promise<unknown> | undefined; readonly answer: Promise<Uint8Array> };
-  hurry(): void;
+  endWait(): void;
 }
 
 /** `ended` aborts with the lane. */
@@ -72,8 +72,8 @@ export class OwnerLane {
     this.#wanted.delete(number);
   }
 
-  hurry(): void {
-    this.#turn = this.#turn.then(() => this.#handler.hurry());
+  endWait(): void {
+    this.#turn = this.#turn.then(() => this.#handler.endWait());
   }
 
   end(): void {

@@ -82,7 +82,7 @@ export class RelayLane {
   }
 
   /** The Fetch that waits at the owner is answered now. */
-  hurry(): void {
+  endWait(): void {
     this.#turn = this.#turn.then(() => {
       if (this.#sent.size > 0) this.#carrier.send({ type: "hurry" });
     });
@@ -91,7 +91,7 @@ export class RelayLane {
   /** What the client has sent is still forwarded: with acks=0 it does not wait before it closes. */
   noteClientGone(): void {
     this.#isClientGone = true;
-    this.hurry();
+    this.endWait();
     this.#endIfUnused();
   }
 

@@ -76,7 +76,7 @@ export class ConnectClient {
     await this.#atAnyWorker(false, (url) => this.#send(url, method, `/connectors/${encodeURIComponent(name)}/${action}`));
   }
 
-  async #atAnyWorker<Result>(mayRepeat: boolean, request: (url: string) => Promise<Result>): Promise<Result> {
+  async #atAnyWorker<Result>(mayRetry: boolean, request: (url: string) => Promise<Result>): Promise<Result> {
     const { urls } = this.#settings;
     const [first, deadlineMs] = [this.#preferred, this.#world.clock.monotonicMs() + FAILOVER_MS];
     // The failure of a worker that is down must not hide what another one has said.
@@ -88,7 +88,7 @@ export class ConnectClient {
         if (!(error instanceof WorkerTrouble)) throw error;
         this.#preferred = (first + tried) % urls.length;
         if (reported?.isUnsent !== false) reported = error;
-        if (tried === urls.length || !(mayRepeat || error.isUnsent) || this.#world.clock.monotonicMs() > deadlineMs) throw reported;
+        if (tried === urls.length || !(mayRetry || error.isUnsent) || this.#world.clock.monotonicMs() > deadlineMs) throw reported;
       }
     }
   }

@@ -27,7 +27,7 @@ class Broker {
   nowMs = 0;
   place = PEER;
   isFull = false;
-  isHolderStrained = false;
+  hasSlowWrites = false;
   /** The minutes at which the replica has moved. */
   readonly moves: number[] = [];
   readonly preferences = { peer: fake(PEER), express: fake(BUCKET) };
@@ -42,7 +42,7 @@ class Broker {
       preferences: this.preferences,
       choice: this.#choice,
       isNetworkFull: () => this.isFull,
-      isHolderStrained: () => this.isHolderStrained,
+      hasSlowWrites: () => this.hasSlowWrites,
     });
   }
 
@@ -75,10 +75,10 @@ test("a load far above the break-even reaches a zone bucket within seconds, and 
   expect(new Broker().run(0.05, 300).run(2, 1).moves).toEqual([]);
 });
 
-test("clients that catch up after a start keep the replica in a zone bucket for minutes, and a second surge that strains a holder for an hour", () => {
+test("clients that catch up after a start keep the replica in a zone bucket for minutes, and a second surge that overloads a holder for an hour", () => {
   const broker = new Broker().run(0.5, 100).run(5, 1);
   expect(broker.moves).toEqual([0.1, 3.5]);
-  broker.isHolderStrained = true;
+  broker.hasSlowWrites = true;
   expect(broker.run(0.5, 100).run(70, 1).moves.slice(2).map(Math.round)).toEqual([6, 66]);
 });
 
@@ -92,9 +92,9 @@ test.each([2, 10])("a burst every %d minutes that is cheaper on a peer on averag
   expect(bucketMinutes).toBeLessThan(10);
 });
 
-test("a load that strains the holder's volume leaves it although a peer is free of charge, and returns only when it has fallen", () => {
+test("a load that overloads the holder's volume leaves it although a peer is free of charge, and returns only when it has fallen", () => {
   const broker = new Broker(0);
-  broker.isHolderStrained = true;
+  broker.hasSlowWrites = true;
   expect(broker.run(1, 10).moves).toEqual([]);
   expect(broker.run(60, 60).moves).toEqual([1.1]);
   expect(broker.auto.explain(BUCKET)).toBe("60.0 MB/s are too much for the volume of a peer");

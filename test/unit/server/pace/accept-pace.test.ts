@@ -45,7 +45,7 @@ test("a listener accepts few connections in a turn, more after a long turn, and 
   expect(counts).toEqual([8, 16, 32, 60]);
 });
 
-test("a listener with TLS accepts a client that has spoken after each quiet turn, and two in each turn of a busy loop", async () => {
+test("a listener with TLS accepts a client that has spoken after each idle turn, and two in each turn of a busy loop", async () => {
   using crowd = await connectMany(4096, {
     ...new TestAuthority().issue("broker"),
     clientAuth: "none",
@@ -66,15 +66,15 @@ test("a listener with TLS accepts a client that has spoken after each quiet turn
 test("clients answer for their own timeouts again when those of a whole backlog are over", async () => {
   const clock = new ManualClock();
   const pace = new AcceptPace(clock, true);
-  pace.lift();
+  pace.acceptAll();
   await clock.endTurn();
-  expect(pace.wasLifted).toBe(true);
+  expect(pace.hasAcceptedAll).toBe(true);
   clock.standStill(HANDSHAKE_MS);
-  expect(pace.wasLifted).toBe(false);
+  expect(pace.hasAcceptedAll).toBe(false);
   pace.close();
 });
 
-test("a listener is behind from its third long and full turn on, until a second after its last full one", async () => {
+test("a listener is backlogged from its third long and full turn on, until a second after its last full one", async () => {
   const clock = new ManualClock();
   const pace = new AcceptPace(clock, true);
   const states = [];
@@ -92,7 +92,7 @@ test("a listener is behind from its third long and full turn on, until a second 
     clock.standStill(turnMs);
     for (let index = 0; index < count; index++) pace.noteAccepted(-1);
     await clock.endTurn();
-    states.push(pace.isBehind);
+    states.push(pace.isBacklogged);
   }
   expect(states).toEqual([false, false, false, false, false, true, true, true, false]);
   pace.close();

@@ -44,7 +44,7 @@ function setUp() {
     target.set(bytes ?? []);
     return bytes !== undefined;
   };
-  const inbound = new InboundRelays(() => ({ begin, hurry: () => {} }), {
+  const inbound = new InboundRelays(() => ({ begin, endWait: () => {} }), {
     clock,
     incoming,
     onBug,
