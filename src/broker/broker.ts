@@ -4,6 +4,7 @@ import type { ApiHandler } from "../api/handler.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
+import { findStoreCause } from "../cluster/fitness/store-cause.ts";
 import { type Lease, NO_LEASE } from "../cluster/lease.ts";
 import type { ListenerConfig } from "../config/config.ts";
 import { describeConsole } from "../config/security/console-access.ts";
@@ -11,6 +12,7 @@ import type { StopGate } from "../console/access/stop-gate.ts";
 import { takenOverTrouble } from "../controller/broker-channel.ts";
 import type { RecoveredOpening } from "../partition/recovered-opening.ts";
 import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
+import { type Condition, toCondition } from "../protocol/causes/conditions.ts";
 import type { StorageState } from "../storage/storage.ts";
 import { SIDE_SEALED } from "../storage/wal/sides/wal-side.ts";
 import type { Relay } from "../zones/relay.ts";
@@ -143,31 +145,34 @@ export class Broker {
   }
 
   /** What operators should know although all of its work succeeds, or will soon. */
-  getWarnings(): readonly string[] {
+  getWarnings(): readonly Condition[] {
     const { owned, server, services } = this.parts;
-    return [...owned.storage.admission.getWarnings(), ...server.getWarnings(), ...services.getWarnings()];
+    return [...[...owned.storage.admission.getWarnings(), ...server.getWarnings()].map(toCondition), ...services.getWarnings()];
   }
 
   /** Why this broker serves no client now, is about to stop, or lacks records of its own WAL. Empty: it is ready. */
-  getReadinessProblems(): readonly string[] {
+  getReadinessProblems(): readonly Condition[] {
     const { lease, owned, storeChecks, cluster, recovered } = this.parts;
-    const problems: string[] = [];
-    if (this.isDraining) problems.push("the broker is draining");
+    const problems: Condition[] = [];
+    if (this.isDraining) problems.push({ text: "the broker is draining" });
     const { status } = this.leaving;
-    if (status?.isReady === false) problems.push(status.text);
-    if (lease?.isHeld === false) problems.push(NO_LEASE);
+    if (status?.isReady === false) problems.push({ text: status.text });
+    if (lease?.isHeld === false) problems.push({ text: NO_LEASE });
     const { state, heldStreamCount } = owned.storage;
-    if (state.kind !== "serving" && state.kind !== "wal-full") problems.push(describeStorage(state));
+    if (state.kind !== "serving" && state.kind !== "wal-full") problems.push({ text: describeStorage(state) });
     const distrust = storeChecks.getDistrust();
-    if (distrust !== undefined) problems.push(`nothing is acknowledged: ${distrust.message}`);
+    if (distrust !== undefined) problems.push({ text: `nothing is acknowledged: ${distrust.message}`, cause: findStoreCause(distrust) });
     problems.push(...cluster.fitness.describe().problems);
     // This is the last step of a start, and ends by itself.
     const { count, trouble } = recovered.left;
-    if (count > 0 && trouble === undefined) problems.push(`${count} recovered partitions are not open yet`);
+    if (count > 0 && trouble === undefined) problems.push({ text: `${count} recovered partitions are not open yet` });
     // These last until an operator acts. A rolling restart that waits for /readyz must stop before it does the same to the next broker.
     if (this.missingWalIds.length > 0)
-      problems.push(`partitions are offline because WAL ${this.missingWalIds.join(", ")} is not attached: see wal.missing in the log`);
-    if (heldStreamCount > 0) problems.push(`the WAL is damaged and ${heldStreamCount} partitions are offline: see wal.damaged in the log`);
+      problems.push({
+        text: `partitions are offline because WAL ${this.missingWalIds.join(", ")} is not attached: see wal.missing in the log`,
+      });
+    if (heldStreamCount > 0)
+      problems.push({ text: `the WAL is damaged and ${heldStreamCount} partitions are offline: see wal.damaged in the log` });
     return problems;
   }
 
@@ -175,19 +180,23 @@ export class Broker {
    * The parts of its work that fail while it serves clients. Each of them can hit all brokers at once, and a load balancer would then have
    * no broker for a new client. So the broker stays ready, but the cluster is unhealthy, and a rolling restart must wait.
    */
-  getImpairments(): readonly string[] {
+  getImpairments(): readonly Condition[] {
     const { owned, store, cluster, recovered } = this.parts;
-    const { state, storeTrouble } = owned.storage;
-    const found: string[] = [];
-    if (state.kind === "wal-full") found.push(describeStorage(state));
-    if (store.outage !== undefined) found.push(`the object store is unavailable: ${store.outage.message}`);
+    const { state, storeTrouble, heldStreamCount } = owned.storage;
+    const found: Condition[] = [];
+    if (state.kind === "wal-full")
+      found.push({ text: describeStorage(state), cause: heldStreamCount > 0 ? undefined : findStoreCause(storeTrouble) });
+    if (store.outage !== undefined)
+      found.push({ text: `the object store is unavailable: ${store.outage.message}`, cause: findStoreCause(store.outage) ?? "store" });
     else if (storeTrouble !== undefined) {
-      const awaited = storeTrouble.code.startsWith("wal-") ? "the WAL's device" : "the object store";
-      found.push(`uploads wait for ${awaited}: ${storeTrouble.message}`);
+      const isOfDevice = storeTrouble.code.startsWith("wal-");
+      const text = `uploads wait for ${isOfDevice ? "the WAL's device" : "the object store"}: ${storeTrouble.message}`;
+      found.push({ text, cause: isOfDevice ? undefined : (findStoreCause(storeTrouble) ?? "store") });
     }
     found.push(...cluster.fitness.describe().impairments);
     const { count, trouble } = recovered.left;
-    if (count > 0 && trouble !== undefined) found.push(`${count} recovered partitions are not open yet: ${trouble.message}`);
+    if (count > 0 && trouble !== undefined)
+      found.push({ text: `${count} recovered partitions are not open yet: ${trouble.message}`, cause: findStoreCause(trouble) });
     return found;
   }
 

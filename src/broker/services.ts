@@ -1,4 +1,5 @@
 /** The list of a broker's background services. `broker.ts` starts it, reports its warnings, and closes it. */
+import type { Condition } from "../protocol/causes/conditions.ts";
 
 /**
  * The stages of a drain, in their order. A service names the one at which it is closed.
@@ -18,7 +19,7 @@ export interface Service {
   /** Called when the broker serves. */
   start?(): void;
   /** What /readyz reports without making the broker unready. */
-  getWarnings?(): readonly string[];
+  getWarnings?(): readonly Condition[];
   /** Called at the stage "begun", for a service that stops a part of its work early. */
   beginDrain?(): void;
   /** It may be called twice, because a broker can be fenced during its drain. */
@@ -38,7 +39,7 @@ export class Services {
     for (const { service } of this.#list) service.start?.();
   }
 
-  getWarnings(): readonly string[] {
+  getWarnings(): readonly Condition[] {
     return this.#list.flatMap(({ service }) => service.getWarnings?.() ?? []);
   }
 

@@ -19,7 +19,7 @@ import { UploadWatch } from "../cluster/takeover/upload-watch.ts";
 import type { KnownWait } from "../cluster/takeover/wal-waits.ts";
 import { TopicUploads } from "../cluster/topic-uploads.ts";
 import { ProcessFencer } from "../machine/process-fencer.ts";
-import type { SideWarning } from "../protocol/stats-report.ts";
+import { toCondition } from "../protocol/causes/conditions.ts";
 import type { StreamId } from "../storage/types.ts";
 import { LoopBusy } from "../telemetry/loop-busy.ts";
 import { type Fitness, wireFitness } from "./fitness/wire-fitness.ts";
@@ -87,7 +87,6 @@ export interface Cluster extends Service {
   readonly admin: ClusterAdmin;
   readonly leaving: Pick<Leaving, "follow" | "avoidFor" | "whenDue" | "status">;
   readonly fitness: Pick<Fitness, "describe">;
-  getSideWarning(): SideWarning | undefined;
   /** As in `WorkMeter`. */
   countRelayed(bytes: number, requests: number): void;
   readonly moves: Pick<MoveQueue, "renew" | "list">;
@@ -141,7 +140,6 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     leaving,
     fitness,
     moves,
-    getSideWarning: () => mirror?.getSideWarning(),
     countRelayed: (bytes, requests) => balance?.meter.countRelayed(bytes, requests),
     start() {
       logRelayObstacles({ config, metadata, isShared, logger });
@@ -154,7 +152,8 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
       const difference = access?.difference;
       const ofAccess = difference === undefined ? [] : [`the brokers of the cluster differ in how they authorize clients: ${difference}`];
       const ofLeaving = leaving.status?.isReady === true ? [leaving.status.text] : [];
-      return [...ofLeaving, ...ofAccess, ...fitness.describe().warnings, ...membership.getWarnings(), ...(balance?.getWarnings() ?? [])];
+      const ofOthers = [...membership.getWarnings(), ...(balance?.getWarnings() ?? [])];
+      return [...[...ofLeaving, ...ofAccess].map(toCondition), ...fitness.describe().warnings, ...ofOthers.map(toCondition)];
     },
     beginDrain,
     depart(withinMs, whenRelayed, beforeLeaving, isAwaited) {

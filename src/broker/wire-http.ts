@@ -7,10 +7,10 @@ import { readConsoleUrl } from "../config/security/console-url.ts";
 import { getHttpListener, type HttpListenerName, listHttpListeners } from "../config/security/http-listeners.ts";
 import { HttpAuthenticator, type HttpAuthenticatorOptions } from "../console/http-authenticator.ts";
 import type { HttpHandler, HttpServer } from "../console/http-listener.ts";
-import type { HttpSources } from "../console/http-server.ts";
 import { toScrapeBody } from "../console/scrape-body.ts";
 import { TenantScrapes } from "../console/tenant-scrape.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import { type Condition, toCondition, toText } from "../protocol/causes/conditions.ts";
 import type { Authorizer } from "../security/authorizer.ts";
 import { CREDENTIALS, type CredentialStore } from "../security/credential-store.ts";
 import { parsePrincipalRules } from "../security/principal-mapping.ts";
@@ -32,7 +32,7 @@ export interface HttpListeners {
 }
 
 /** What the listeners ask of the broker. */
-export interface HttpStatus extends Pick<HttpSources, "getReadinessProblems" | "getImpairments" | "getWarnings"> {
+export interface HttpStatus extends Record<"getReadinessProblems" | "getImpairments" | "getWarnings", () => readonly Condition[]> {
   /** Undefined until the broker serves. */
   readonly handlers?: HttpHandlers | undefined;
 }
@@ -73,9 +73,9 @@ export function startHttp(
           { name, host, port, tls: loaded?.tls, prefix: name === "http" ? readConsoleUrl(config)?.prefix : undefined },
           {
             authenticator,
-            getReadinessProblems: () => status.getReadinessProblems(),
-            getImpairments: () => status.getImpairments(),
-            getWarnings: () => status.getWarnings(),
+            getReadinessProblems: () => status.getReadinessProblems().map(toText),
+            getImpairments: () => status.getImpairments().map(toText),
+            getWarnings: () => status.getWarnings().map(toText),
             getConsole: () => status.handlers?.[name],
             renderMetrics: async (view) =>
               view === undefined ? toScrapeBody(world.clock, await world.renderMetrics()) : scrapes.render(view),
@@ -99,7 +99,7 @@ export function startHttpAlone(config: Config, world: World, getReadinessProblem
   // The broker that follows declares these metrics itself.
   const certificates = new CertificateWatch({ ...world, metrics: { observedSeries: () => {} } });
   const authenticator = makeHttpAuthenticator(config, world, { failures: { note: () => {}, isBanned: () => false } });
-  const status = { getReadinessProblems, getImpairments: () => [], getWarnings: () => [] };
+  const status = { getReadinessProblems: () => getReadinessProblems().map(toCondition), getImpairments: () => [], getWarnings: () => [] };
   const http = startHttp(config, world, { certificates, authenticator }, status);
   return {
     async close() {

@@ -7,6 +7,7 @@ import { PeriodicTasks } from "../base/periodic.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { listLastPasswordListeners } from "../config/security/console-access.ts";
 import { findTenantOfMember, listTenants, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
+import { toCondition } from "../protocol/causes/conditions.ts";
 import { AclAuthorizer } from "../security/acl-authorizer.ts";
 import { ALLOW_ALL, type Authorizer } from "../security/authorizer.ts";
 import { CREDENTIALS, CredentialStore } from "../security/credential-store.ts";
@@ -123,5 +124,5 @@ export function wireSecurity(parts: RegisteredParts, logins: Logins): Security {
     const tenant = authorizer.findTenant(who);
     return tenant === undefined ? "" : toTenantPrefix(tenant.name);
   });
-  return { ...logins, authorizer, quotas, getWarnings: () => server.certificates.listWarnings() };
+  return { ...logins, authorizer, quotas, getWarnings: () => server.certificates.listWarnings().map(toCondition) };
 }

@@ -8,7 +8,9 @@ import type { StatsSources } from "../api/stats/stats-sources.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
 import { PartitionFaults } from "../partition/partition-faults.ts";
 import type { RecoveredOpening } from "../partition/recovered-opening.ts";
+import { toText } from "../protocol/causes/conditions.ts";
 import { produceApi } from "../protocol/messages/produce.ts";
+import type { VitalFields } from "../protocol/stats-report.ts";
 import { LATENCY_BUCKETS_SECONDS } from "../server/dispatcher.ts";
 import { WAL_BLOCK_BYTES } from "../storage/wal/wal-device.ts";
 import type { ServingParts } from "./parts.ts";
@@ -43,10 +45,7 @@ export function wireStats(
     getVitals: () => ({
       version: world.version,
       commit: world.commit,
-      problems: [...status.getReadinessProblems(), ...status.getImpairments()],
-      isReady: status.getReadinessProblems().length === 0,
-      warnings: status.getWarnings(),
-      sideWarning: cluster.getSideWarning(),
+      ...describeStatus(status),
       recovered: { unopened: recovered.left.count, held: storage.heldStreamCount },
       connections: server.countClients(),
       walUsedBytes: wal.usedBlocks * WAL_BLOCK_BYTES,
@@ -56,5 +55,16 @@ export function wireStats(
     getTailBytes: (id) => storage.getWaitingBytes([id]),
     listHandOvers: () => handOver.notes,
     listRequestedMoves: () => cluster.moves.list(),
+  };
+}
+
+function describeStatus(status: HttpStatus): Pick<VitalFields, "problems" | "isReady" | "warnings" | "conditions"> {
+  const reasons = status.getReadinessProblems();
+  const [problems, warnings] = [[...reasons, ...status.getImpairments()], status.getWarnings()];
+  return {
+    problems: problems.map(toText),
+    isReady: reasons.length === 0,
+    warnings: warnings.map(toText),
+    conditions: { problems, warnings },
   };
 }

@@ -29,6 +29,7 @@ import type { Decompress } from "../partition/batch/batch-validation.ts";
 import { RecoveredOpening } from "../partition/recovered-opening.ts";
 import { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
 import { NoPeers } from "../peer/no-peers.ts";
+import type { Condition } from "../protocol/causes/conditions.ts";
 import * as compression from "../protocol/compression.ts";
 import type { FirstUser } from "../security/first-users.ts";
 import { tryOpenKerberos } from "../security/sasl/mechanisms.ts";
@@ -100,16 +101,16 @@ class Status implements HttpStatus {
     this.#hangs = hangs;
   }
 
-  getReadinessProblems(): readonly string[] {
-    const problems = this.broker?.getReadinessProblems() ?? [this.#describeStart()];
-    return this.#hangs.problem === undefined ? problems : [...problems, this.#hangs.problem];
+  getReadinessProblems(): readonly Condition[] {
+    const problems = this.broker?.getReadinessProblems() ?? [{ text: this.#describeStart() }];
+    return this.#hangs.problem === undefined ? problems : [...problems, { text: this.#hangs.problem }];
   }
 
-  getImpairments(): readonly string[] {
+  getImpairments(): readonly Condition[] {
     return this.broker?.getImpairments() ?? [];
   }
 
-  getWarnings(): readonly string[] {
+  getWarnings(): readonly Condition[] {
     return this.broker?.getWarnings() ?? [];
   }
 

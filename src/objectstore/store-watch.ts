@@ -119,6 +119,7 @@ export class WatchedStore extends StoreDecorator {
       key,
       detail: `not sent: the store is unavailable, and other requests already check whether it responds again; the last one failed with: ${message}`,
       remedy: code === away.trouble.code || away.trouble.code === "store-full" ? remedy : undefined,
+      cause: away.trouble,
     });
   }
 

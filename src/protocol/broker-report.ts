@@ -10,9 +10,6 @@ export type SideReport =
 /** The largest loss after which every acknowledged record is still there. */
 export type Survival = "nothing" | "process" | "machine" | "zone" | "all-machines";
 
-/** Begins the warning of a broker whose WAL has fallen back to the bucket. Warnings travel as text, also from earlier releases. */
-export const MIRROR_WARNING = "the WAL is mirrored to";
-
 export interface TakeoverReport {
   readonly phase: "suspected" | "evacuating";
   /** The broker that suspects or evacuates. Null: a starting broker or a command. */

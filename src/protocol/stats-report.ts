@@ -1,5 +1,7 @@
 /** The request and response with which the web console collects each broker's live stats. */
+
 import type { NamedPartition } from "./balance-report.ts";
+import type { Conditions } from "./causes/conditions.ts";
 import { json, ownCall } from "./own-tags.ts";
 
 const REQUEST_BYTES_MAX = 256 * 1024;
@@ -83,12 +85,6 @@ export interface FailingFields extends NamedPartition {
   readonly remedy: string | null;
 }
 
-/** "stalled": acknowledgements wait for the side. "fallback": it is in the cluster's bucket. "stuck": `auto:` cannot move it. */
-export interface SideWarning {
-  readonly kind: "stalled" | "fallback" | "stuck";
-  readonly text: string;
-}
-
 export interface VitalFields {
   readonly version: string;
   /** Missing before version 0.2.0. */
@@ -98,8 +94,8 @@ export interface VitalFields {
   /** Missing before version 0.4.0, in which any problem makes a broker unready. */
   readonly isReady?: boolean;
   readonly warnings: readonly string[];
-  /** The one of `warnings` that is about the WAL's remote side. Missing before version 0.4.0. */
-  readonly sideWarning?: SideWarning | undefined;
+  /** `problems` and `warnings` with their causes. It is missing before version 0.4.0, so use `readConditions`. */
+  readonly conditions?: Conditions;
   /** Partitions with records from before its start that are not open yet, or are held for damage. Missing before version 0.4.0. */
   readonly recovered?: { readonly unopened: number; readonly held: number };
   readonly connections: number;

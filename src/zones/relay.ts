@@ -2,10 +2,12 @@
  * The services with which a broker acts as a zone proxy (relay): it forwards requests of clients in its availability zone to leaders in
  * other zones, and serves other proxies. A broker has them if it has a zone and may have peers.
  */
+
 import { PeriodicTasks } from "../base/periodic.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { Config } from "../config/config.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
+import type { Condition } from "../protocol/causes/conditions.ts";
 import { MemoryBudget } from "../storage/cache/memory-budget.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import { InboundRelays } from "./lanes/inbound-relays.ts";
@@ -144,7 +146,7 @@ export class Relay {
   }
 
   /** Ends all lanes at once. */
-  getWarnings(): readonly string[] {
+  getWarnings(): readonly Condition[] {
     return this.writer.getWarnings();
   }
 

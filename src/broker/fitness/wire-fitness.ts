@@ -16,18 +16,14 @@ import { hasMark } from "../../metadata/balance/marks.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { type Condition, type Conditions, toCondition } from "../../protocol/causes/conditions.ts";
 import type { OwnedPartitions } from "../owned-partitions.ts";
 import type { ServingParts } from "../parts.ts";
 import { respondsAt } from "../start/peer-check.ts";
 
-interface Readiness {
-  readonly problems: readonly string[];
-  readonly warnings: readonly string[];
-}
-
 /** As in `Broker`. */
-interface Findings extends Readiness {
-  readonly impairments: readonly string[];
+interface Findings extends Conditions {
+  readonly impairments: readonly Condition[];
 }
 
 export interface Fitness {
@@ -86,9 +82,9 @@ function describeStalls(stalls: StallWatch, { storage }: OwnedPartitions): Findi
   // A full store does not recover by itself.
   const ofLog = stalls.describe("log", stalls.find("log")?.trouble?.code === "store-full" ? 0 : WARN_AFTER_MS);
   return {
-    problems: [stalls.describe("wal", UNREADY_AFTER_MS)].filter((text) => text !== undefined),
+    problems: [stalls.describe("wal", UNREADY_AFTER_MS)].filter((found) => found !== undefined),
     impairments: ofUploads === undefined ? [] : [ofUploads],
-    warnings: [ofLog, stalls.describe("reads", WARN_AFTER_MS)].filter((text) => text !== undefined),
+    warnings: [ofLog, stalls.describe("reads", WARN_AFTER_MS)].filter((found) => found !== undefined),
   };
 }
 
@@ -135,9 +131,10 @@ function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMet
   };
   return {
     store,
-    describeReach(): Readiness {
+    describeReach(): Conditions {
       const problem = address.problem === undefined ? arrival.problem : `clients cannot reach this broker: ${address.problem}`;
-      return problem === undefined ? reachability.describe() : { problems: [problem], warnings: [] };
+      const { problems, warnings } = problem === undefined ? reachability.describe() : { problems: [problem], warnings: [] };
+      return { problems: problems.map(toCondition), warnings: warnings.map(toCondition) };
     },
     beginDrain,
     getDoubt(): string | undefined {

@@ -9,6 +9,7 @@ import { StoreChecks } from "../../maintenance/store-checks.ts";
 import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
 import { raceCreates } from "../../objectstore/race-probe.ts";
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
+import { toCondition } from "../../protocol/causes/conditions.ts";
 import { trySideStore } from "../../storage/wal/sides/wal-side.ts";
 import type { ServingParts } from "../parts.ts";
 import type { Service } from "../services.ts";
@@ -61,10 +62,15 @@ export function wireStoreChecks(
       owned.storage.hold.isHeld = trouble !== undefined;
     },
   });
-  const clock = new ClockReport({ ...world, hasStoreTime: () => store.clockSkewMs !== undefined });
+  const hasStoreTime = (): boolean => store.clockSkewMs !== undefined;
+  const clock = new ClockReport({ ...world, hasStoreTime });
   return {
     getDistrust: () => checks.distrust,
-    getWarnings: () => [...checks.getWarnings(), ...(clock.warning === undefined ? [] : [clock.warning])],
+    getWarnings() {
+      const ofChecks = checks.getWarnings().map(toCondition);
+      const { warning: text } = clock;
+      return text === undefined ? ofChecks : [...ofChecks, { text, cause: hasStoreTime() ? "store" : undefined }];
+    },
     close() {
       checks.close();
       clock.close();

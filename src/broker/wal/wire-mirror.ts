@@ -13,7 +13,6 @@ import { changesSides, isMirror, usesPeers, usesZoneBuckets } from "../../config
 import { getZoneBucketPrices, getZonePrice } from "../../config/zones/zone-bucket-prices.ts";
 import { findOwnBucket, getExpressIntervalMs, ZONE_BUCKET_PACE } from "../../config/zones/zone-buckets.ts";
 import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
-import type { SideWarning } from "../../protocol/stats-report.ts";
 import type { RemoteSides } from "../../storage/wal/sides/remote-sides.ts";
 import { declareExpressMetrics } from "../../storage/wal/sides/side-metrics.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
@@ -38,7 +37,6 @@ export interface MirrorInputs extends RegisteredParts {
 
 export interface Mirror extends Service {
   explain(): Pick<SideManager, "reason" | "obstacle">;
-  getSideWarning(): SideWarning | undefined;
 }
 
 /** Undefined: the WAL never changes sides. Close it after the WAL, whose last commits may need another side. */
@@ -66,7 +64,6 @@ export function wireMirror(inputs: MirrorInputs): Mirror | undefined {
   return {
     getWarnings: () => (manager.warning === undefined ? [] : [manager.warning]),
     explain: () => manager,
-    getSideWarning: () => (manager.warning === undefined ? undefined : { kind: manager.warningKind, text: manager.warning }),
     beginDrain: () => manager.beginDrain(),
     close() {
       guard?.close();

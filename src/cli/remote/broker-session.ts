@@ -25,7 +25,7 @@ import { showWait } from "../progress.ts";
 import { readPropertiesFile } from "../properties-file.ts";
 import { printAll } from "../stdout.ts";
 import { endWithBug, warn } from "../terminal.ts";
-import { type ReadProblems, watchStoreWaits } from "./store-waits.ts";
+import { type ReadReports, watchStoreWaits } from "./store-waits.ts";
 
 export { printAll };
 
@@ -127,19 +127,17 @@ export function makeClient({
     softwareVersion: VERSION,
   };
   // Responses come in order, so the question needs connections of its own.
-  const readProblems: ReadProblems = async () => {
+  const readReports: ReadReports = async () => {
     const stop = new AbortController();
     const asking = askBrokersById(new KafkaClient({ ...options, signal: stop.signal }), {});
     const reports = [...((await withDeadline(clock, ASK_WITHIN_MS, asking).catch(ignoreTrouble))?.reports ?? [])];
     stop.abort();
-    return (["problems", "warnings"] as const).flatMap((kind) =>
-      reports.flatMap(([broker, { vitals }]) => (vitals?.[kind] ?? []).map((text) => ({ broker, text }))),
-    );
+    return reports;
   };
   return new KafkaClient({
     ...options,
     onRetrying: (getTrouble) => showWait(clock, () => `retrying, because ${getTrouble().message}`),
     onSilence: warn,
-    onRequest: watchStoreWaits(clock, readProblems, warn),
+    onRequest: watchStoreWaits(clock, readReports, warn),
   });
 }

@@ -1,17 +1,19 @@
 /** Tells the user why a request gets no response, if a broker reports trouble with the object store. A change waits for it, and does not fail. */
+
 import type { Clock } from "../../base/clock.ts";
+import type { Condition } from "../../protocol/causes/conditions.ts";
+import { readConditions } from "../../protocol/causes/old-wordings.ts";
+import type { StatsReport } from "../../protocol/stats-report.ts";
+
+type Reports = readonly (readonly [broker: number, report: Pick<StatsReport, "vitals">])[];
 
 /** Gives what the brokers report. It does not reject. */
-export type ReadProblems = () => Promise<readonly { readonly broker: number; readonly text: string }[]>;
+export type ReadReports = () => Promise<Reports>;
 
 const ASK_EVERY_MS = 1_500;
 
 /** The result is called for each request, and its own result is disposed at the response. It warns at most once. */
-export function watchStoreWaits(
-  clock: Pick<Clock, "schedule">,
-  readProblems: ReadProblems,
-  warn: (text: string) => void,
-): () => Disposable {
+export function watchStoreWaits(clock: Pick<Clock, "schedule">, readReports: ReadReports, warn: (text: string) => void): () => Disposable {
   let [isAsking, hasWarned] = [false, false];
   return () => {
     let isPending = true;
@@ -20,11 +22,11 @@ export function watchStoreWaits(
       timer = clock.schedule(ASK_EVERY_MS, () => void ask());
       if (isAsking) return;
       isAsking = true;
-      const found = (await readProblems()).find(({ text }) => /object[ .]store/.test(text));
+      const found = findStoreCondition(await readReports());
       isAsking = false;
       if (found === undefined || !isPending) return;
       hasWarned = true;
-      const page = found.text.includes(" is full") ? ' Even a deletion needs free space. See "A full bucket" in docs/failures.md.' : "";
+      const page = found.cause === "store-full" ? ' Even a deletion needs free space. See "A full bucket" in docs/failures.md.' : "";
       warn(
         `still waiting, and broker ${found.broker} reports: ${found.text}. A change can take effect after this command has ended.${page}`,
       );
@@ -37,4 +39,13 @@ export function watchStoreWaits(
       },
     };
   };
+}
+
+/** The problems of all brokers come before the warnings. */
+function findStoreCondition(reports: Reports): (Condition & { readonly broker: number }) | undefined {
+  return (["problems", "warnings"] as const)
+    .flatMap((kind) =>
+      reports.flatMap(([broker, { vitals }]) => (vitals ? readConditions(vitals)[kind] : []).map((found) => ({ ...found, broker }))),
+    )
+    .find(({ cause }) => cause === "store" || cause === "store-full");
 }

@@ -1,10 +1,12 @@
 /** What `weir start` tells systemd about itself. Without NOTIFY_SOCKET it does nothing. */
+
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { SystemClock } from "../../base/system/system-clock.ts";
 import type { Life } from "../../broker/life/life.ts";
 import { renderStateLine } from "../../machine/systemd/broker-states.ts";
 import { openNotifySocket } from "../../machine/systemd/notify-socket.ts";
 import { readWatchdogMs, ServiceReporter, type ServiceState, toSystemd } from "../../machine/systemd/service-reporter.ts";
+import { toText } from "../../protocol/causes/conditions.ts";
 import type { EventName } from "../../telemetry/events.ts";
 import { warn, writeLine } from "../terminal.ts";
 
@@ -51,7 +53,7 @@ export class StartStatus {
   followBroker({ broker }: Life, isStopping: boolean): void {
     this.follow(() => {
       const reasons = broker.getReadinessProblems();
-      const problems = [...reasons, ...broker.getImpairments()].join("; ");
+      const problems = [...reasons, ...broker.getImpairments()].map(toText).join("; ");
       if (isStopping) return { phase: "stopping", status: `stopping: ${problems}` };
       if (reasons.length > 0) return { phase: "serving", status: `not ready: ${problems}` };
       return { phase: "serving", status: problems === "" ? "serving" : `serving, but ${problems}` };

@@ -1,5 +1,7 @@
 /** Derives a cluster's health, and the problems that need an operator, for the console's Overview and `weir cluster`. It does no IO. */
-import { type BrokerReportFields, type FailureReport, MIRROR_WARNING } from "../../protocol/broker-report.ts";
+
+import type { BrokerReportFields, FailureReport } from "../../protocol/broker-report.ts";
+import { readConditions } from "../../protocol/causes/old-wordings.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
 import { DEGRADATION_OUTLOOKS, judgeRecovered, judgeWaiting, partitionsHave, SIDE_OUTLOOKS } from "./wal-attention.ts";
 
@@ -66,7 +68,7 @@ export interface ClusterFacts {
           number,
           Pick<
             VitalFields,
-            "problems" | "isReady" | "warnings" | "sideWarning" | "recovered" | "failing" | "walUsedBytes" | "walCapacityBytes"
+            "problems" | "isReady" | "warnings" | "conditions" | "recovered" | "failing" | "walUsedBytes" | "walCapacityBytes"
           >
         >;
       }
@@ -118,7 +120,8 @@ function judgeBrokers(
     const note = noteOf(broker.id);
     const vitals = cluster.vitals.get(broker.id);
     // The broker's own warning says the same, with its reason.
-    const isWarnedOf = vitals?.warnings.some((warning) => warning.includes(MIRROR_WARNING)) === true;
+    const isWarnedOf =
+      vitals && readConditions(vitals).warnings.some(({ cause }) => cause === "side-fallback" || cause === "side-degraded");
     judgeBroker(isWarnedOf ? { ...broker, degraded: null } : broker, note);
     judgeVitals(broker.id, vitals, note);
     const reason = broker.state === "serving" ? missing.find(({ id }) => id === broker.id)?.reason : undefined;
@@ -181,10 +184,8 @@ function judgeVitals(id: number, vitals: ReturnType<NonNullable<ClusterFacts["cl
     const message = `Partition ${topic}-${partition} of broker ${id} ${fault}: ${reason}.${others}`;
     note("error", "partitions-failing", message, `${remedy ?? FIND_CAUSE} weir audit lists missing objects.`);
   }
-  for (const warning of vitals.warnings) {
-    const outlook = warning === vitals.sideWarning?.text ? SIDE_OUTLOOKS[vitals.sideWarning.kind] : undefined;
-    note("warning", "broker-warning", `Broker ${id} warns: ${warning}.`, outlook);
-  }
+  for (const { text, cause } of readConditions(vitals).warnings)
+    note("warning", "broker-warning", `Broker ${id} warns: ${text}.`, cause && SIDE_OUTLOOKS[cause]);
   const share = vitals.walUsedBytes / vitals.walCapacityBytes;
   if (share < FULL_WAL_SHARE) return;
   const remedy = "Uploads do not keep up. Check the object store, or use a larger WAL.";

@@ -1,6 +1,8 @@
 /** The findings about a broker's WALs: why partitions wait for one, or why it is degraded, and how that ends. */
+
 import type { BrokerReportFields, Degradation, WaitingWal } from "../../protocol/broker-report.ts";
-import type { SideWarning, VitalFields } from "../../protocol/stats-report.ts";
+import type { ConditionCause } from "../../protocol/causes/conditions.ts";
+import type { VitalFields } from "../../protocol/stats-report.ts";
 import { tryWordWait } from "../../protocol/waits/wal-wait-texts.ts";
 
 interface Finding {
@@ -16,10 +18,10 @@ const MOVES_BACK =
 const MOVES_ON =
   "Acknowledgements wait until the replica has moved, which takes a second or two. A move needs the cluster's bucket, so while that is unavailable they wait for the replica or for that bucket.";
 
-export const SIDE_OUTLOOKS: Readonly<Record<SideWarning["kind"], string>> = {
-  stalled: MOVES_ON,
-  fallback: MOVES_BACK,
-  stuck: "No record is at risk. The broker keeps trying, and moves the replica by itself once the better place accepts it.",
+export const SIDE_OUTLOOKS: Readonly<Partial<Record<ConditionCause, string>>> = {
+  "side-stalled": MOVES_ON,
+  "side-fallback": MOVES_BACK,
+  "side-stuck": "No record is at risk. The broker keeps trying, and moves the replica by itself once the better place accepts it.",
 };
 
 export const DEGRADATION_OUTLOOKS: Readonly<Record<Degradation, string>> = {

@@ -1,8 +1,11 @@
 /** Logs and exports how long each kind of object store request has been stalled, without the time this process was paused. */
+
 import type { Clock } from "../../base/clock.ts";
+import type { Condition } from "../../protocol/causes/conditions.ts";
 import type { RemoteSides } from "../../storage/wal/sides/remote-sides.ts";
 import type { Logger, Metrics } from "../../telemetry/telemetry.ts";
 import { StallMeter } from "../sides/stall-meter.ts";
+import { findStoreCause } from "./store-cause.ts";
 import { type Stall, type StoreWork, WORKS, type Work } from "./store-work.ts";
 
 export interface StallWatchOptions {
@@ -49,10 +52,11 @@ export class StallWatch {
   }
 
   /** Undefined: it has not been stalled for `leastMs`. */
-  describe(work: Work, leastMs = 0): string | undefined {
+  describe(work: Work, leastMs = 0): Condition | undefined {
     const stall = this.find(work);
     if (stall === undefined || stall.forMs < leastMs) return undefined;
-    return `no ${NAMES[work]} has succeeded for ${Math.round(stall.forMs / 1000)} s: ${stall.trouble?.message ?? "the object store does not respond"}`;
+    const text = `no ${NAMES[work]} has succeeded for ${Math.round(stall.forMs / 1000)} s: ${stall.trouble?.message ?? "the object store does not respond"}`;
+    return { text, cause: findStoreCause(stall.trouble) ?? "store" };
   }
 
   /** Call it every LOOK_EVERY_MS. */
@@ -60,7 +64,7 @@ export class StallWatch {
     const { logger } = this.#options;
     for (const [work, meter] of this.#meters) {
       this.#countedMs.set(work, meter.look(this.#measure(work)?.forMs ?? 0));
-      const message = this.describe(work, LOG_AFTER_MS);
+      const message = this.describe(work, LOG_AFTER_MS)?.text;
       if (message === undefined) {
         if (this.#logged.delete(work)) logger.info("work.resumed", `no ${NAMES[work]} is stalled any more`, { work });
       } else if (!this.#logged.has(work)) {

@@ -10,20 +10,23 @@
  *
  * Nothing here is needed for safety. Neighbours: `store-fault.ts` decides whose fault it is, and `../takeover/` runs the takeover.
  */
+
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
-import { ignoreTrouble } from "../../base/trouble.ts";
+import { ignoreTrouble, type Trouble } from "../../base/trouble.ts";
 import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import { changeQuarantine, type Quarantine, readQuarantine } from "../../metadata/balance/quarantines.ts";
 import { listServing } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
+import type { Condition, Conditions } from "../../protocol/causes/conditions.ts";
 import { type SidePlace, tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { hasFitReceiver } from "./shedding.ts";
 import type { StallWatch } from "./stall-watch.ts";
+import { findStoreCause } from "./store-cause.ts";
 import { type Check, StoreChecks } from "./store-checks.ts";
 import { StoreFault } from "./store-fault.ts";
 import { PROBE_MS, type StoreProbe } from "./store-probe.ts";
@@ -143,17 +146,19 @@ export class StoreFitness {
   }
 
   /** For /readyz. Stalls that may be those of all brokers are not among them. */
-  describe(): { readonly problems: readonly string[]; readonly warnings: readonly string[] } {
-    const [problems, warnings]: [string[], string[]] = [[], []];
+  describe(): Conditions {
+    const [problems, warnings]: [Condition[], Condition[]] = [[], []];
     const faults = [
-      { fault: this.#writes, verb: "write to", cause: this.#describeWrites(), isSerious: this.#cannotStoreRecords },
-      { fault: this.#reads, verb: "read from", cause: this.#describeReads(), isSerious: true },
+      { fault: this.#writes, verb: "write to", found: this.#describeWrites(), isSerious: this.#cannotStoreRecords },
+      { fault: this.#reads, verb: "read from", found: this.#describeReads(), isSerious: true },
     ];
-    for (const { fault, verb, cause, isSerious } of faults.filter((each) => each.fault.isMarked)) {
+    for (const { fault, verb, found, isSerious } of faults.filter((each) => each.fault.isMarked)) {
       const { isTroubled, holdLeftMs } = fault;
       const until = holdLeftMs === undefined ? "until that has worked for a while" : `for ${Math.ceil(holdLeftMs / 1000)} s more`;
-      if (isTroubled) (isSerious ? problems : warnings).push(`this broker cannot ${verb} the object store, and others could: ${cause}`);
-      else warnings.push(`this broker could not ${verb} the object store, and receives no partitions ${until}`);
+      if (isTroubled) {
+        const text = `this broker cannot ${verb} the object store, and others could: ${found?.text}`;
+        (isSerious ? problems : warnings).push({ text, cause: found?.cause ?? "store" });
+      } else warnings.push({ text: `this broker could not ${verb} the object store, and receives no partitions ${until}`, cause: "store" });
     }
     return { problems, warnings };
   }
@@ -215,17 +220,21 @@ export class StoreFitness {
       await metadata.alterConfigs([changeQuarantine(metadata.image, own, undefined)], CHANGE_WITHIN_MS);
   }
 
-  #describeWrites(): string | undefined {
-    const stalled = WRITES.map((work) => this.#options.stalls.describe(work)).find((text) => text !== undefined);
-    return stalled ?? this.#writes.failure?.trouble.message;
+  #describeWrites(): Condition | undefined {
+    const stalled = WRITES.map((work) => this.#options.stalls.describe(work)).find((found) => found !== undefined);
+    return stalled ?? describeTrouble(this.#writes.failure?.trouble);
   }
 
-  #describeReads(): string | undefined {
-    return this.#options.stalls.describe("reads") ?? this.#reads.failure?.trouble.message;
+  #describeReads(): Condition | undefined {
+    return this.#options.stalls.describe("reads") ?? describeTrouble(this.#reads.failure?.trouble);
   }
 
-  #logFault(event: "broker.cannot-write" | "broker.cannot-read", cause: string | undefined, ableId: number): void {
-    const message = `broker ${ableId} can use the object store, and this broker cannot: ${cause}`;
+  #logFault(event: "broker.cannot-write" | "broker.cannot-read", found: Condition | undefined, ableId: number): void {
+    const message = `broker ${ableId} can use the object store, and this broker cannot: ${found?.text}`;
     this.#options.logger.error(event, message, { peer: ableId, remedy: REMEDY });
   }
+}
+
+function describeTrouble(trouble: Trouble | undefined): Condition | undefined {
+  return trouble && { text: trouble.message, cause: findStoreCause(trouble) };
 }

@@ -9,7 +9,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { MIRROR_WARNING } from "../../protocol/broker-report.ts";
+import type { Condition } from "../../protocol/causes/conditions.ts";
 import type { ChangeStatus, RemoteSides } from "../../storage/wal/sides/remote-sides.ts";
 import { type ChangeCounters, declareMirrorMetrics } from "../../storage/wal/sides/side-metrics.ts";
 import { CLUSTER_STORE, type SideListing, type SidePlace, trySideStore, type WalSide } from "../../storage/wal/sides/wal-side.ts";
@@ -93,17 +93,13 @@ export class SideManager {
   }
 
   /** For /readyz. */
-  get warning(): string | undefined {
-    if (this.#isDegraded) return this.#hasWarned ? this.#describeDegradation() : undefined;
-    return this.#options.preference.isStuck === true
-      ? `the WAL's replica cannot move to the better place: ${this.obstacle ?? this.reason}`
-      : undefined;
-  }
-
-  /** What `warning` is about, if there is one. */
-  get warningKind(): "stalled" | "fallback" | "stuck" {
-    if (this.#fault !== undefined) return "stalled";
-    return this.#isDegraded ? "fallback" : "stuck";
+  get warning(): Condition | undefined {
+    if (this.#isDegraded) {
+      const cause = this.#fault === undefined ? "side-fallback" : "side-stalled";
+      return this.#hasWarned ? { text: this.#describeDegradation(), cause } : undefined;
+    }
+    if (this.#options.preference.isStuck !== true) return undefined;
+    return { text: `the WAL's replica cannot move to the better place: ${this.obstacle ?? this.reason}`, cause: "side-stuck" };
   }
 
   /** For `weir cluster brokers`: why the side is where it is. Undefined: the settings leave no choice, or the mirror is degraded. */
@@ -315,7 +311,7 @@ export class SideManager {
     if (this.#fault !== undefined) return `acknowledgements wait for ${sides.listed.side.description}: ${this.#fault}`;
     const choice = this.#choose(false);
     const reason = typeof choice === "string" ? choice : "the WAL replica in the configured place is catching up";
-    return `${MIRROR_WARNING} the cluster's bucket, which is as durable but slower: ${reason}`;
+    return `the WAL is mirrored to the cluster's bucket, which is as durable but slower: ${reason}`;
   }
 }
 

@@ -11,6 +11,7 @@ import type { Crc32c } from "../../base/crc32c.ts";
 import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import { parcelKey } from "../../metadata/log/keys.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
+import type { Condition } from "../../protocol/causes/conditions.ts";
 import type { Counter, Metrics } from "../../telemetry/telemetry.ts";
 import type { LentBytes, RelayBuffers } from "../relay-buffers.ts";
 import type { ParcelBinOptions } from "./parcel-bin.ts";
@@ -80,10 +81,11 @@ export class ParcelWriter {
   }
 
   /** For /readyz and `weir cluster`. */
-  getWarnings(): readonly string[] {
-    if (this.#getBucket().isAvoided) return ["relayed records cross zones over the network, because the object store fails or is slow"];
+  getWarnings(): readonly Condition[] {
+    if (this.#getBucket().isAvoided)
+      return [{ text: "relayed records cross zones over the network, because the object store fails or is slow", cause: "store" }];
     return this.#zone?.isAvoided === true
-      ? ["records are relayed through the cluster's bucket, because the zone bucket fails or is slow"]
+      ? [{ text: "records are relayed through the cluster's bucket, because the zone bucket fails or is slow" }]
       : [];
   }
 

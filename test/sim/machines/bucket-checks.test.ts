@@ -1,7 +1,9 @@
 // Slow: `npm test` leaves this file to CI.
 /** The bucket is emptied, rolled back or reconfigured under running brokers. */
+
 import { expect, test } from "bun:test";
 import type { MemoryStore } from "../../../src/objectstore/memory-store.ts";
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import { produceApi } from "../../../src/protocol/messages/produce.ts";
 import { createTopicRaw, produceRequest } from "../../support/raw-client.ts";
 import { encodeBatch } from "../../support/record-batch.ts";
@@ -45,7 +47,7 @@ class Scene extends ScriptedHosts {
 
   listProblems(): string {
     return this.hosts
-      .flatMap(({ current }) => [...current!.broker!.getReadinessProblems(), ...current!.broker!.getImpairments()])
+      .flatMap(({ current }) => [...current!.broker!.getReadinessProblems().map(toText), ...current!.broker!.getImpairments().map(toText)])
       .join("\n");
   }
 }
@@ -88,7 +90,7 @@ test("without weir.cluster alone, a broker serves and says what is wrong", async
   await scene.remove((key) => key === "weir.cluster");
   scene.keepWriting(62_000);
   expect([scene.tryProduce(), scene.listFaults()]).toEqual([[0], ["cluster-object"]]);
-  expect(scene.hosts[0]!.current!.broker!.getWarnings().join()).toContain("weir.cluster in sim://bucket is gone");
+  expect(scene.hosts[0]!.current!.broker!.getWarnings().map(toText).join()).toContain("weir.cluster in sim://bucket is gone");
 });
 
 test.each([
@@ -140,7 +142,7 @@ test("a clock that disagrees with the bucket's is reported, and so is its correc
   scene.events.length = 0;
   scene.faults.clockOffsetsMs.set(host!.address, -7_200_000);
   scene.run(10_000);
-  expect(host!.current!.broker!.getWarnings().join()).toContain("is 120 min behind the object store's");
+  expect(host!.current!.broker!.getWarnings().map(toText).join()).toContain("is 120 min behind the object store's");
   scene.faults.clockOffsetsMs.clear();
   scene.run(10_000);
   expect(scene.events.map(({ event }) => event).filter((event) => event.startsWith("clock."))).toEqual(["clock.doubted", "clock.trusted"]);

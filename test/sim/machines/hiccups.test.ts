@@ -1,6 +1,8 @@
 // Slow: `npm test` leaves this file to CI.
 /** Troubles that pass within a minute lead to no verdict, and leave nothing behind. All times are virtual. */
+
 import { expect, test } from "bun:test";
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import type { SimHost, WalKindName } from "../world/sim-hosts.ts";
 import { isPut, type StoreRequest } from "../world/store-rules.ts";
 import { BusyProducer } from "./busy-producer.ts";
@@ -61,9 +63,9 @@ function describeVerdicts({ events, hosts, history }: ScriptedHosts) {
   return {
     verdicts: events.filter(({ event }) => VERDICTS.includes(event)).map(({ message }) => message),
     unready: hosts.flatMap(
-      ({ current }) => current?.broker?.getReadinessProblems().concat(current.broker.getImpairments()) ?? ["it has ended"],
+      ({ current }) => current?.broker?.getReadinessProblems().concat(current.broker.getImpairments()).map(toText) ?? ["it has ended"],
     ),
-    warnings: hosts.flatMap(({ current }) => current?.broker?.getWarnings() ?? []).filter((text) => !text.includes("clock")),
+    warnings: hosts.flatMap(({ current }) => current?.broker?.getWarnings().map(toText) ?? []).filter((text) => !text.includes("clock")),
     findings: history.findings,
   };
 }

@@ -1,7 +1,9 @@
 // Slow: `npm test` leaves this file to CI.
 /** Brokers whose advertised address works only some time after their start. All times are virtual. */
+
 import { expect, test } from "bun:test";
 import { listMarks } from "../../../src/metadata/balance/marks.ts";
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import type { SimHost } from "../world/sim-hosts.ts";
 import { describeCluster, listEvents, onBuckets, TOPIC } from "./failure-scripts.ts";
 import { ScriptedHosts } from "./scripted-hosts.ts";
@@ -139,7 +141,7 @@ test(
     const second = addNamed();
     cluster.network.shutOutClients(second.address, "drop");
     stage.after(29_000, () => cluster.network.admitClients(second.address));
-    expect(second.current!.broker!.getReadinessProblems().join()).toContain("advertised.dns.ttl.ms");
+    expect(second.current!.broker!.getReadinessProblems().map(toText).join()).toContain("advertised.dns.ttl.ms");
     stage.until("it is ready and filled", () => stage.isWhole, 45_000);
     stage.run(10_000);
     expect({ stalled: [...stage.stalled], markings: stage.listMarkings() }).toEqual({ stalled: [], markings: ["unproven"] });

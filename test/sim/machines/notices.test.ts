@@ -1,7 +1,9 @@
 // Slow: `npm test` leaves this file to CI.
 /** A cloud announces the end of hosts, in the scripted world. */
+
 import { afterEach, describe, expect, test } from "bun:test";
 import { listMarks, type Mark } from "../../../src/metadata/balance/marks.ts";
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import { readMetadata } from "../../support/raw-client.ts";
 import type { HostSpec, SimHost, WalKindName } from "../world/sim-hosts.ts";
 import { ScriptedHosts, type ScriptedHostsOptions } from "./scripted-hosts.ts";
@@ -29,7 +31,7 @@ const listEvents = ({ address }: SimHost, name: string) =>
 const runUntilLogged = (host: SimHost, name: string, withinMs: number): void =>
   cluster.runUntil(`${host.name} logs ${name}`, () => listEvents(host, name).length > 0, withinMs);
 const getMarks = (host: SimHost): readonly Mark[] => listMarks(cluster.image, cluster.brokers.tryGetRegistration(host)!);
-const getProblems = (host: SimHost): readonly string[] => host.current!.broker!.getReadinessProblems();
+const getProblems = (host: SimHost): readonly string[] => host.current!.broker!.getReadinessProblems().map(toText);
 const countOwned = (nodeId: number): number => cluster.listOwners("orders").filter((owner) => owner === nodeId).length;
 const isRegistered = (host: SimHost): boolean => cluster.brokers.tryGetRegistration(host) !== undefined;
 
@@ -203,7 +205,7 @@ describe("if nobody can receive", () => {
     only.cloud.give("spot", 30_000);
     cluster.run(10_000);
     expect([getProblems(only), getMarks(only)]).toEqual([[], []]);
-    expect(only.current!.broker!.getWarnings()).toEqual([expect.stringContaining("the broker is leaving")]);
+    expect(only.current!.broker!.getWarnings().map(toText)).toEqual([expect.stringContaining("the broker is leaving")]);
     runUntilLogged(only, "broker.held", 8_000);
     cluster.brokers.lose(only);
     cluster.runUntilServing(cluster.add({ kind: "device", settings }));

@@ -1,6 +1,8 @@
 // Slow: `npm test` leaves this file to CI.
 /** Faults of the cluster's bucket that hit all brokers alike. All times are virtual. */
+
 import { expect, test } from "bun:test";
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import { fetchAll, initProducerId, readMetadata } from "../../support/raw-client.ts";
 import type { HostSpec } from "../world/sim-hosts.ts";
 import { isPut, type StoreRequest } from "../world/store-rules.ts";
@@ -36,7 +38,8 @@ test(
       cluster.run(1_000);
       expect(brokers.flatMap((broker) => broker.getReadinessProblems())).toEqual([]);
     }
-    for (const broker of brokers) expect(broker.getImpairments().join()).toMatch(/object store.*503/);
+    for (const broker of brokers) expect(broker.getImpairments().map(toText).join()).toMatch(/object store.*503/);
+    for (const broker of brokers) expect(broker.getImpairments()[0]?.cause).toBe("store");
     for (const nodeId of [1, 2, 3]) {
       expect(cluster.ask(nodeId, (connection) => readMetadata(connection, [TOPIC])).brokers).toHaveLength(3);
       ids.push(cluster.ask(nodeId, initProducerId).producerId);
@@ -58,7 +61,8 @@ test(
     cluster.addStoreRule(() => ({ kind: "refuse" }));
     const producer = new SteadyProducer(cluster, TOPIC, { partitions: [partition], everyMs: 100, valueBytes: 40_000 });
     cluster.run(15_000);
-    cluster.runUntil("its WAL is full", () => broker.getImpairments().join().includes("storage is wal-full"));
+    cluster.runUntil("its WAL is full", () => broker.getImpairments().map(toText).join().includes("storage is wal-full"));
+    expect(broker.getImpairments()[0]?.cause).toBe("store");
     expect(broker.getReadinessProblems()).toEqual([]);
     const fetched = cluster.ask(1, (connection) => fetchAll(connection, TOPIC, partition));
     expect(fetched.map(({ value }) => `${value}`)).toEqual(producer.acknowledged.get(partition)!);

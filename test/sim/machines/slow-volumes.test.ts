@@ -1,8 +1,10 @@
 // Slow: `npm test` leaves this file to CI.
 /** Whole brokers: WAL replicas leave a slow volume and a drained broker, and nothing moves if that would not help. */
+
 import { expect, test } from "bun:test";
 import { MARK_ORDER } from "../../../src/protocol/balance-report.ts";
 import { BROKERS_CALL } from "../../../src/protocol/broker-report.ts";
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import {
   newAlterPartitionReassignmentsRequest as newRequest,
   alterPartitionReassignmentsApi as reassignApi,
@@ -62,7 +64,11 @@ class Stage extends ScriptedHosts {
   }
 
   listBlamed(): readonly number[] {
-    const isBlamed = (host: SimHost) => host.current!.broker!.getWarnings().some((text) => text.includes("WAL is slow"));
+    const isBlamed = (host: SimHost) =>
+      host
+        .current!.broker!.getWarnings()
+        .map(toText)
+        .some((text) => text.includes("WAL is slow"));
     return this.hosts.filter(isBlamed).map((host) => this.getNodeId(host));
   }
 

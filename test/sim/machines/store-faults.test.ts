@@ -1,7 +1,9 @@
 // Slow: `npm test` leaves this file to CI.
 /** Brokers that answer pings, and cannot do some of their work on a bucket. All times are virtual. */
+
 import { expect, test } from "bun:test";
 import { listMarks } from "../../../src/metadata/balance/marks.ts";
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import { fetchAll } from "../../support/raw-client.ts";
 import type { HostSpec, SimHost, WalKindName } from "../world/sim-hosts.ts";
 import { isOfLog, isOfSegment, isOfSide, isPut, type StoreFate, type StoreRequest } from "../world/store-rules.ts";
@@ -34,8 +36,8 @@ function marksOf(cluster: ScriptedHosts, host: SimHost): readonly string[] {
   return broker === undefined ? [] : listMarks(cluster.image, broker);
 }
 
-const problemsOf = (host: SimHost): string => host.current!.broker!.getReadinessProblems().join("\n");
-const impairmentsOf = (host: SimHost): string => host.current!.broker!.getImpairments().join("\n");
+const problemsOf = (host: SimHost): string => host.current!.broker!.getReadinessProblems().map(toText).join("\n");
+const impairmentsOf = (host: SimHost): string => host.current!.broker!.getImpairments().map(toText).join("\n");
 const countTakeovers = (cluster: ScriptedHosts): number =>
   new Set(listEvents(cluster, "takeover.started").map(({ fields }) => fields.peer)).size;
 
@@ -174,7 +176,7 @@ test(
       cluster.run(4_000);
       end();
       const endedMs = cluster.scheduler.nowMs;
-      const isHeld = (): boolean => victim.current!.broker!.getWarnings().join().includes("receives no partitions for");
+      const isHeld = (): boolean => victim.current!.broker!.getWarnings().map(toText).join().includes("receives no partitions for");
       cluster.runUntil("its hold has begun", isHeld, 12_000);
       expect(problemsOf(victim)).toBe("");
       cluster.runUntil("the mark has ended", () => marksOf(cluster, victim).length === 0);

@@ -1,8 +1,10 @@
 // Slow: `npm test` leaves this file to CI.
 /** Brokers that clients cannot reach, and healthy brokers whose clients stop. All times are virtual. */
+
 import { expect, test } from "bun:test";
 import { listMarks } from "../../../src/metadata/balance/marks.ts";
 import { MARK_ORDER } from "../../../src/protocol/balance-report.ts";
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import {
   alterPartitionReassignmentsApi,
@@ -54,7 +56,7 @@ test.each(["refuse", "drop"] as const)(
     cluster.runUntil("it has failed twice", () => listEvents(cluster, "broker.unreachable").length === 2, 35_000);
     awaitVerdict(cluster, newcomer, 1_000);
     expect(listEvents(cluster, "broker.unreachable")[0]?.fields).toMatchObject({ addresses: `PLAINTEXT://${newcomer.address}:9092` });
-    expect(newcomer.current!.broker!.getReadinessProblems().join()).toContain("clients do not reach this broker");
+    expect(newcomer.current!.broker!.getReadinessProblems().map(toText).join()).toContain("clients do not reach this broker");
     expect(describeCluster(cluster, 1).brokers).toEqual([1, 2]);
     expect(cluster.createTopic(1, "later", 6)).not.toContain(3);
     expect(cluster.reassign(1, TOPIC, 0, 3)).toBe(ErrorCodes.INVALID_REPLICA_ASSIGNMENT);
@@ -159,7 +161,7 @@ test(
     cluster.runUntilServing(twin);
     cluster.run(30_000);
     expect([countOwned(cluster, 3), listMarkings(cluster), producer.listUnserved()]).toEqual([0, ["unreachable"], []]);
-    expect(twin.current!.broker!.getReadinessProblems().join()).toContain("has the advertised address of broker 1");
+    expect(twin.current!.broker!.getReadinessProblems().map(toText).join()).toContain("has the advertised address of broker 1");
     producer.isPaused = true;
     cluster.brokers.drain(first!);
     cluster.runUntil("its mark has ended", () => listMarks(cluster.image, cluster.image.getBroker(3)!).length === 0, 15_000);

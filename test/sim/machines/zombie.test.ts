@@ -1,7 +1,9 @@
 /** A broker that was taken over, still runs, and keeps its clients. */
+
 import { describe, expect, test } from "bun:test";
 import { NO_LEASE } from "../../../src/cluster/lease.ts";
 import { shardOfKey } from "../../../src/coordinator/shard-of-key.ts";
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { addPartitionsToTxnApi, newAddPartitionsToTxnRequest } from "../../../src/protocol/messages/add-partitions-to-txn.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../../../src/protocol/messages/find-coordinator.ts";
@@ -90,7 +92,7 @@ describe.each(["s3", "peer"] as const)("a zombie of kind %s", (kind) => {
     const heartbeat = newHeartbeatRequest({ groupId: "g", memberId: "m" });
     expect(cluster.ask(host, (connection) => connection.request(heartbeatApi, 4, heartbeat)).errorCode).toBe(NOT_COORDINATOR);
     expect(() => cluster.ask(host, (connection) => readMetadata(connection, ["t"]))).toThrow(ConnectionLost);
-    expect(broker!.getReadinessProblems()).toContainEqual(expect.stringContaining("may have failed over"));
+    expect(broker!.getReadinessProblems().map(toText)).toContainEqual(expect.stringContaining("may have failed over"));
   });
 });
 
@@ -141,7 +143,7 @@ test("an owner that cannot read the log begins no object after its lease, and go
   const { broker } = host.current!;
   const puts = { withLease: 0, withoutLease: 0 };
   cluster.addStoreRule((request) => {
-    const hasLease = !broker!.getReadinessProblems().includes(NO_LEASE);
+    const hasLease = !broker!.getReadinessProblems().map(toText).includes(NO_LEASE);
     if (isOfSide(request) && request.bytes !== undefined) puts[hasLease ? "withLease" : "withoutLease"] += 1;
     return undefined;
   });

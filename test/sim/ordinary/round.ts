@@ -7,6 +7,7 @@
  *   broker-wanted autoscalers were asked for a further broker. With the default `scaling.window.ms` that lasts for 30 minutes
  *   capacity-lost 30 s after the hiccup, the cluster's utilization is more than twice what it was
  */
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import { nameOf } from "../workloads/sim-routes.ts";
 import type { Client } from "./client.ts";
 import { findUsual, judgeCalm, judgeLatency, judgeRate } from "./client-checks.ts";
@@ -142,9 +143,9 @@ export class Rounds {
         find("takeover", `${process.name} logs ${event}: ${message}`);
     for (const host of cluster.hosts) {
       const marks = cluster.listMarks(host);
-      const problems = host.current?.broker?.getReadinessProblems() ?? ["it does not serve"];
+      const problems = host.current?.broker?.getReadinessProblems().map(toText) ?? ["it does not serve"];
       if (marks.length > 0) find("mark-stays", `broker ${host.nodeId} has the mark ${marks.join(", ")}`);
-      const all = [...problems, ...(host.current?.broker?.getImpairments() ?? [])];
+      const all = [...problems, ...(host.current?.broker?.getImpairments().map(toText) ?? [])];
       if (all.length > 0) find("unready", `broker ${host.nodeId}: ${all.join(", ")}`);
     }
     if (before.wanted > 0 && this.#mostWanted > before.wanted)

@@ -1,6 +1,8 @@
 // Slow: `npm test` leaves this file to CI.
 /** Brokers whose networks carry 1 MB/s. All times are virtual. */
+
 import { expect, test } from "bun:test";
+import { toText } from "../../../src/protocol/causes/conditions.ts";
 import type { FetchOptions } from "../../support/raw-client.ts";
 import { listEvents, TOPIC } from "../machines/failure-scripts.ts";
 import { LimitedCluster } from "./limited-cluster.ts";
@@ -37,7 +39,9 @@ test.each(["s3", "peer", "mirror-express"] as const)(
     expect(measure(30_000)).toBeGreaterThan(0.8 * BEST_BYTES_PER_MS);
     expect(Math.max(...timesMs.splice(0).slice(5))).toBeLessThan(2_000);
     expect(listEvents(cluster, "broker.saturated").map(({ fields }) => fields.cause)).toEqual(["network"]);
-    expect(cluster.hosts.flatMap((host) => host.current!.broker!.getWarnings()).join()).toContain("the network of this broker is full");
+    expect(cluster.hosts.flatMap((host) => host.current!.broker!.getWarnings().map(toText)).join()).toContain(
+      "the network of this broker is full",
+    );
     for (const producer of producers) producer.kill("the load ends");
     cluster.run(10_000);
     timesMs.length = 0;

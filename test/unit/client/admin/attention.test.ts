@@ -41,6 +41,9 @@ test("a broker that weir restore has stopped is not said to have a WAL in memory
 });
 
 test("a degraded mirror of which its broker warns is listed once", () => {
+  const conditions = { problems: [], warnings: [{ text: "x", cause: "side-fallback" }] };
+  expect(judge({ degraded: "it uses the bucket" }, { warnings: ["x"], conditions })).toBe("degraded broker-warning");
+  // Release 0.3.0 sends only the text.
   const warnings = ["the WAL is mirrored to the cluster's bucket, which is as durable but slower: no other zone"];
   expect(judge({ degraded: "it uses the bucket" }, { warnings })).toBe("degraded broker-warning");
 });

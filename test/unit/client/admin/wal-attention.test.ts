@@ -55,10 +55,10 @@ test("a broker of an earlier or a later release gets advice that holds for every
 });
 
 test("a degraded WAL and partitions that are not open say how that ends", () => {
-  const ofSide = (kind: "stalled" | "fallback" | "stuck") => judge({}, { warnings: ["x"], sideWarning: { kind, text: "x" } }).remedy;
-  expect(ofSide("stalled")).toContain("until the replica has moved");
-  expect(ofSide("fallback")).toContain("moves back by itself");
-  expect(ofSide("stuck")).toContain("keeps trying");
+  const ofSide = (cause: string) => judge({}, { warnings: ["x"], conditions: { problems: [], warnings: [{ cause, text: "x" }] } }).remedy;
+  expect(ofSide("side-stalled")).toContain("until the replica has moved");
+  expect(ofSide("side-fallback")).toContain("moves back by itself");
+  expect(ofSide("side-stuck")).toContain("keeps trying");
   expect(judge({ degraded: "x", degradation: "same-zone" }).remedy).toContain("does not end by itself");
   expect(judge({}, { recovered: { unopened: 3, held: 0 } }).remedy).toContain("ends by itself");
   expect(judge({}, { recovered: { unopened: 0, held: 1 } }).remedy).toContain("does not end by itself");

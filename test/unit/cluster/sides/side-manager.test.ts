@@ -77,7 +77,7 @@ describe("a mirror with peer:", () => {
     expect(await pass(950)).toEqual(peer(2));
     expect([await pass(100), stage.isAllReleased]).toEqual([BUCKET, true]);
     expect(await pass(59_000)).toEqual(BUCKET);
-    expect(manager.warning).toContain("the cluster's bucket");
+    expect(manager.warning).toEqual({ text: expect.stringContaining("the cluster's bucket"), cause: "side-fallback" });
     expect(await metrics.render()).toContain("weir_wal_mirror_degraded 1");
     world.prepare = () => {};
     expect([await pass(3_100), manager.warning]).toEqual([peer(2), undefined]);
@@ -216,7 +216,7 @@ describe("a mirror with another bucket", () => {
     await stage.append();
     await pass(2_100);
     expect([stage.isAllReleased, made.length]).toEqual([true, 0]);
-    expect(manager.warning).toContain("store-unavailable");
+    expect(manager.warning?.text).toContain("store-unavailable");
   });
 });
 
@@ -248,7 +248,7 @@ describe("a WAL with express:", () => {
     expect([await lose("s3://b"), stage.isAllReleased, manager.warning]).toEqual([C, true, undefined]);
     expect([await lose("s3://c"), stage.isAllReleased]).toEqual([BUCKET, true]);
     await pass(4_000);
-    expect(manager.warning).toMatch(/zone b fails.*zone c fails/);
+    expect(manager.warning?.text).toMatch(/zone b fails.*zone c fails/);
     down.delete("s3://c");
     expect(await pass(2_000)).toEqual(C);
     down.clear();
@@ -258,7 +258,7 @@ describe("a WAL with express:", () => {
   test("without a bucket in another zone it stays in the cluster's, and says why", async () => {
     const options = { buckets: [], whyNone: "no rack", probe: async () => {}, onBug };
     const { manager, made, pass } = await keep(({ clock }) => new BucketPreference({ ...options, clock }));
-    expect([await pass(2_100), made.length, manager.warning]).toEqual([BUCKET, 0, expect.stringContaining("no rack")]);
+    expect([await pass(2_100), made.length, manager.warning?.text]).toEqual([BUCKET, 0, expect.stringContaining("no rack")]);
   });
 });
 
@@ -271,5 +271,5 @@ test("a mirror in the cluster's bucket waits for that bucket, and never runs on 
   await stage.append();
   await pass(10_000);
   expect([stage.releasedLsn, made.length]).toEqual([0, 0]);
-  expect(manager.warning).toContain("acknowledgements wait");
+  expect(manager.warning).toEqual({ text: expect.stringContaining("acknowledgements wait"), cause: "side-stalled" });
 });

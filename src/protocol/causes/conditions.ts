@@ -1,0 +1,30 @@
+/** A problem or a warning of a broker. People read its text, and code decides by its cause. */
+
+/**
+ * | Cause           | Meaning                                                            |
+ * |-----------------|--------------------------------------------------------------------|
+ * | `store`         | The object store fails, or is slow.                                |
+ * | `store-full`    | The object store has no space left.                                |
+ * | `side-stalled`  | Acknowledgements wait for the WAL's remote side.                   |
+ * | `side-fallback` | That side is in the cluster's bucket, and will move back.          |
+ * | `side-degraded` | The same at a broker of 0.3.0 or earlier, without that prediction. |
+ * | `side-stuck`    | `auto:` cannot move that side to the better place.                 |
+ *
+ * A later release may send other causes.
+ */
+export type ConditionCause = "store" | "store-full" | "side-stalled" | "side-fallback" | "side-degraded" | "side-stuck";
+
+export interface Condition {
+  readonly text: string;
+  /** Undefined: no code decides by it. */
+  readonly cause?: ConditionCause | undefined;
+}
+
+export interface Conditions {
+  readonly problems: readonly Condition[];
+  readonly warnings: readonly Condition[];
+}
+
+export const toCondition = (text: string): Condition => ({ text });
+
+export const toText = ({ text }: Condition): string => text;

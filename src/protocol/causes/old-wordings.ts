@@ -1,0 +1,17 @@
+/**
+ * Finds the causes in the texts of release 0.3.0 and earlier, which send no causes. No other file decides by a broker's own wording.
+ *
+ * These patterns are frozen, like the releases. A message that is reworded today needs no change here, because its cause travels with it.
+ */
+import type { VitalFields } from "../stats-report.ts";
+import type { Condition, Conditions } from "./conditions.ts";
+
+export function readConditions({ conditions, problems, warnings }: Pick<VitalFields, "conditions" | "problems" | "warnings">): Conditions {
+  return conditions ?? { problems: problems.map(readOldCondition), warnings: warnings.map(readOldCondition) };
+}
+
+function readOldCondition(text: string): Condition {
+  if (text.startsWith("the WAL is mirrored to")) return { text, cause: "side-degraded" };
+  if (!/object[ .]store/.test(text)) return { text };
+  return { text, cause: text.includes(" is full") ? "store-full" : "store" };
+}

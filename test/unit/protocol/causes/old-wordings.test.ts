@@ -1,0 +1,23 @@
+/** The texts here are those of release 0.3.0. They never change, also if the product's messages do. */
+import { expect, test } from "bun:test";
+import { readConditions } from "../../../../src/protocol/causes/old-wordings.ts";
+
+const FULL = "object.store s3://bucket is full: createOnce meta/log/7: HTTP 403";
+
+test.each([
+  [`the object store is unavailable: ${FULL}`, "store-full"],
+  [`no write of the metadata log has succeeded for 16 s: ${FULL}`, "store-full"],
+  ["no write of the metadata log has succeeded for 16 s: the object store does not respond", "store"],
+  ["no read of a segment object has succeeded for 16 s: object.store s3://bucket is unavailable: get data/1: HTTP 503", "store"],
+  ["the WAL is mirrored to the cluster's bucket, which is as durable but slower: no other zone", "side-degraded"],
+  ["the network of this broker is full, so producers may wait, and background work yields", undefined],
+  ["the broker is draining", undefined],
+])("the condition %p has the cause %p", (text, cause) => {
+  expect(readConditions({ problems: [text], warnings: [] })).toEqual({ problems: [{ text, cause }], warnings: [] });
+  expect(readConditions({ problems: [], warnings: [text] })).toEqual({ problems: [], warnings: [{ text, cause }] });
+});
+
+test("the texts of a broker that sends causes are not searched", () => {
+  const conditions = { problems: [{ text: FULL }], warnings: [] };
+  expect(readConditions({ problems: [FULL], warnings: [], conditions })).toEqual(conditions);
+});
