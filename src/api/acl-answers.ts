@@ -10,6 +10,8 @@ import { awaitPropagation } from "./propagation.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import type { ApiServices } from "./services.ts";
 
+type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata">;
+
 export const NO_AUTHORIZER: ApiError = { code: ErrorCodes.SECURITY_DISABLED, message: "No Authorizer is configured." };
 const OLD_RELEASE = "A registered broker runs a release that does not check ACLs. Upgrade all brokers first.";
 
@@ -49,7 +51,7 @@ export interface AclEdit {
 
 /** `plan` says what is to change, given the ACLs of now; it is asked again when somebody else was quicker. Answers why nothing, or not all, was done. */
 export async function changeAcls(
-  services: ApiServices,
+  services: Services,
   { connection }: RequestContext,
   plan: (present: Iterable<Acl>) => AclEdit | Promise<AclEdit>,
 ): Promise<ApiError | undefined> {

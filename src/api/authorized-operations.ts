@@ -7,6 +7,8 @@ import type { RequestContext } from "./handler.ts";
 import { isAllowedOnCluster, type Right } from "./permissions.ts";
 import type { ApiServices } from "./services.ts";
 
+type Services = Pick<ApiServices, "authorizer">;
+
 const { READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE } = Operation;
 
 const OPERATIONS = {
@@ -20,7 +22,7 @@ function toBitField(operations: readonly Operation[]): number {
 }
 
 export function listAuthorized(
-  { authorizer }: Pick<ApiServices, "authorizer">,
+  { authorizer }: Services,
   { connection }: RequestContext,
   type: keyof typeof OPERATIONS,
   name: string,
@@ -30,13 +32,13 @@ export function listAuthorized(
 }
 
 /** None without the permission `right`, as in Kafka. */
-export function listClusterOperations(services: Pick<ApiServices, "authorizer">, context: RequestContext, right: Right): number {
+export function listClusterOperations(services: Services, context: RequestContext, right: Right): number {
   return isAllowedOnCluster(services, context, right) ? listAuthorized(services, context, AclResource.CLUSTER, CLUSTER_NAME) : 0;
 }
 
 /** Fills in the field of each group that was described without an error. */
 export function addGroupOperations<Group extends { groupId: string; errorCode: number; authorizedOperations: number }>(
-  services: Pick<ApiServices, "authorizer">,
+  services: Services,
   context: RequestContext,
   groups: LazyList<Group>,
 ): LazyList<Group> {

@@ -33,6 +33,8 @@ import { findPlacementRefusal } from "./tenants/placement.ts";
 import { findRegistryTopicError, pinRegistrySettings, readOnIfSchemas } from "./topics/registry-topic.ts";
 import { findTableChangeError, getTopicPermissions } from "./topics/table-topic.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logLevel" | "logger" | "metadata">;
+
 export interface ConfigResource {
   readonly resourceType: number;
   readonly resourceName: string;
@@ -67,7 +69,7 @@ export interface AlterationAnswer extends ConfigResource {
 
 /** One answer for each alteration, in order. With `isDryRun` nothing is changed, and the answer is what it would have been. */
 export async function alterConfigs(
-  services: ApiServices,
+  services: Services,
   context: RequestContext,
   alterations: readonly Alteration[],
   isDryRun: boolean,
@@ -91,7 +93,7 @@ export async function alterConfigs(
 }
 
 async function alterOne(
-  services: ApiServices,
+  services: Services,
   context: RequestContext,
   alteration: Alteration,
   isDryRun: boolean,
@@ -122,7 +124,12 @@ async function alterOne(
 }
 
 /** The response has no place for a warning. */
-export function warnOfBatchSize({ config, logger }: ApiServices, resourceName: string, key: string, value: string | undefined): void {
+export function warnOfBatchSize(
+  { config, logger }: Pick<ApiServices, "config" | "logger">,
+  resourceName: string,
+  key: string,
+  value: string | undefined,
+): void {
   const warning = findBatchSizeWarning(config.sizeLimits, key, value);
   if (warning !== undefined) logger.warn("config.warning", warning, { key, resourceName });
 }
@@ -131,7 +138,7 @@ function missingTopic(name: string): ApiError {
   return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `The topic '${name}' does not exist.` };
 }
 
-function plan(services: ApiServices, context: RequestContext, { resource, edit }: Alteration): ConfigChange | ApiError {
+function plan(services: Services, context: RequestContext, { resource, edit }: Alteration): ConfigChange | ApiError {
   const { image } = services.metadata;
   const { resourceType, resourceName } = resource;
   const resourceError = findResourceError(services, resource);
@@ -168,7 +175,7 @@ function plan(services: ApiServices, context: RequestContext, { resource, edit }
   return error ?? { resource: { kind: "topic", topicId: topic.topicId }, sets: pinRegistrySettings(topic, sets) };
 }
 
-function findResourceError({ config }: ApiServices, { resourceType, resourceName }: ConfigResource): ApiError | undefined {
+function findResourceError({ config }: Services, { resourceType, resourceName }: ConfigResource): ApiError | undefined {
   switch (resourceType) {
     case ConfigResourceType.TOPIC: {
       if (resourceName === "") return invalidRequest("Default topic resources are not allowed.");
@@ -192,7 +199,7 @@ function findResourceError({ config }: ApiServices, { resourceType, resourceName
 }
 
 function findValuesError(
-  { config, metadata }: ApiServices,
+  { config, metadata }: Services,
   { resourceType, resourceName }: ConfigResource,
   configs: ReadonlyMap<string, string>,
 ): ApiError | undefined {
@@ -216,7 +223,7 @@ function findValuesError(
 }
 
 /** What a list that is not set has in force: what an append adds to. */
-export function getListDefault(services: ApiServices, type: number, name: string): string {
+export function getListDefault(services: Services, type: number, name: string): string {
   const setting = type === ConfigResourceType.TOPIC ? getTopicSetting(name) : undefined;
   if (setting !== undefined) return getBrokerDefault(services.config, setting);
   return SETTINGS.get(name)?.default ?? "";

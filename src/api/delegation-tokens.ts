@@ -7,6 +7,8 @@ import { awaitGrant, awaitPropagation } from "./propagation.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
 import type { ApiServices } from "./services.ts";
 
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logger" | "metadata" | "tokens">;
+
 /** A time that there is not. */
 export const UNKNOWN_MS = -1n;
 
@@ -42,7 +44,7 @@ export const mayRenew = ({ owner, renewers }: DelegationToken, principal: string
 
 /** What RenewDelegationToken and ExpireDelegationToken do. */
 export async function changeExpiry(
-  services: ApiServices,
+  services: Services,
   connection: ConnectionView,
   hmac: Uint8Array,
   rule: ExpiryRule,

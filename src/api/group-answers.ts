@@ -45,7 +45,7 @@ export function groupErrorCode(error: GroupError | undefined): number {
 }
 
 /** `group.version` 1 is finalised and `group.coordinator.rebalance.protocols` names the consumer protocol. */
-export function isConsumerProtocolServed({ config, metadata }: ApiServices): boolean {
+export function isConsumerProtocolServed({ config, metadata }: Pick<ApiServices, "config" | "metadata">): boolean {
   const isEnabled = config.getList("group.coordinator.rebalance.protocols").includes("consumer");
   return isEnabled && (metadata.image.getFinalizedFeatures().get("group.version") ?? 0) >= 1;
 }
@@ -92,7 +92,7 @@ export interface NamedTopic {
 }
 
 /** A topic that a request names, or gives the id of (`byId`); undefined when there is none. */
-export function resolveTopic(services: ApiServices, topic: NamedTopic, byId: boolean): NamedTopic | undefined {
+export function resolveTopic(services: Pick<ApiServices, "metadata">, topic: NamedTopic, byId: boolean): NamedTopic | undefined {
   const { image } = services.metadata;
   return byId ? image.getTopicById(topic.topicId) : image.getTopic(topic.name);
 }

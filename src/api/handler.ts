@@ -9,7 +9,6 @@ import type { Arrival } from "../storage/wal/confirmations.ts";
 import type { ApiError } from "./answers.ts";
 import type { ClientActivity } from "./applications/client-activity.ts";
 import type { LargeResponses } from "./listings/large-responses.ts";
-import type { ApiServices } from "./services.ts";
 
 /** What a step of a login came to. `illegal`: it was not the time for it. After `illegal` and `failed` the connection ends. */
 export type LoginAnswer =
@@ -111,15 +110,15 @@ export interface SerialHandler<Request, Response> {
   refuse?(request: Request, error: ApiError, context: RequestContext): Response;
 }
 
-/** The serial handlers in `handlers/` extend it. */
-export abstract class BaseHandler<Request, Response> implements SerialHandler<Request, Response> {
+/** The serial handlers in `handlers/` extend it. `Services`: the members of `ApiServices` that the handler and its helpers use. */
+export abstract class BaseHandler<Services, Request, Response> implements SerialHandler<Request, Response> {
   readonly kind = "serial";
   abstract readonly api: ApiDefinition<Request, Response>;
   abstract readonly minVersion: number;
   abstract readonly maxVersion: number;
-  protected readonly services: ApiServices;
+  protected readonly services: Services;
 
-  constructor(services: ApiServices) {
+  constructor(services: Services) {
     this.services = services;
   }
 

@@ -20,7 +20,7 @@ export interface PlannedCommit {
 }
 
 export function planCommit(
-  services: ApiServices,
+  services: Pick<ApiServices, "authorizer" | "metadata">,
   context: RequestContext,
   right: Right,
   asked: readonly OffsetCommitRequestTopic[],

@@ -4,12 +4,14 @@
  */
 import type { ApiServices } from "./services.ts";
 
+type Services = Pick<ApiServices, "admin" | "clock" | "metadata">;
+
 const PAUSE_MS = 50;
 /** How long a grant waits for an unresponsive broker. */
 const GRANT_WITHIN_MS = 2_000;
 
 /** Resolves with true when every running broker has read the metadata log up to here, and with false at `endMs`. */
-export async function awaitPropagation({ metadata, admin, clock }: ApiServices, endMs: number): Promise<boolean> {
+export async function awaitPropagation({ metadata, admin, clock }: Services, endMs: number): Promise<boolean> {
   const { slot: wanted } = metadata.image;
   if (metadata.image.brokers().length < 2) return true;
   for (;;) {
@@ -22,6 +24,6 @@ export async function awaitPropagation({ metadata, admin, clock }: ApiServices, 
   }
 }
 
-export async function awaitGrant(services: ApiServices, endMs: number): Promise<void> {
+export async function awaitGrant(services: Services, endMs: number): Promise<void> {
   await awaitPropagation(services, Math.min(endMs, services.clock.monotonicMs() + GRANT_WITHIN_MS));
 }

@@ -27,7 +27,7 @@ export interface Deadline {
 
 /** Answers what `attempt` does. It reads the image, and is called again after "conflict". An ApiError: the change was not made, or it is not certain. */
 export async function retryConflicts<Outcome>(
-  { config, clock, logger }: ApiServices,
+  { config, clock, logger }: Pick<ApiServices, "clock" | "config" | "logger">,
   { subject, failedEvent, fields, timeoutMs = config.getNumber("request.timeout.ms") }: Attempts,
   attempt: (deadline: Deadline) => Promise<Outcome | "conflict">,
 ): Promise<Outcome | ApiError> {

@@ -83,6 +83,7 @@ import { AlterShareGroupOffsetsHandler } from "./handlers/91-alter-share-group-o
 import { DeleteShareGroupOffsetsHandler } from "./handlers/92-delete-share-group-offsets.ts";
 import { StreamsGroupTopologyDescriptionUpdateHandler } from "./handlers/93-streams-group-topology-description-update.ts";
 import { UnregisterControllerHandler } from "./handlers/94-unregister-controller.ts";
+import { createOwnHandlers } from "./own/own-calls.ts";
 import { guardHandlers } from "./permissions.ts";
 import { addRelaying } from "./relay/add-relaying.ts";
 import { RelayedProduce } from "./relay/relayed-produce.ts";
@@ -150,7 +151,7 @@ export function createApiHandlers(services: ApiServices): readonly ApiHandler[] 
     new AlterUserScramCredentialsHandler(services),
     new DescribeQuorumHandler(services),
     new UpdateFeaturesHandler(services),
-    new DescribeClusterHandler(services),
+    new DescribeClusterHandler(services, createOwnHandlers(services)),
     new DescribeProducersHandler(services),
     new UnregisterBrokerHandler(services),
     new DescribeTransactionsHandler(services),

@@ -4,6 +4,8 @@ import { getStreamsLevel } from "../metadata/features.ts";
 import { describeUnserved, type ErrorFields, withMessage } from "./group-answers.ts";
 import type { ApiServices } from "./services.ts";
 
+type Services = Pick<ApiServices, "config" | "metadata">;
+
 /** A string of the protocol has at most 32,767 bytes, and a character takes up to three. */
 const MAX_MESSAGE_LENGTH = 10_000;
 
@@ -17,11 +19,11 @@ export function describeError(errorCode: number, message = ""): ErrorFields {
 }
 
 /** Undefined if `streams.version` 1 is in force and `group.coordinator.rebalance.protocols` names the protocol. */
-export function findStreamsUnserved({ config, metadata }: ApiServices): ErrorFields | undefined {
+export function findStreamsUnserved({ config, metadata }: Services): ErrorFields | undefined {
   const isServed = config.getList("group.coordinator.rebalance.protocols").includes("streams") && getStreamsLevel(metadata.image) >= 1;
   return isServed ? undefined : describeUnserved(metadata.image);
 }
 
-export function keepsTopologyDescriptions({ config }: ApiServices): boolean {
+export function keepsTopologyDescriptions({ config }: Services): boolean {
   return config.get("group.streams.topology.description.plugin.class").trim() === TOPOLOGY_PLUGIN;
 }

@@ -17,7 +17,7 @@ export function toProducerId(value: bigint): number {
  * abort behind this request, and that abort is fatal if no transaction has begun.
  */
 export async function addForClient(
-  { transactions, gate, metadata }: ApiServices,
+  { transactions, gate, metadata }: Pick<ApiServices, "gate" | "metadata" | "transactions">,
   request: Omit<AddPartitionsRequest, "transactionVersion">,
 ): Promise<TransactionError | undefined> {
   const error = await transactions.addPartitions({ ...request, transactionVersion: 0 });

@@ -3,7 +3,7 @@ import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { ApiServices } from "./services.ts";
 
 export function refuseVoterChange(
-  { metadata }: ApiServices,
+  { metadata }: Pick<ApiServices, "metadata">,
   clusterId: string | null,
   verb: "adding" | "removing",
 ): { readonly errorCode: number; readonly errorMessage: string } {

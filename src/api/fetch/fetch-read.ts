@@ -27,6 +27,8 @@ import type { ApiServices } from "../services.ts";
 import { beginInTurns, findColdTurns } from "./cold-turns.ts";
 import { type NamedRanges, nameRanges } from "./fetch-ranges.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "partitions" | "ranges">;
+
 const NONE_ABORTED: readonly AbortedStart[] = [];
 const MAX_COLD_READS = 16;
 /** Further cold reads begin only below both: less time than a request to an object store takes, and a small part of the memory for such reads. */
@@ -124,7 +126,7 @@ function visibleEnd(log: PartitionLog, isReadCommitted: boolean): number {
 
 /** Never rejects: a partition that cannot be read has an error code, the others their records. It returns a promise only if it must wait. */
 export function readTargets(
-  services: ApiServices,
+  services: Services,
   targets: readonly FetchTarget[],
   options: FetchReadOptions,
 ): FetchRead | Promise<FetchRead> {
@@ -133,7 +135,7 @@ export function readTargets(
 }
 
 /** Like `readTargets`. Undefined: it would have to wait. */
-export function tryReadTargets(services: ApiServices, targets: readonly FetchTarget[], options: FetchReadOptions): FetchRead | undefined {
+export function tryReadTargets(services: Services, targets: readonly FetchTarget[], options: FetchReadOptions): FetchRead | undefined {
   const read = startRead(services, targets, options);
   if (read.reads.some(mayNeedWait)) return undefined;
   const isCold = (one: TargetRead): boolean =>
@@ -144,7 +146,7 @@ export function tryReadTargets(services: ApiServices, targets: readonly FetchTar
 }
 
 async function openAndRead(
-  services: ApiServices,
+  services: Services,
   targets: readonly FetchTarget[],
   read: FetchRead,
   options: FetchReadOptions,
@@ -162,11 +164,7 @@ async function openAndRead(
  * Looks once more at a read that has found every reader at the end of its log, without looking up each partition again. Undefined: it has
  * found something else, or the look-ups would end differently now.
  */
-export function tryReadAgain(
-  services: ApiServices,
-  read: FetchRead,
-  options: FetchReadOptions,
-): FetchRead | Promise<FetchRead> | undefined {
+export function tryReadAgain(services: Services, read: FetchRead, options: FetchReadOptions): FetchRead | Promise<FetchRead> | undefined {
   let checked: TopicView | undefined;
   for (const { log, topic, target, errorCode, seenEnd } of read.reads) {
     if (errorCode !== ErrorCodes.NONE || log?.isServing !== true || seenEnd !== target.fetchOffset) return undefined;
@@ -179,7 +177,7 @@ export function tryReadAgain(
 }
 
 /** It returns a promise only if some records are not in memory. */
-function readLogs(services: ApiServices, read: FetchRead, options: FetchReadOptions): FetchRead | Promise<FetchRead> {
+function readLogs(services: Services, read: FetchRead, options: FetchReadOptions): FetchRead | Promise<FetchRead> {
   const cold: TargetRead[] = [];
   /** The first partition with records, if they are not in memory. */
   let first: TargetRead | undefined;
@@ -193,7 +191,7 @@ function readLogs(services: ApiServices, read: FetchRead, options: FetchReadOpti
 }
 
 async function finishCold(
-  services: ApiServices,
+  services: Services,
   read: FetchRead,
   cold: TargetRead[],
   first: TargetRead | undefined,
@@ -227,7 +225,7 @@ function isBeyondEnd(log: PartitionLog, offset: number): boolean {
   return offset > log.logEndOffset && (log.copy?.readersAhead.isBeyondSource(offset) ?? true);
 }
 
-function startRead(services: ApiServices, targets: readonly FetchTarget[], options: FetchReadOptions): FetchRead {
+function startRead(services: Services, targets: readonly FetchTarget[], options: FetchReadOptions): FetchRead {
   const { image } = services.metadata;
   const reads: TargetRead[] = [];
   /** The topic of the partition before, if the client may read it. Neighbours share the look-up and the check of the ACLs. */
@@ -262,7 +260,7 @@ export function newTargetRead(target: FetchTarget): TargetRead {
 }
 
 /** Undefined: `one` has got its error. */
-function findReadableTopic(services: ApiServices, image: ImageView, one: TargetRead, options: FetchReadOptions): TopicView | undefined {
+function findReadableTopic(services: Services, image: ImageView, one: TargetRead, options: FetchReadOptions): TopicView | undefined {
   const { target } = one;
   const topic = findTargetTopic(image, target, options.usesTopicIds);
   if (!mayRead(services, options.context, topic, target.topicName)) {
@@ -277,7 +275,7 @@ function findReadableTopic(services: ApiServices, image: ImageView, one: TargetR
   return topic;
 }
 
-function findLog(services: ApiServices, image: ImageView, one: TargetRead, topic: TopicView): void {
+function findLog(services: Services, image: ImageView, one: TargetRead, topic: TopicView): void {
   const { target } = one;
   one.topic = topic;
   target.topicName = topic.name;
@@ -291,7 +289,12 @@ function findLog(services: ApiServices, image: ImageView, one: TargetRead, topic
 }
 
 /** `name` is empty for an id that has never stood for anything. */
-export function mayRead(services: ApiServices, context: RequestContext, topic: TopicView | undefined, name: string): boolean {
+export function mayRead(
+  services: Pick<ApiServices, "authorizer">,
+  context: RequestContext,
+  topic: TopicView | undefined,
+  name: string,
+): boolean {
   if (topic !== undefined) return mayUseRecords(services, context, PERMISSIONS[1], topic.name, topic.isInternal);
   return name === "" || isAllowed(services, context, PERMISSIONS[1].topic, name);
 }
@@ -319,13 +322,13 @@ function fail(one: TargetRead, errorCode: number): void {
   one.isUrgent = true;
 }
 
-async function openLog(services: ApiServices, one: TargetRead): Promise<void> {
+async function openLog(services: Services, one: TargetRead): Promise<void> {
   const found = await findServedLog(services, one.topic, one.target.partition);
   if (found instanceof PartitionLog) one.log = found;
   else fail(one, found.isTrouble ? ErrorCodes.KAFKA_STORAGE_ERROR : found.errorCode);
 }
 
-function failRead(services: ApiServices, one: TargetRead, error: unknown): void {
+function failRead(services: Services, one: TargetRead, error: unknown): void {
   const { topicName, topicId, partition, fetchOffset } = one.target;
   const message = `records could not be read for a fetch: ${messageOf(error)}`;
   services.logger.warn("fetch.read-failed", message, { topic: topicName || topicId, partition, offset: fetchOffset });
@@ -401,7 +404,7 @@ function trySendToReplica(one: TargetRead, { findReplica }: FetchReadOptions): b
 }
 
 /** False when the first batch is not in memory. */
-function tryReadOne(services: ApiServices, read: FetchRead, one: TargetRead & { log: PartitionLog }, options: FetchReadOptions): boolean {
+function tryReadOne(services: Services, read: FetchRead, one: TargetRead & { log: PartitionLog }, options: FetchReadOptions): boolean {
   const left = Math.min(one.target.maxBytes, options.maxBytes - read.bytes);
   const atLeastOneBatch = read.bytes === 0;
   if (left <= 0 && !atLeastOneBatch) return true;
@@ -420,7 +423,7 @@ function tryReadOne(services: ApiServices, read: FetchRead, one: TargetRead & { 
 }
 
 function tryName(
-  services: ApiServices,
+  services: Services,
   read: FetchRead,
   one: TargetRead & { log: PartitionLog },
   limits: ReadLimits,
@@ -445,7 +448,7 @@ function take(read: FetchRead, one: TargetRead, log: PartitionLog, slice: Record
 }
 
 function readCold(
-  services: ApiServices,
+  services: Services,
   read: FetchRead,
   cold: TargetRead[],
   first: TargetRead | undefined,
@@ -470,7 +473,7 @@ type ColdOptions = FetchReadOptions & Pick<ReadLimits, "streamsInTurn">;
 
 /** Removes those from `cold` that it has read. */
 async function readGroups(
-  services: ApiServices,
+  services: Services,
   read: FetchRead,
   cold: TargetRead[],
   first: TargetRead | undefined,
@@ -510,7 +513,7 @@ export function dropRecords(one: TargetRead): TargetRead {
 }
 
 async function readColdOne(
-  services: ApiServices,
+  services: Services,
   read: FetchRead,
   one: TargetRead,
   share: number,

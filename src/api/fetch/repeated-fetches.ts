@@ -13,13 +13,30 @@ import { listTargets } from "./fetch-targets.ts";
 import { type RepeatedRequest, RepeatedRequests } from "./repeated-requests.ts";
 import { SharedResponse, writeResponse } from "./shared-response.ts";
 
+type Services = Pick<
+  ApiServices,
+  | "authorizer"
+  | "clock"
+  | "config"
+  | "crc32c"
+  | "fencing"
+  | "logger"
+  | "metadata"
+  | "metrics"
+  | "partitions"
+  | "quotas"
+  | "ranges"
+  | "storage"
+  | "waiters"
+>;
+
 /** Only the newest responses with records are kept. Their consumers go on at other offsets. */
 const RESPONSES_WITH_RECORDS = 64;
 
 export type RepeatedFetch = RepeatedRequest<SharedResponse>;
 
 export interface RepeatedFetchesOptions {
-  readonly services: ApiServices;
+  readonly services: Services;
   readonly counts: RecordCounts;
   readonly bytesOut: Counter;
   /** Serves a request in the ordinary way, with the rest of its time. */

@@ -16,6 +16,8 @@ import { type Fetched, measureRead, type RecordCounts } from "../topics/record-c
 import { describePartition, groupByTopic } from "./fetch-answer.ts";
 import { type FetchRead, type FetchReadOptions, type FetchTarget, findTargetTopic, mayRead, type TargetRead } from "./fetch-read.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "metadata" | "quotas">;
+
 /** With more records, sending them costs far more than reading and encoding them. */
 const MAX_RECORDS_BYTES = 32 * 1024;
 /** Log compaction removes records without changing the ends of their log, so a response with records is used for only this long. */
@@ -94,7 +96,7 @@ export class SharedResponse {
   }
 
   /** Whether a new read for this client would give the same response. */
-  isValid(services: ApiServices, context: RequestContext, nowMs: number): boolean {
+  isValid(services: Services, context: RequestContext, nowMs: number): boolean {
     if (nowMs >= this.#validUntilMs) return false;
     let checkedId = "";
     for (const { target, log, highWatermark, lastStableOffset, logStartOffset } of this.#partitions) {
@@ -110,7 +112,7 @@ export class SharedResponse {
   }
 
   /** Counts the records for this client, and returns its response. */
-  deliver(services: ApiServices, counts: RecordCounts, context: RequestContext): ResponseWithBytes {
+  deliver(services: Services, counts: RecordCounts, context: RequestContext): ResponseWithBytes {
     for (const { log, fetched } of this.#partitions)
       if (fetched !== undefined) counts.countFetched(context, services.metadata.image.getTopicById(log.topicId), log, fetched);
     const { errorCode, sessionId, responses, nodeEndpoints } = this.#response;

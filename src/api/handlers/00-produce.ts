@@ -74,6 +74,31 @@ import type { ApiServices } from "../services.ts";
 import { RecordCounts } from "../topics/record-counts.ts";
 import { findPolicyError } from "../topics/registry-topic.ts";
 
+type Services = Pick<
+  ApiServices,
+  | "authorizer"
+  | "blockCodecs"
+  | "clock"
+  | "config"
+  | "crc32c"
+  | "decompress"
+  | "fencing"
+  | "gate"
+  | "links"
+  | "logger"
+  | "metadata"
+  | "metrics"
+  | "partitions"
+  | "quotas"
+  | "registry"
+  | "relay"
+  | "startChecker"
+  | "storage"
+  | "storeUsage"
+  | "topicRules"
+  | "zoneTraffic"
+>;
+
 const NOT_OWNER: AppendOutcome = { kind: "not-owner" };
 
 /** The one client that Kafka lets write to internal topics: what lies there is the coordinators' state. */
@@ -91,7 +116,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   readonly api = produceApi;
   readonly minVersion = 3;
   readonly maxVersion = 13;
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #content: Pick<ValidationContext, "scanRecords" | "compress">;
   readonly #order: FirstBatchGuard;
   readonly #schemas: SchemaDemands;
@@ -100,7 +125,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   /** Undefined until the cluster has had a link. */
   #linked: LinkedProduce | undefined;
 
-  constructor(services: ApiServices) {
+  constructor(services: Services) {
     this.#services = services;
     this.#content = services.blockCodecs === undefined ? {} : makeContentCodecs(services.blockCodecs);
     this.#order = new FirstBatchGuard(services);

@@ -52,10 +52,33 @@ import { RelayedFetch } from "../relay/relayed-fetch.ts";
 import type { ApiServices } from "../services.ts";
 import { measureRead, RecordCounts } from "../topics/record-counts.ts";
 
+type Services = Pick<
+  ApiServices,
+  | "admin"
+  | "authorizer"
+  | "clientZones"
+  | "clock"
+  | "config"
+  | "crc32c"
+  | "fencing"
+  | "logger"
+  | "metadata"
+  | "metrics"
+  | "partitions"
+  | "quotas"
+  | "random"
+  | "ranges"
+  | "relay"
+  | "storage"
+  | "storeUsage"
+  | "waiters"
+  | "zoneTraffic"
+>;
+
 const REPLICAS_FROM_VERSION = 11;
 const UNKNOWN_ENDS = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 };
 
-export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
+export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchResponse> {
   readonly api: typeof fetchApi;
   readonly minVersion = 4;
   readonly maxVersion = 18;
@@ -69,7 +92,7 @@ export class FetchHandler extends BaseHandler<FetchRequest, FetchResponse> {
   readonly #maxBytes: number;
   readonly #bytesOut: Counter;
 
-  constructor(services: ApiServices) {
+  constructor(services: Services) {
     super(services);
     const { config, clock, random, metrics, waiters } = services;
     this.#counts = new RecordCounts(services);

@@ -28,6 +28,9 @@ import { findRepeatedPartitions } from "../listings/repeated-partitions.ts";
 import { runSplit } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, findLogToRead, readOnIfAnyUnknown } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "clock" | "decompress" | "logger" | "metadata" | "partitions">;
 
 const LATEST = -1n;
 const EARLIEST = -2n;
@@ -49,7 +52,7 @@ const LEADER_EPOCH_FROM = 4;
 
 type Answer = ListOffsetsPartitionResponse | Promise<ListOffsetsPartitionResponse>;
 
-export class ListOffsetsHandler extends BaseHandler<ListOffsetsRequest, Lazy<ListOffsetsResponse>> {
+export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest, Lazy<ListOffsetsResponse>> {
   readonly api = listOffsetsApi;
   readonly minVersion = 1;
   readonly maxVersion = 11;

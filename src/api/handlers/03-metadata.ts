@@ -35,13 +35,19 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { visitAll } from "../listings/split-work.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
 import { routeReplicas } from "../relay/client-routes.ts";
+import type { ApiServices } from "../services.ts";
 import { isListed } from "../tenants/listed-topics.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { planTopic } from "../topics/topic-creation.ts";
 
+type Services = Pick<
+  ApiServices,
+  "admin" | "authorizer" | "clientZones" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "relay"
+>;
+
 type TopicAnswer = Lazy<MetadataResponseTopic>;
 
-export class MetadataHandler extends BaseHandler<MetadataRequest, Lazy<MetadataResponse>> {
+export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy<MetadataResponse>> {
   readonly api = metadataApi;
   readonly minVersion = 0;
   readonly maxVersion = 13;

@@ -17,8 +17,11 @@ import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { planCommit, refuseTopic } from "../offset-commits.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 
-export class OffsetCommitHandler extends BaseHandler<OffsetCommitRequest, OffsetCommitResponse> {
+type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
+
+export class OffsetCommitHandler extends BaseHandler<Services, OffsetCommitRequest, OffsetCommitResponse> {
   readonly api = offsetCommitApi;
   readonly minVersion = 2;
   readonly maxVersion = 10;

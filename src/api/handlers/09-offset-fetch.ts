@@ -27,6 +27,9 @@ import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { visitAll } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "clock" | "groups" | "metadata">;
 
 /** From here on a group's error stands above its topics. */
 const FIRST_WITH_TOP_LEVEL_ERROR = 2;
@@ -38,7 +41,7 @@ type AskedTopic = OffsetFetchRequestTopic & { readonly topicId?: string };
 type AskedGroup = Omit<OffsetFetchRequestGroup, "topics"> & { readonly topics: readonly AskedTopic[] | null };
 type TopicAnswer = Lazy<OffsetFetchResponseTopics>;
 
-export class OffsetFetchHandler extends BaseHandler<OffsetFetchRequest, Lazy<OffsetFetchResponse>> {
+export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest, Lazy<OffsetFetchResponse>> {
   readonly api = offsetFetchApi;
   readonly minVersion = 1;
   readonly maxVersion = 10;

@@ -23,6 +23,9 @@ import { findBroker, findEndpoint } from "../answers.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "admin" | "authorizer" | "groups" | "metadata" | "shareCoordinator" | "transactions">;
 
 const GROUP_KEY = 0;
 const TRANSACTION_KEY = 1;
@@ -30,7 +33,7 @@ const SHARE_KEY = 2;
 const FIRST_WITH_SHARE_KEY = 6;
 const SHARE_KEY_FORM = /^(.*):([\w-]{22}):([+-]?\d{1,10})$/s;
 
-export class FindCoordinatorHandler extends BaseHandler<FindCoordinatorRequest, Lazy<FindCoordinatorResponse>> {
+export class FindCoordinatorHandler extends BaseHandler<Services, FindCoordinatorRequest, Lazy<FindCoordinatorResponse>> {
   readonly api = findCoordinatorApi;
   readonly minVersion = 0;
   readonly maxVersion = 6;

@@ -12,9 +12,12 @@ import { type JoinGroupRequest, type JoinGroupResponse, joinGroupApi, newJoinGro
 import { clientHostOf, groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
-export class JoinGroupHandler extends BaseHandler<JoinGroupRequest, JoinGroupResponse> {
+type Services = Pick<ApiServices, "authorizer" | "clientZones" | "config" | "groups" | "metadata">;
+
+export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, JoinGroupResponse> {
   readonly api = joinGroupApi;
   readonly minVersion = 0;
   readonly maxVersion = 9;

@@ -12,8 +12,11 @@ import { type HeartbeatRequest, type HeartbeatResponse, heartbeatApi, newHeartbe
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 
-export class HeartbeatHandler extends BaseHandler<HeartbeatRequest, HeartbeatResponse> {
+type Services = Pick<ApiServices, "authorizer" | "clientZones" | "groups">;
+
+export class HeartbeatHandler extends BaseHandler<Services, HeartbeatRequest, HeartbeatResponse> {
   readonly api = heartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 4;

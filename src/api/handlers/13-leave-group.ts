@@ -17,8 +17,11 @@ import {
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 
-export class LeaveGroupHandler extends BaseHandler<LeaveGroupRequest, LeaveGroupResponse> {
+type Services = Pick<ApiServices, "authorizer" | "groups">;
+
+export class LeaveGroupHandler extends BaseHandler<Services, LeaveGroupRequest, LeaveGroupResponse> {
   readonly api = leaveGroupApi;
   readonly minVersion = 0;
   readonly maxVersion = 5;

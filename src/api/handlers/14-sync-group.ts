@@ -12,9 +12,12 @@ import { newSyncGroupResponse, type SyncGroupRequest, type SyncGroupResponse, sy
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
-export class SyncGroupHandler extends BaseHandler<SyncGroupRequest, SyncGroupResponse> {
+type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
+
+export class SyncGroupHandler extends BaseHandler<Services, SyncGroupRequest, SyncGroupResponse> {
   readonly api = syncGroupApi;
   readonly minVersion = 0;
   readonly maxVersion = 5;

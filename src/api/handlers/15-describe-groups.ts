@@ -19,12 +19,15 @@ import { addGroupOperations } from "../authorized-operations.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { showEmbeddedTopics } from "../tenants/embedded-topics.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
 
 const FIRST_WITH_INSTANCE_IDS = 4;
 const FIRST_WITH_NOT_FOUND = 6;
 
-export class DescribeGroupsHandler extends BaseHandler<DescribeGroupsRequest, Lazy<DescribeGroupsResponse>> {
+export class DescribeGroupsHandler extends BaseHandler<Services, DescribeGroupsRequest, Lazy<DescribeGroupsResponse>> {
   readonly api = describeGroupsApi;
   readonly minVersion = 0;
   readonly maxVersion = 6;

@@ -16,9 +16,12 @@ import { OFFLINE_GROUPS } from "../../protocol/own-tags.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-export class ListGroupsHandler extends BaseHandler<ListGroupsRequest, Lazy<ListGroupsResponse>> {
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "groups" | "metadata">;
+
+export class ListGroupsHandler extends BaseHandler<Services, ListGroupsRequest, Lazy<ListGroupsResponse>> {
   readonly api = listGroupsApi;
   readonly minVersion = 0;
   readonly maxVersion = 5;

@@ -22,6 +22,8 @@ import { findEndpoint } from "../answers.ts";
 import { type ApiHandler, BaseHandler, type RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
+type Services = Pick<ApiServices, "config" | "metadata">;
+
 /** Other processes of Weir ask under this name whether a certain broker is alive (`broker/start/peer-check.ts`). */
 export const IDENTITY_CHECK_CLIENT_ID = "weir-start";
 
@@ -30,7 +32,7 @@ const STAND_IN_MS = 5_000;
 const PRODUCE_KEY = 0;
 const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
-export class ApiVersionsHandler extends BaseHandler<ApiVersionsRequest, ApiVersionsResponse> {
+export class ApiVersionsHandler extends BaseHandler<Services, ApiVersionsRequest, ApiVersionsResponse> {
   readonly api = apiVersionsApi;
   readonly minVersion = 0;
   readonly maxVersion = 5;
@@ -39,7 +41,7 @@ export class ApiVersionsHandler extends BaseHandler<ApiVersionsRequest, ApiVersi
   /** All responses share it. */
   #apiKeys: ApiVersionsResponse["apiKeys"] | undefined;
 
-  constructor(services: ApiServices, handlers: readonly ApiHandler[]) {
+  constructor(services: Services, handlers: readonly ApiHandler[]) {
     super(services);
     this.#handlers = handlers;
   }

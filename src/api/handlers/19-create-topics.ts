@@ -37,6 +37,7 @@ import { warnOfBatchSize } from "../config-alteration.ts";
 import { ConfigSource, describeCreatedConfigs } from "../config-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, mayAdoptSchemas, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { findPlacementRefusal } from "../tenants/placement.ts";
 import { findSameTable, getTopicPermissions, nameTaken } from "../topics/table-topic.ts";
 import {
@@ -50,6 +51,11 @@ import {
 import { describeFork, isFork, planFork } from "../topics/topic-fork.ts";
 import { isUndelete, planUndelete } from "../topics/topic-undelete.ts";
 
+type Services = Pick<
+  ApiServices,
+  "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "partitions" | "quotas" | "storage"
+>;
+
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 6;
 
@@ -60,7 +66,7 @@ interface Plan extends NewTopic {
   readonly leftTable?: string | undefined;
 }
 
-export class CreateTopicsHandler extends BaseHandler<CreateTopicsRequest, CreateTopicsResponse> {
+export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsRequest, CreateTopicsResponse> {
   readonly api = createTopicsApi;
   readonly minVersion = 2;
   readonly maxVersion = 7;

@@ -24,10 +24,13 @@ import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { readOnIfUnknown } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
 import { uploadBeforeDeletion } from "../topics/last-upload.ts";
 import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { ABOVE_MUTATION_QUOTA, outcomeError } from "../topics/topic-creation.ts";
 import { findUndeleteBlocker } from "../topics/topic-undelete.ts";
+
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logger" | "metadata" | "quotas">;
 
 interface TopicRef {
   readonly name: string | null;
@@ -39,7 +42,7 @@ const STRICT_SINCE = 5;
 
 const TOPIC_DELETION_DISABLED: ApiError = { code: ErrorCodes.TOPIC_DELETION_DISABLED, message: "Topic deletion is disabled." };
 
-export class DeleteTopicsHandler extends BaseHandler<DeleteTopicsRequest, DeleteTopicsResponse> {
+export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsRequest, DeleteTopicsResponse> {
   readonly api = deleteTopicsApi;
   readonly minVersion = 1;
   readonly maxVersion = 6;

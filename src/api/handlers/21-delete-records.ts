@@ -26,6 +26,9 @@ import { clampDeadline } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { findServedLog } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "logger" | "metadata" | "partitions" | "topicRules">;
 
 const TO_HIGH_WATERMARK = -1n;
 
@@ -34,7 +37,7 @@ interface Deletion {
   readonly answer: DeleteRecordsPartitionResult;
 }
 
-export class DeleteRecordsHandler extends BaseHandler<DeleteRecordsRequest, DeleteRecordsResponse> {
+export class DeleteRecordsHandler extends BaseHandler<Services, DeleteRecordsRequest, DeleteRecordsResponse> {
   readonly api = deleteRecordsApi;
   readonly minVersion = 0;
   readonly maxVersion = 2;

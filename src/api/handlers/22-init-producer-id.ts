@@ -20,13 +20,16 @@ import {
 import { ONLY_TRANSACTION } from "../../protocol/transaction-abort.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { codeForVersion, toProducerId } from "../transaction-answers.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "config" | "logger" | "metadata" | "transactions">;
 
 const KNOWS_FENCED_FROM = 4;
 const STABLE_MAX = 5;
 const UNSTABLE_MAX = 6;
 
-export class InitProducerIdHandler extends BaseHandler<InitProducerIdRequest, InitProducerIdResponse> {
+export class InitProducerIdHandler extends BaseHandler<Services, InitProducerIdRequest, InitProducerIdResponse> {
   readonly api = initProducerIdApi;
   readonly minVersion = 0;
   readonly maxVersion = this.services.config.getBoolean("unstable.api.versions.enable") ? UNSTABLE_MAX : STABLE_MAX;

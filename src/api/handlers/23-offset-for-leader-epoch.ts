@@ -21,8 +21,11 @@ import { checkLeaderEpoch } from "../fetch/fetch-read.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { codeForEpoch, findLogToRead, type NotServed, readOnIfAnyUnknown } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
 
-export class OffsetForLeaderEpochHandler extends BaseHandler<OffsetForLeaderEpochRequest, Lazy<OffsetForLeaderEpochResponse>> {
+type Services = Pick<ApiServices, "authorizer" | "clock" | "logger" | "metadata" | "partitions">;
+
+export class OffsetForLeaderEpochHandler extends BaseHandler<Services, OffsetForLeaderEpochRequest, Lazy<OffsetForLeaderEpochResponse>> {
   readonly api = offsetForLeaderEpochApi;
   readonly minVersion = 2;
   readonly maxVersion = 4;

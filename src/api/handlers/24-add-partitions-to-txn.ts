@@ -23,7 +23,10 @@ import type { AddPartitionsRequest } from "../../transaction/transaction-types.t
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { addForClient, codeForVersion, toProducerId } from "../transaction-answers.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "gate" | "metadata" | "transactions">;
 
 const FIRST_OF_BROKERS = 4;
 const KNOWS_FENCED_FROM = 2;
@@ -36,7 +39,7 @@ interface Addition {
   readonly verifyOnly: boolean;
 }
 
-export class AddPartitionsToTxnHandler extends BaseHandler<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse> {
+export class AddPartitionsToTxnHandler extends BaseHandler<Services, AddPartitionsToTxnRequest, AddPartitionsToTxnResponse> {
   readonly api = addPartitionsToTxnApi;
   readonly minVersion = 0;
   readonly maxVersion = 5;

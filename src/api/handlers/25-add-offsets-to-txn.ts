@@ -14,11 +14,14 @@ import {
 } from "../../protocol/messages/add-offsets-to-txn.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { addForClient, codeForVersion, toProducerId } from "../transaction-answers.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "gate" | "groups" | "metadata" | "transactions">;
 
 const KNOWS_FENCED_FROM = 2;
 
-export class AddOffsetsToTxnHandler extends BaseHandler<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse> {
+export class AddOffsetsToTxnHandler extends BaseHandler<Services, AddOffsetsToTxnRequest, AddOffsetsToTxnResponse> {
   readonly api = addOffsetsToTxnApi;
   readonly minVersion = 0;
   readonly maxVersion = 4;

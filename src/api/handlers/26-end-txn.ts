@@ -8,12 +8,15 @@
 import { type EndTxnRequest, type EndTxnResponse, endTxnApi, newEndTxnResponse } from "../../protocol/messages/end-txn.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { codeForVersion, toProducerId } from "../transaction-answers.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "transactions">;
 
 const KNOWS_FENCED_FROM = 2;
 const FIRST_WITH_EPOCH_BUMP = 5;
 
-export class EndTxnHandler extends BaseHandler<EndTxnRequest, EndTxnResponse> {
+export class EndTxnHandler extends BaseHandler<Services, EndTxnRequest, EndTxnResponse> {
   readonly api = endTxnApi;
   readonly minVersion = 0;
   readonly maxVersion = 5;

@@ -20,7 +20,10 @@ import {
 import { ONLY_FIRST_OFFSET } from "../../protocol/transaction-abort.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 import { toProducerId } from "../transaction-answers.ts";
+
+type Services = Pick<ApiServices, "markers">;
 
 const CODES: Readonly<Record<MarkerResult, number>> = {
   written: ErrorCodes.NONE,
@@ -31,7 +34,7 @@ const CODES: Readonly<Record<MarkerResult, number>> = {
   "not-now": ErrorCodes.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
 };
 
-export class WriteTxnMarkersHandler extends BaseHandler<WriteTxnMarkersRequest, WriteTxnMarkersResponse> {
+export class WriteTxnMarkersHandler extends BaseHandler<Services, WriteTxnMarkersRequest, WriteTxnMarkersResponse> {
   readonly api = writeTxnMarkersApi;
   readonly minVersion = 1;
   readonly maxVersion = 2;

@@ -24,7 +24,10 @@ import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { planCommit, refuseTopic } from "../offset-commits.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { toProducerId } from "../transaction-answers.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "config" | "gate" | "groups" | "metadata">;
 
 const KNOWS_LOADING_FROM = 2;
 const KNOWS_ABORTABLE_FROM = 4;
@@ -32,7 +35,7 @@ const ADDS_PARTITION_FROM = 5;
 const FIRST_WITH_TOPIC_IDS = 6;
 const MAX_PROVEN_PRODUCERS = 10_000;
 
-export class TxnOffsetCommitHandler extends BaseHandler<TxnOffsetCommitRequest, TxnOffsetCommitResponse> {
+export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommitRequest, TxnOffsetCommitResponse> {
   readonly api = txnOffsetCommitApi;
   readonly minVersion = 0;
   readonly maxVersion = 6;

@@ -16,9 +16,12 @@ import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { unlessEmpty } from "../listings/split-work.ts";
 import { PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
 
-export class DescribeAclsHandler extends BaseHandler<DescribeAclsRequest, Lazy<DescribeAclsResponse>> {
+type Services = Pick<ApiServices, "authorizer" | "clock" | "credentials" | "metadata">;
+
+export class DescribeAclsHandler extends BaseHandler<Services, DescribeAclsRequest, Lazy<DescribeAclsResponse>> {
   readonly api = describeAclsApi;
   readonly minVersion = 1;
   readonly maxVersion = 3;

@@ -18,10 +18,13 @@ import { type ApiError, errorFieldsOf } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
 import { findIdleGrant } from "../tenants/idle-grants.ts";
 
-export class CreateAclsHandler extends BaseHandler<CreateAclsRequest, CreateAclsResponse> {
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "credentials" | "logger" | "metadata">;
+
+export class CreateAclsHandler extends BaseHandler<Services, CreateAclsRequest, CreateAclsResponse> {
   readonly api = createAclsApi;
   readonly minVersion = 1;
   readonly maxVersion = 3;

@@ -17,9 +17,12 @@ import { changeAcls, findFilterError, NO_AUTHORIZER, toAclFilter } from "../acl-
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
 
-export class DeleteAclsHandler extends BaseHandler<DeleteAclsRequest, DeleteAclsResponse> {
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "credentials" | "logger" | "metadata">;
+
+export class DeleteAclsHandler extends BaseHandler<Services, DeleteAclsRequest, DeleteAclsResponse> {
   readonly api = deleteAclsApi;
   readonly minVersion = 1;
   readonly maxVersion = 3;

@@ -39,8 +39,11 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { TopicConfigLists } from "../listings/topic-config-lists.ts";
 import { findConfigRefusal, PERMISSIONS } from "../permissions.ts";
 import { readOnIfAnyUnknown } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
 import { isShownToMembers } from "../tenants/broker-settings.ts";
 import { Replicas } from "../topics/replicas.ts";
+
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logLevel" | "metadata">;
 
 const MIN_ISR = "min.insync.replicas";
 const MIN_ISR_SETTINGS: ReadonlyMap<string, SettingName> = new Map([
@@ -57,7 +60,7 @@ interface Listing {
   readonly topicLists: TopicConfigLists<DescribeConfigsResourceResult>;
 }
 
-export class DescribeConfigsHandler extends BaseHandler<DescribeConfigsRequest, Lazy<DescribeConfigsResponse>> {
+export class DescribeConfigsHandler extends BaseHandler<Services, DescribeConfigsRequest, Lazy<DescribeConfigsResponse>> {
   readonly api = describeConfigsApi;
   readonly minVersion = 1;
   readonly maxVersion = 4;

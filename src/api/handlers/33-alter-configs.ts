@@ -10,8 +10,11 @@ import {
 } from "../../protocol/messages/alter-configs.ts";
 import { alterConfigs, findKeyError } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 
-export class AlterConfigsHandler extends BaseHandler<AlterConfigsRequest, AlterConfigsResponse> {
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logLevel" | "logger" | "metadata">;
+
+export class AlterConfigsHandler extends BaseHandler<Services, AlterConfigsRequest, AlterConfigsResponse> {
   readonly api = alterConfigsApi;
   readonly minVersion = 0;
   readonly maxVersion = 2;

@@ -12,8 +12,11 @@ import {
 } from "../../protocol/messages/alter-replica-log-dirs.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 
-export class AlterReplicaLogDirsHandler extends BaseHandler<AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse> {
+type Services = Pick<ApiServices, "config" | "metadata">;
+
+export class AlterReplicaLogDirsHandler extends BaseHandler<Services, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse> {
   readonly api = alterReplicaLogDirsApi;
   readonly minVersion = 1;
   readonly maxVersion = 2;

@@ -17,9 +17,12 @@ import {
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { unlessEmpty, visitAll } from "../listings/split-work.ts";
+import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
 
-export class DescribeLogDirsHandler extends BaseHandler<DescribeLogDirsRequest, Lazy<DescribeLogDirsResponse>> {
+type Services = Pick<ApiServices, "admin" | "clock" | "config" | "metadata" | "ranges">;
+
+export class DescribeLogDirsHandler extends BaseHandler<Services, DescribeLogDirsRequest, Lazy<DescribeLogDirsResponse>> {
   readonly api = describeLogDirsApi;
   readonly minVersion = 1;
   readonly maxVersion = 5;

@@ -23,6 +23,7 @@ import { type ApiError, clampDeadline, errorFieldsOf, TIMED_OUT } from "../answe
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { readOnIfUnknown } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
 import { findPlacementRefusal } from "../tenants/placement.ts";
 import { findChangeError, readOnIfSchemas } from "../topics/registry-topic.ts";
 import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
@@ -36,6 +37,8 @@ import {
   outcomeError,
 } from "../topics/topic-creation.ts";
 
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "logger" | "metadata" | "quotas">;
+
 /** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 3;
 const MAX_UPLOAD_WAIT_MS = 5_000;
@@ -47,7 +50,7 @@ interface Growth extends TopicGrowth {
 
 const REPEATED: ApiError = { code: ErrorCodes.INVALID_REQUEST, message: "Duplicate topic name." };
 
-export class CreatePartitionsHandler extends BaseHandler<CreatePartitionsRequest, CreatePartitionsResponse> {
+export class CreatePartitionsHandler extends BaseHandler<Services, CreatePartitionsRequest, CreatePartitionsResponse> {
   readonly api = createPartitionsApi;
   readonly minVersion = 0;
   readonly maxVersion = 3;

@@ -21,12 +21,15 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { awaitGrant } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logger" | "metadata" | "random" | "tokens">;
 
 const MAX_TOKENS = 10_000;
 /** The names of owner and renewers together. */
 const MAX_NAMES_LENGTH = 10_000;
 
-export class CreateDelegationTokenHandler extends BaseHandler<CreateDelegationTokenRequest, CreateDelegationTokenResponse> {
+export class CreateDelegationTokenHandler extends BaseHandler<Services, CreateDelegationTokenRequest, CreateDelegationTokenResponse> {
   readonly api = createDelegationTokenApi;
   readonly minVersion = 1;
   readonly maxVersion = 3;

@@ -13,8 +13,11 @@ import {
 } from "../../protocol/messages/renew-delegation-token.ts";
 import { changeExpiry, mayRenew } from "../delegation-tokens.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 
-export class RenewDelegationTokenHandler extends BaseHandler<RenewDelegationTokenRequest, RenewDelegationTokenResponse> {
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logger" | "metadata" | "tokens">;
+
+export class RenewDelegationTokenHandler extends BaseHandler<Services, RenewDelegationTokenRequest, RenewDelegationTokenResponse> {
   readonly api = renewDelegationTokenApi;
   readonly minVersion = 1;
   readonly maxVersion = 2;

@@ -13,8 +13,11 @@ import {
 } from "../../protocol/messages/expire-delegation-token.ts";
 import { changeExpiry, mayRenew } from "../delegation-tokens.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 
-export class ExpireDelegationTokenHandler extends BaseHandler<ExpireDelegationTokenRequest, ExpireDelegationTokenResponse> {
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logger" | "metadata" | "tokens">;
+
+export class ExpireDelegationTokenHandler extends BaseHandler<Services, ExpireDelegationTokenRequest, ExpireDelegationTokenResponse> {
   readonly api = expireDelegationTokenApi;
   readonly minVersion = 1;
   readonly maxVersion = 2;

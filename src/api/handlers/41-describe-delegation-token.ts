@@ -18,8 +18,11 @@ import type { DelegationToken } from "../../security/token-store.ts";
 import { formatPrincipal, isWithinReach, mayRenew, mayUseTokens, parsePrincipal } from "../delegation-tokens.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 
-export class DescribeDelegationTokenHandler extends BaseHandler<DescribeDelegationTokenRequest, DescribeDelegationTokenResponse> {
+type Services = Pick<ApiServices, "authorizer" | "metadata" | "tokens">;
+
+export class DescribeDelegationTokenHandler extends BaseHandler<Services, DescribeDelegationTokenRequest, DescribeDelegationTokenResponse> {
   readonly api = describeDelegationTokenApi;
   readonly minVersion = 1;
   readonly maxVersion = 3;

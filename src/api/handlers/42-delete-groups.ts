@@ -16,8 +16,11 @@ import {
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 
-export class DeleteGroupsHandler extends BaseHandler<DeleteGroupsRequest, DeleteGroupsResponse> {
+type Services = Pick<ApiServices, "authorizer" | "groups">;
+
+export class DeleteGroupsHandler extends BaseHandler<Services, DeleteGroupsRequest, DeleteGroupsResponse> {
   readonly api = deleteGroupsApi;
   readonly minVersion = 0;
   readonly maxVersion = 3;

@@ -13,12 +13,15 @@ import {
 } from "../../protocol/messages/elect-leaders.ts";
 import { type ApiError, errorFieldsOf } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
+
+type Services = Pick<ApiServices, "admin" | "clock" | "metadata">;
 
 const PREFERRED = 0;
 const UNCLEAN = 1;
 
-export class ElectLeadersHandler extends BaseHandler<ElectLeadersRequest, Lazy<ElectLeadersResponse>> {
+export class ElectLeadersHandler extends BaseHandler<Services, ElectLeadersRequest, Lazy<ElectLeadersResponse>> {
   readonly api = electLeadersApi;
   readonly minVersion = 0;
   readonly maxVersion = 2;

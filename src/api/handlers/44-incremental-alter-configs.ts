@@ -20,12 +20,15 @@ import {
 import type { ApiError } from "../answers.ts";
 import { type Alteration, alterConfigs, findKeyError, getListDefault, invalidConfig, invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logLevel" | "logger" | "metadata">;
 
 /** AlterConfigOp.OpType. */
 const Operation = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 const OPERATION_NAMES = ["SET", "DELETE", "APPEND", "SUBTRACT"] as const;
 
-export class IncrementalAlterConfigsHandler extends BaseHandler<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> {
+export class IncrementalAlterConfigsHandler extends BaseHandler<Services, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> {
   readonly api = incrementalAlterConfigsApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

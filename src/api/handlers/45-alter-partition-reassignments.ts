@@ -29,8 +29,11 @@ import { BaseHandler } from "../handler.ts";
 import { obeyMarkOrder } from "../own/balance-report.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
 import { readOnIfUnknown } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
 import { getReplicationFactor, Replicas } from "../topics/replicas.ts";
 import { findAssignmentError } from "../topics/topic-creation.ts";
+
+type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata">;
 
 interface Reassignment extends MoveRequest {
   /** Null: the one that is under way is cancelled. */
@@ -38,6 +41,7 @@ interface Reassignment extends MoveRequest {
 }
 
 export class AlterPartitionReassignmentsHandler extends BaseHandler<
+  Services,
   AlterPartitionReassignmentsRequest,
   AlterPartitionReassignmentsResponse
 > {

@@ -14,9 +14,13 @@ import {
 import { type ApiError, clampDeadline } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { unlessEmpty, visitAll } from "../listings/split-work.ts";
+import type { ApiServices } from "../services.ts";
 import { Replicas } from "../topics/replicas.ts";
 
+type Services = Pick<ApiServices, "admin" | "clock" | "metadata">;
+
 export class ListPartitionReassignmentsHandler extends BaseHandler<
+  Services,
   ListPartitionReassignmentsRequest,
   Lazy<ListPartitionReassignmentsResponse>
 > {

@@ -19,8 +19,11 @@ import {
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 
-export class OffsetDeleteHandler extends BaseHandler<OffsetDeleteRequest, OffsetDeleteResponse> {
+type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
+
+export class OffsetDeleteHandler extends BaseHandler<Services, OffsetDeleteRequest, OffsetDeleteResponse> {
   readonly api = offsetDeleteApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

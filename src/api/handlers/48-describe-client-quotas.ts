@@ -12,6 +12,9 @@ import { isQuotaEntityType, type QuotaEntity, type QuotaEntityType, readQuotas }
 import type { ApiError } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "metadata">;
 
 const MatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
 
@@ -19,7 +22,7 @@ const MatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
 type Match = { readonly name: string | null } | "any";
 type Filter = ReadonlyMap<QuotaEntityType, Match>;
 
-export class DescribeClientQuotasHandler extends BaseHandler<DescribeClientQuotasRequest, Lazy<DescribeClientQuotasResponse>> {
+export class DescribeClientQuotasHandler extends BaseHandler<Services, DescribeClientQuotasRequest, Lazy<DescribeClientQuotasResponse>> {
   readonly api = describeClientQuotasApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

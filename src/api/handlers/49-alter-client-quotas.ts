@@ -26,6 +26,9 @@ import { type ApiError, errorFieldsOf } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler } from "../handler.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "clock" | "config" | "logger" | "metadata">;
 
 const MAX_LONG = 2 ** 63;
 const MAX_INT = 2 ** 31 - 1;
@@ -41,7 +44,7 @@ const CLIENT_KEYS: ReadonlyMap<string, number | undefined> = new Map([
 ]);
 const ADDRESS_KEYS: ReadonlyMap<string, number | undefined> = new Map([[QuotaKey.CONNECTION_CREATION_RATE, MAX_INT]]);
 
-export class AlterClientQuotasHandler extends BaseHandler<AlterClientQuotasRequest, AlterClientQuotasResponse> {
+export class AlterClientQuotasHandler extends BaseHandler<Services, AlterClientQuotasRequest, AlterClientQuotasResponse> {
   readonly api = alterClientQuotasApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

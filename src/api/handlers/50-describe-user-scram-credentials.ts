@@ -19,9 +19,13 @@ import { type ApiError, errorFieldsOf } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { runSplit, visitAll } from "../listings/split-work.ts";
 import { PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "clock" | "credentials" | "metadata">;
+
 export class DescribeUserScramCredentialsHandler extends BaseHandler<
+  Services,
   DescribeUserScramCredentialsRequest,
   Lazy<DescribeUserScramCredentialsResponse>
 > {

@@ -23,14 +23,21 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import { awaitPropagation } from "../propagation.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
+import type { ApiServices } from "../services.ts";
 import { AccessScope } from "../tenants/access-scope.ts";
+
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "credentials" | "logger" | "metadata" | "tokens">;
 
 /** A salt is stored, and a tenant's administrator must not fill the image. */
 const MAX_TENANT_SALT_BYTES = 512;
 
 type Planned = CredentialChange | (ApiError & { readonly user: string });
 
-export class AlterUserScramCredentialsHandler extends BaseHandler<AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse> {
+export class AlterUserScramCredentialsHandler extends BaseHandler<
+  Services,
+  AlterUserScramCredentialsRequest,
+  AlterUserScramCredentialsResponse
+> {
   readonly mayEndOwnLogin = true;
   readonly api = alterUserScramCredentialsApi;
   readonly minVersion = 0;

@@ -16,10 +16,13 @@ import {
 } from "../../protocol/messages/describe-quorum.ts";
 import { type ApiError, MAX_DEADLINE_MS } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "admin" | "clock" | "metadata">;
 
 const UNKNOWN = -1n;
 
-export class DescribeQuorumHandler extends BaseHandler<DescribeQuorumRequest, DescribeQuorumResponse> {
+export class DescribeQuorumHandler extends BaseHandler<Services, DescribeQuorumRequest, DescribeQuorumResponse> {
   readonly api = describeQuorumApi;
   readonly minVersion = 0;
   readonly maxVersion = 2;

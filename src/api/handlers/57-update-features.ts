@@ -40,6 +40,9 @@ import type { ApiError } from "../answers.ts";
 import { listFormatEffects, summarizeEffect } from "../format-effects.ts";
 import { BaseHandler } from "../handler.ts";
 import { retryConflicts } from "../retry-conflicts.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata">;
 
 const ASK_BROKERS_WITHIN_MS = 2_000;
 const MAX_LOGGED_ITEMS = 100;
@@ -47,7 +50,7 @@ const MAX_LOGGED_ITEMS = 100;
 const MAX_NOTED_ITEMS = 5;
 const ATTEMPTS = { subject: "features", failedEvent: "feature.update-failed" } as const;
 
-export class UpdateFeaturesHandler extends BaseHandler<UpdateFeaturesRequest, UpdateFeaturesResponse> {
+export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesRequest, UpdateFeaturesResponse> {
   readonly api = updateFeaturesApi;
   readonly minVersion = 0;
   readonly maxVersion = 2;

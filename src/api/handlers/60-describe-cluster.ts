@@ -13,17 +13,25 @@ import {
 import { type ApiError, findEndpoint } from "../answers.ts";
 import { listClusterOperations } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { OWN_SERVICES } from "../own/own-calls.ts";
-import { startReport } from "../own/own-service.ts";
+import { type OwnHandler, startReport } from "../own/own-service.ts";
 import { isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "metadata">;
 
 const BROKER_ENDPOINTS = 1;
 const CONTROLLER_ENDPOINTS = 2;
 
-export class DescribeClusterHandler extends BaseHandler<DescribeClusterRequest, DescribeClusterResponse> {
+export class DescribeClusterHandler extends BaseHandler<Services, DescribeClusterRequest, DescribeClusterResponse> {
   readonly api = describeClusterApi;
   readonly minVersion = 0;
   readonly maxVersion = 2;
+  readonly #ownHandlers: readonly OwnHandler[];
+
+  constructor(services: Services, ownHandlers: readonly OwnHandler[]) {
+    super(services);
+    this.#ownHandlers = ownHandlers;
+  }
 
   async handle(request: DescribeClusterRequest, context: RequestContext): Promise<DescribeClusterResponse> {
     const { image } = this.services.metadata;
@@ -36,13 +44,13 @@ export class DescribeClusterHandler extends BaseHandler<DescribeClusterRequest, 
       const errorMessage = `Unsupported endpoint type ${endpointType}`;
       return newDescribeClusterResponse({ errorCode: ErrorCodes.UNSUPPORTED_ENDPOINT_TYPE, errorMessage });
     }
-    for (const service of OWN_SERVICES) {
-      const { call, permission, isBare } = service;
+    for (const own of this.#ownHandlers) {
+      const { call, permission, isBare } = own;
       const ownRequest = call.request.read(request);
       if (ownRequest === undefined) continue;
       if (permission !== "per-resource" && !isAllowedOnCluster(this.services, context, permission)) return refuse(refusalOf(permission));
       const response = isBare ? newDescribeClusterResponse({ clusterId: image.clusterId }) : this.#describe(request, context);
-      const answer = await service.answer(this.services, ownRequest, context);
+      const answer = await own.answer(ownRequest, context);
       if (answer === undefined) return response;
       if ("code" in answer) return refuse(answer);
       return { ...response, unknownTaggedFields: await call.answer.writeInTurns(answer, startReport(this.services)) };

@@ -25,8 +25,11 @@ import { errorFieldsOf } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
 import { findLogToRead, type NotServed } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
 
-export class DescribeProducersHandler extends BaseHandler<DescribeProducersRequest, Lazy<DescribeProducersResponse>> {
+type Services = Pick<ApiServices, "authorizer" | "logger" | "metadata" | "partitions">;
+
+export class DescribeProducersHandler extends BaseHandler<Services, DescribeProducersRequest, Lazy<DescribeProducersResponse>> {
   readonly api = describeProducersApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

@@ -15,11 +15,14 @@ import {
 import type { ApiError } from "../answers.ts";
 import { TIMED_OUT } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "admin" | "logger" | "metadata">;
 
 /** The request names no deadline; clients wait for 30 s by default. */
 const DEADLINE_MS = 20_000;
 
-export class UnregisterBrokerHandler extends BaseHandler<UnregisterBrokerRequest, UnregisterBrokerResponse> {
+export class UnregisterBrokerHandler extends BaseHandler<Services, UnregisterBrokerRequest, UnregisterBrokerResponse> {
   readonly api = unregisterBrokerApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

@@ -18,8 +18,11 @@ import {
 import { transactionErrorCode } from "../../transaction/transaction-errors.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 
-export class DescribeTransactionsHandler extends BaseHandler<DescribeTransactionsRequest, Lazy<DescribeTransactionsResponse>> {
+type Services = Pick<ApiServices, "authorizer" | "transactions">;
+
+export class DescribeTransactionsHandler extends BaseHandler<Services, DescribeTransactionsRequest, Lazy<DescribeTransactionsResponse>> {
   readonly api = describeTransactionsApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

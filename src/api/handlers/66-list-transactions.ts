@@ -17,9 +17,12 @@ import {
 import { transactionErrorCode } from "../../transaction/transaction-errors.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { toProducerId } from "../transaction-answers.ts";
 
-export class ListTransactionsHandler extends BaseHandler<ListTransactionsRequest, Lazy<ListTransactionsResponse>> {
+type Services = Pick<ApiServices, "authorizer" | "transactions">;
+
+export class ListTransactionsHandler extends BaseHandler<Services, ListTransactionsRequest, Lazy<ListTransactionsResponse>> {
   readonly api = listTransactionsApi;
   readonly minVersion = 0;
   readonly maxVersion = 2;

@@ -18,13 +18,16 @@ import type { ApiError } from "../answers.ts";
 import { clientHostOf, type ErrorFields, groupErrorCode, isBlank, isConsumerProtocolServed, withMessage } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { mayMatch } from "../tenants/listed-topics.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "clientZones" | "config" | "groups" | "metadata">;
 
 /** From here on the client makes the member id. */
 const FIRST_WITH_CLIENT_MEMBER_ID = 1;
 const STATIC_LEAVE_EPOCH = -2;
 
-export class ConsumerGroupHeartbeatHandler extends BaseHandler<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse> {
+export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse> {
   readonly api = consumerGroupHeartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

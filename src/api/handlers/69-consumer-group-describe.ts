@@ -25,11 +25,14 @@ import { describeAssignment, groupErrorCode, isConsumerProtocolServed } from "..
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { runSplit } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "groups" | "metadata">;
 
 const CLASSIC_MEMBER = 0;
 const CONSUMER_MEMBER = 1;
 
-export class ConsumerGroupDescribeHandler extends BaseHandler<ConsumerGroupDescribeRequest, Lazy<ConsumerGroupDescribeResponse>> {
+export class ConsumerGroupDescribeHandler extends BaseHandler<Services, ConsumerGroupDescribeRequest, Lazy<ConsumerGroupDescribeResponse>> {
   readonly api = consumerGroupDescribeApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

@@ -16,16 +16,22 @@ import type { ClientMetrics } from "../../telemetry/clients/client-metrics.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
+type Services = Pick<ApiServices, "random">;
+
 /** Clients take the first that they know. */
 const ACCEPTED_CODECS = [Codec.zstd, Codec.lz4, Codec.gzip, Codec.snappy];
 
-export class GetTelemetrySubscriptionsHandler extends BaseHandler<GetTelemetrySubscriptionsRequest, GetTelemetrySubscriptionsResponse> {
+export class GetTelemetrySubscriptionsHandler extends BaseHandler<
+  Services,
+  GetTelemetrySubscriptionsRequest,
+  GetTelemetrySubscriptionsResponse
+> {
   readonly api = getTelemetrySubscriptionsApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;
   readonly #clientMetrics: ClientMetrics;
 
-  constructor(services: ApiServices, clientMetrics: ClientMetrics) {
+  constructor(services: Services, clientMetrics: ClientMetrics) {
     super(services);
     this.#clientMetrics = clientMetrics;
   }

@@ -15,10 +15,13 @@ import {
 } from "../../protocol/messages/list-config-resources.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "metadata">;
 
 const ALL_TYPES: readonly number[] = Object.values(ConfigResourceType);
 
-export class ListConfigResourcesHandler extends BaseHandler<ListConfigResourcesRequest, Lazy<ListConfigResourcesResponse>> {
+export class ListConfigResourcesHandler extends BaseHandler<Services, ListConfigResourcesRequest, Lazy<ListConfigResourcesResponse>> {
   readonly api = listConfigResourcesApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

@@ -22,8 +22,11 @@ import { listAuthorized } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { runSplit, visitAll } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { isListed } from "../tenants/listed-topics.ts";
 import { Replicas } from "../topics/replicas.ts";
+
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "metadata">;
 
 /** The partitions of one topic that fit into the response, from `first` to below `end`. */
 interface PagePart {
@@ -33,7 +36,11 @@ interface PagePart {
   readonly end: number;
 }
 
-export class DescribeTopicPartitionsHandler extends BaseHandler<DescribeTopicPartitionsRequest, Lazy<DescribeTopicPartitionsResponse>> {
+export class DescribeTopicPartitionsHandler extends BaseHandler<
+  Services,
+  DescribeTopicPartitionsRequest,
+  Lazy<DescribeTopicPartitionsResponse>
+> {
   readonly api = describeTopicPartitionsApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

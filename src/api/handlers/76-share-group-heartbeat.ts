@@ -16,11 +16,14 @@ import {
 import { clientHostOf, describeUnserved, groupErrorCode, isBlank, withMessage } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "clientZones" | "groups" | "metadata">;
 
 /** A UUID in its usual form. */
 const LONGEST_MEMBER_ID = 36;
 
-export class ShareGroupHeartbeatHandler extends BaseHandler<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse> {
+export class ShareGroupHeartbeatHandler extends BaseHandler<Services, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse> {
   readonly api = shareGroupHeartbeatApi;
   readonly minVersion = 1;
   readonly maxVersion = 1;

@@ -26,8 +26,11 @@ import { describeAssignment, describeRefusal, describeUnserved } from "../group-
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { runSplit } from "../listings/split-work.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 
-export class ShareGroupDescribeHandler extends BaseHandler<ShareGroupDescribeRequest, Lazy<ShareGroupDescribeResponse>> {
+type Services = Pick<ApiServices, "authorizer" | "clock" | "groups" | "metadata">;
+
+export class ShareGroupDescribeHandler extends BaseHandler<Services, ShareGroupDescribeRequest, Lazy<ShareGroupDescribeResponse>> {
   readonly api = shareGroupDescribeApi;
   readonly minVersion = 1;
   readonly maxVersion = 1;

@@ -25,6 +25,7 @@ import type { SessionPartition, ShareSession } from "../../share/share-sessions.
 import type { ApiError } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { findServedLog } from "../served-log.ts";
+import type { ApiServices } from "../services.ts";
 import { ShareFetchAnswer } from "../share/share-fetch-answer.ts";
 import {
   acknowledge,
@@ -37,6 +38,25 @@ import {
   SESSION_ERRORS,
 } from "../share/share-requests.ts";
 import { RecordCounts } from "../topics/record-counts.ts";
+
+type Services = Pick<
+  ApiServices,
+  | "authorizer"
+  | "clientZones"
+  | "clock"
+  | "config"
+  | "fencing"
+  | "logger"
+  | "metadata"
+  | "metrics"
+  | "partitions"
+  | "quotas"
+  | "relay"
+  | "shares"
+  | "storeUsage"
+  | "waiters"
+  | "zoneTraffic"
+>;
 
 /** A session keeps partitions that this broker does not know, because they may just have been created. */
 const MAX_UNKNOWN_PARTITIONS = 1_000;
@@ -63,7 +83,7 @@ interface Fetch {
   throttleMs: number;
 }
 
-export class ShareFetchHandler extends BaseHandler<ShareFetchRequest, ShareFetchResponse> {
+export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, ShareFetchResponse> {
   readonly api = shareFetchApi;
   readonly minVersion = 1;
   readonly maxVersion = 2;

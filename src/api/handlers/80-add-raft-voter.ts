@@ -10,9 +10,12 @@ import {
 } from "../../protocol/messages/add-raft-voter.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 import { refuseVoterChange } from "../voter-change.ts";
 
-export class AddRaftVoterHandler extends BaseHandler<AddRaftVoterRequest, AddRaftVoterResponse> {
+type Services = Pick<ApiServices, "metadata">;
+
+export class AddRaftVoterHandler extends BaseHandler<Services, AddRaftVoterRequest, AddRaftVoterResponse> {
   readonly api = addRaftVoterApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

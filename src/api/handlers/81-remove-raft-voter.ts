@@ -10,9 +10,12 @@ import {
 } from "../../protocol/messages/remove-raft-voter.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 import { refuseVoterChange } from "../voter-change.ts";
 
-export class RemoveRaftVoterHandler extends BaseHandler<RemoveRaftVoterRequest, RemoveRaftVoterResponse> {
+type Services = Pick<ApiServices, "metadata">;
+
+export class RemoveRaftVoterHandler extends BaseHandler<Services, RemoveRaftVoterRequest, RemoveRaftVoterResponse> {
   readonly api = removeRaftVoterApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

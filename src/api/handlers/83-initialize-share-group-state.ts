@@ -12,9 +12,16 @@ import {
 } from "../../protocol/messages/initialize-share-group-state.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 import { answerPartitions, findNegative, invalid, refusePartitions, toErrorFields } from "../share/state-requests.ts";
 
-export class InitializeShareGroupStateHandler extends BaseHandler<InitializeShareGroupStateRequest, InitializeShareGroupStateResponse> {
+type Services = Pick<ApiServices, "shareCoordinator">;
+
+export class InitializeShareGroupStateHandler extends BaseHandler<
+  Services,
+  InitializeShareGroupStateRequest,
+  InitializeShareGroupStateResponse
+> {
   readonly api = initializeShareGroupStateApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

@@ -14,9 +14,12 @@ import { toStateBatch } from "../../share/state/state-records.ts";
 import { NO_BROKER_EPOCH } from "../../share/state/stored-state.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 import { answerPartitions, findNegative, NO_ERROR, refusePartitions, toErrorFields } from "../share/state-requests.ts";
 
-export class ReadShareGroupStateHandler extends BaseHandler<ReadShareGroupStateRequest, ReadShareGroupStateResponse> {
+type Services = Pick<ApiServices, "shareCoordinator">;
+
+export class ReadShareGroupStateHandler extends BaseHandler<Services, ReadShareGroupStateRequest, ReadShareGroupStateResponse> {
   readonly api = readShareGroupStateApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

@@ -19,9 +19,12 @@ import { NO_BROKER_EPOCH } from "../../share/state/stored-state.ts";
 import type { ApiError } from "../answers.ts";
 import type { ErrorFields } from "../group-answers.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 import { answerPartitions, findNegative, invalid, refusePartitions, toErrorFields } from "../share/state-requests.ts";
 
-export class WriteShareGroupStateHandler extends BaseHandler<WriteShareGroupStateRequest, WriteShareGroupStateResponse> {
+type Services = Pick<ApiServices, "shareCoordinator">;
+
+export class WriteShareGroupStateHandler extends BaseHandler<Services, WriteShareGroupStateRequest, WriteShareGroupStateResponse> {
   readonly api = writeShareGroupStateApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

@@ -11,9 +11,12 @@ import {
 } from "../../protocol/messages/delete-share-group-state.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 import { answerPartitions, refusePartitions, toErrorFields } from "../share/state-requests.ts";
 
-export class DeleteShareGroupStateHandler extends BaseHandler<DeleteShareGroupStateRequest, DeleteShareGroupStateResponse> {
+type Services = Pick<ApiServices, "shareCoordinator">;
+
+export class DeleteShareGroupStateHandler extends BaseHandler<Services, DeleteShareGroupStateRequest, DeleteShareGroupStateResponse> {
   readonly api = deleteShareGroupStateApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

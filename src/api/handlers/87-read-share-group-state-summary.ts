@@ -13,9 +13,16 @@ import {
 import { clampFinishedCount } from "../../share/state/state-records.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 import { answerPartitions, NO_ERROR, refusePartitions, toErrorFields } from "../share/state-requests.ts";
 
-export class ReadShareGroupStateSummaryHandler extends BaseHandler<ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse> {
+type Services = Pick<ApiServices, "shareCoordinator">;
+
+export class ReadShareGroupStateSummaryHandler extends BaseHandler<
+  Services,
+  ReadShareGroupStateSummaryRequest,
+  ReadShareGroupStateSummaryResponse
+> {
   readonly api = readShareGroupStateSummaryApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

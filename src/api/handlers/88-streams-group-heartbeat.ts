@@ -24,11 +24,17 @@ import {
 import { clientHostOf, type ErrorFields, groupErrorCode, isBlank } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { describeError, findStreamsUnserved, keepsTopologyDescriptions, shorten } from "../streams-answers.ts";
 import { hasForeignTopic } from "../tenants/embedded-topics.ts";
 import { StreamsTopics } from "../topics/streams-topics.ts";
 
-export class StreamsGroupHeartbeatHandler extends BaseHandler<StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse> {
+type Services = Pick<
+  ApiServices,
+  "authorizer" | "clientZones" | "clock" | "config" | "groups" | "links" | "logger" | "metadata" | "quotas"
+>;
+
+export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse> {
   readonly api = streamsGroupHeartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

@@ -25,12 +25,15 @@ import { listAuthorized } from "../authorized-operations.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { describeError, findStreamsUnserved } from "../streams-answers.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "config" | "groups" | "metadata">;
 
 const DESCRIPTION_NOT_STORED = 1;
 const DESCRIPTION_AVAILABLE = 3;
 
-export class StreamsGroupDescribeHandler extends BaseHandler<StreamsGroupDescribeRequest, Lazy<StreamsGroupDescribeResponse>> {
+export class StreamsGroupDescribeHandler extends BaseHandler<Services, StreamsGroupDescribeRequest, Lazy<StreamsGroupDescribeResponse>> {
   readonly api = streamsGroupDescribeApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;

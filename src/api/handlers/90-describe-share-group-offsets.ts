@@ -26,6 +26,9 @@ import { ZERO_UUID } from "../../protocol/reader.ts";
 import { describeCode, describeRefusal, describeUnserved, type ErrorFields } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
 
 const FIRST_WITH_LAG = 1;
 
@@ -35,6 +38,7 @@ interface WantedTopic {
 }
 
 export class DescribeShareGroupOffsetsHandler extends BaseHandler<
+  Services,
   DescribeShareGroupOffsetsRequest,
   Lazy<DescribeShareGroupOffsetsResponse>
 > {

@@ -22,8 +22,11 @@ import { toOffset } from "../answers.ts";
 import { describeCode, describeRefusal } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 
-export class AlterShareGroupOffsetsHandler extends BaseHandler<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse> {
+type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
+
+export class AlterShareGroupOffsetsHandler extends BaseHandler<Services, AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse> {
   readonly api = alterShareGroupOffsetsApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

@@ -17,8 +17,11 @@ import {
 import { describeCode, describeRefusal } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 
-export class DeleteShareGroupOffsetsHandler extends BaseHandler<DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse> {
+type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
+
+export class DeleteShareGroupOffsetsHandler extends BaseHandler<Services, DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse> {
   readonly api = deleteShareGroupOffsetsApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

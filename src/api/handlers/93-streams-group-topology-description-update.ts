@@ -15,7 +15,10 @@ import {
 import { type ErrorFields, groupErrorCode, isBlank } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { describeError, findStreamsUnserved, keepsTopologyDescriptions } from "../streams-answers.ts";
+
+type Services = Pick<ApiServices, "authorizer" | "config" | "groups" | "metadata">;
 
 const SOURCE = 1;
 const PROCESSOR = 2;
@@ -23,7 +26,7 @@ const SINK = 3;
 /** As JSON. It bounds the memory of a group. */
 const MAX_DESCRIPTION_LENGTH = 2 ** 21;
 
-export class StreamsGroupTopologyDescriptionUpdateHandler extends BaseHandler<UpdateRequest, UpdateResponse> {
+export class StreamsGroupTopologyDescriptionUpdateHandler extends BaseHandler<Services, UpdateRequest, UpdateResponse> {
   readonly api = streamsGroupTopologyDescriptionUpdateApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

@@ -11,8 +11,11 @@ import {
 } from "../../protocol/messages/unregister-controller.ts";
 import type { ApiError } from "../answers.ts";
 import { BaseHandler } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
 
-export class UnregisterControllerHandler extends BaseHandler<UnregisterControllerRequest, UnregisterControllerResponse> {
+type Services = Pick<ApiServices, "metadata">;
+
+export class UnregisterControllerHandler extends BaseHandler<Services, UnregisterControllerRequest, UnregisterControllerResponse> {
   readonly api = unregisterControllerApi;
   readonly minVersion = 0;
   readonly maxVersion = 0;

@@ -14,16 +14,18 @@ import { PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, HIDDEN_TOPICS, type OwnService } from "./own-service.ts";
 
+type Services = Pick<ApiServices, "admin" | "authorizer" | "metadata">;
+
 const REPORT_WITHIN_MS = 8_000;
 
-export const BALANCE_SERVICE: OwnService<BalanceRequest, BalanceReport> = {
+export const BALANCE_SERVICE: OwnService<Services, BalanceRequest, BalanceReport> = {
   call: BALANCE_CALL,
   permission: PERMISSIONS[60].reports,
   answer: (services, request, context) => reportBalance(services, request, getVisibility(services, context)),
 };
 
 export async function reportBalance(
-  { admin, metadata }: ApiServices,
+  { admin, metadata }: Services,
   request: BalanceRequest,
   isVisible: (name: string) => boolean,
 ): Promise<BalanceReport | ApiError> {
@@ -45,7 +47,11 @@ export async function reportBalance(
   }
 }
 
-export async function obeyMarkOrder({ admin }: ApiServices, order: MarkOrder, deadlineMs: number): Promise<ApiError | undefined> {
+export async function obeyMarkOrder(
+  { admin }: Pick<ApiServices, "admin">,
+  order: MarkOrder,
+  deadlineMs: number,
+): Promise<ApiError | undefined> {
   try {
     const refusal = await admin.keepEmpty(order.nodeId, order.isKeptEmpty, deadlineMs);
     return refusal === undefined ? undefined : { code: ErrorCodes.INVALID_REQUEST, message: refusal };

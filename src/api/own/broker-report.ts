@@ -10,18 +10,20 @@ import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
 import { startReport } from "./own-service.ts";
 
+type Services = Pick<ApiServices, "admin" | "clock" | "metadata">;
+
 /** A broker that does not answer within this time is shown as silent. */
 const REPORT_WITHIN_MS = 1_000;
 /** An image never changes, and an open console asks every two seconds. */
 const countsOfImage = new WeakMap<ImageView, Promise<ReadonlyMap<number, number>>>();
 
-export const BROKERS_SERVICE: OwnService<null, readonly BrokerReportFields[]> = {
+export const BROKERS_SERVICE: OwnService<Services, null, readonly BrokerReportFields[]> = {
   call: BROKERS_CALL,
   permission: PERMISSIONS[60].reports,
   answer: reportBrokers,
 };
 
-async function reportBrokers({ metadata, admin, clock }: ApiServices): Promise<readonly BrokerReportFields[]> {
+async function reportBrokers({ metadata, admin, clock }: Services): Promise<readonly BrokerReportFields[]> {
   const racks = new Map(metadata.image.brokers().map(({ nodeId, rack }) => [nodeId, rack] as const));
   const marks = new Map(
     metadata.image

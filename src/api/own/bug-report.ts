@@ -1,11 +1,14 @@
 /** Serves `weir cluster report` with what only this broker knows. */
 import { REPORT_CALL, type ReportPart, type ReportParts } from "../../protocol/bug-report-call.ts";
 import { PERMISSIONS } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
+
+type Services = Pick<ApiServices, "readReportPart">;
 
 const PARTS: readonly ReportPart[] = ["process", "metrics", "connectors"];
 
-export const BUG_REPORT_SERVICE: OwnService<{ part: string }, ReportParts[ReportPart]> = {
+export const BUG_REPORT_SERVICE: OwnService<Services, { part: string }, ReportParts[ReportPart]> = {
   call: REPORT_CALL,
   permission: PERMISSIONS[60].bugReport,
   isBare: true,

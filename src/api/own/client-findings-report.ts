@@ -15,8 +15,11 @@ import {
 import { listMetadataOnly, listOldTimestamps, listUnevenTopics, listWriters, reportWrites } from "../applications/client-signs.ts";
 import { sampleKeys } from "../applications/key-samples.ts";
 import { PERMISSIONS, type Right } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { getApplicationVisibility } from "./clients-report.ts";
 import { getVisibility, type OwnService, startReport } from "./own-service.ts";
+
+type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "decompress" | "metadata" | "partitions">;
 
 /** How a shared topic is written is its owner's business, and not its readers'. */
 const DESCRIBE_OWN_TOPIC: Right = { ...PERMISSIONS[60].topic, isNeverShared: true };
@@ -26,7 +29,7 @@ const SAMPLES_WITHIN_MS = 500;
 
 const takeFirst = <Item>(items: readonly Item[]): Item[] => items.slice(0, CLIENT_FINDINGS_MAX);
 
-export const CLIENT_FINDINGS_SERVICE: OwnService<ClientFindingsRequest, ClientFindingsAnswer> = {
+export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest, ClientFindingsAnswer> = {
   call: CLIENT_FINDINGS_CALL,
   permission: "per-resource",
   isBare: true,

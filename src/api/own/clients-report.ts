@@ -25,6 +25,8 @@ import { isAllowed, isAllowedOnCluster, PERMISSIONS, type Right } from "../permi
 import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
 
+type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "metadata">;
+
 /** Of JSON. An application without errors takes about 500. */
 export const ANSWER_CHARACTERS_MAX = 1_000_000;
 const ABORTS_MAX = 50;
@@ -33,7 +35,7 @@ const HIDDEN_REASON = "the reason names a topic, group or transactional id that 
 /** A name that is null stands for no resource, and is allowed. */
 type MayDescribe = (right: Right, name: string | null) => boolean;
 
-export const CLIENTS_SERVICE: OwnService<ClientsRequest, ClientsAnswer> = {
+export const CLIENTS_SERVICE: OwnService<Services, ClientsRequest, ClientsAnswer> = {
   call: CLIENTS_CALL,
   permission: "per-resource",
   isBare: true,
@@ -59,14 +61,14 @@ export const CLIENTS_SERVICE: OwnService<ClientsRequest, ClientsAnswer> = {
 };
 
 /** Whether the asker sees all of an application. */
-export function getApplicationVisibility(services: ApiServices, context: RequestContext): (application: ApplicationName) => boolean {
+export function getApplicationVisibility(services: Services, context: RequestContext): (application: ApplicationName) => boolean {
   if (isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true)) return () => true;
   const { connection } = context;
   const administered = new Set<string | undefined>(services.authorizer.listAdministered(connection).map(({ name }) => name));
   return ({ principal }) => principal !== null && (principal === connection.principal || administered.has(tryReadMemberTenant(principal)));
 }
 
-function pickOwn(services: ApiServices, context: RequestContext, all: readonly ApplicationFields[]): ApplicationFields[] {
+function pickOwn(services: Services, context: RequestContext, all: readonly ApplicationFields[]): ApplicationFields[] {
   const administered = new Set<string | undefined>(services.authorizer.listAdministered(context.connection).map(({ name }) => name));
   const maySee = getApplicationVisibility(services, context);
   return all.flatMap((application) => {

@@ -18,7 +18,12 @@ import type { ApiServices } from "../services.ts";
 import { getVisibility, HIDDEN_TOPICS, type OwnService, startReport } from "./own-service.ts";
 import { addUsage, measureTopics, newUsage, readTableSizes, type TableSizes, type TopicUsage } from "./topic-usage.ts";
 
-export const COSTS_SERVICE: OwnService<null, CostReportFields> = {
+type Services = Pick<
+  ApiServices,
+  "authorizer" | "clock" | "config" | "metadata" | "partitions" | "ranges" | "storeUsage" | "tables" | "topicRules" | "zoneTraffic"
+>;
+
+export const COSTS_SERVICE: OwnService<Services, null, CostReportFields> = {
   call: COSTS_CALL,
   permission: PERMISSIONS[60].reports,
   answer: async (services, _request, context) => reportCosts(services, getVisibility(services, context), await readTableSizes(services)),
@@ -26,7 +31,7 @@ export const COSTS_SERVICE: OwnService<null, CostReportFields> = {
 
 /** Topics that the client may not see are reported together, so that the totals are those of the whole broker. */
 export async function reportCosts(
-  services: ApiServices,
+  services: Services,
   isVisible: (name: string) => boolean,
   tables: TableSizes = new Map(),
 ): Promise<CostReportFields> {
@@ -51,7 +56,7 @@ export function sumStoredBytes({ partitions, ranges }: Pick<ApiServices, "partit
   return storedBytes;
 }
 
-export function reportStoreUsage(services: ApiServices): Omit<CostReportFields, "topics"> {
+export function reportStoreUsage(services: Pick<ApiServices, "clock" | "config" | "storeUsage">): Omit<CostReportFields, "topics"> {
   const { requests, walWrites, sentBytes, objectShare, prices } = services.storeUsage;
   const ofWal = walWrites === 0 ? {} : { walWrites };
   const elapsedMs = Math.round(services.clock.monotonicMs());
@@ -60,7 +65,7 @@ export function reportStoreUsage(services: ApiServices): Omit<CostReportFields, 
   return { elapsedMs, service, requests, ...ofWal, sentBytes, objectShare, prices, ...ofBuckets };
 }
 
-function reportZoneBuckets({ storeUsage, config }: ApiServices): ZoneBucketFields {
+function reportZoneBuckets({ storeUsage, config }: Pick<ApiServices, "config" | "storeUsage">): ZoneBucketFields {
   const sum = { writes: 0, walWrites: 0, reads: 0, sentBytes: 0, receivedBytes: 0, crossedBytes: 0 };
   for (const [zone, { requests, walWrites, sentBytes, receivedBytes }] of storeUsage.zoneBuckets) {
     sum.writes += requests.writes;
@@ -75,7 +80,7 @@ function reportZoneBuckets({ storeUsage, config }: ApiServices): ZoneBucketField
 }
 
 async function reportZones(
-  { zoneTraffic, metadata, topicRules, config }: ApiServices,
+  { zoneTraffic, metadata, topicRules, config }: Services,
   isVisible: (name: string) => boolean,
   turns: Turns,
 ): Promise<ZoneCostFields | undefined> {

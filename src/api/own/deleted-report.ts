@@ -8,10 +8,13 @@ import { listKeepingTables } from "../../metadata/undelete/kept-tables.ts";
 import { getUndeleteMs } from "../../metadata/undelete/undelete-time.ts";
 import { DELETED_TOPICS_CALL, type DeletedTopics } from "../../protocol/topics/deleted-topics.ts";
 import { DESCRIBE_UNSHARED } from "../permissions.ts";
+import type { ApiServices } from "../services.ts";
 import { findUndeleteBlocker, findUndeleteLimit, listNewestFirst } from "../topics/topic-undelete.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 
-export const DELETED_TOPICS_SERVICE: OwnService<null, DeletedTopics> = {
+type Services = Pick<ApiServices, "authorizer" | "config" | "metadata">;
+
+export const DELETED_TOPICS_SERVICE: OwnService<Services, null, DeletedTopics> = {
   call: DELETED_TOPICS_CALL,
   permission: "per-resource",
   isBare: true,

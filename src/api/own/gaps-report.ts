@@ -1,9 +1,12 @@
 /** Reports the gaps in a topic's offsets to a client that may describe the topic. It opens no partition. */
 import { findGaps } from "../../partition/offset-gap.ts";
 import { GAPS_CALL, type GapsReport, type GapsRequest } from "../../protocol/lag/gaps-call.ts";
+import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 
-export const GAPS_SERVICE: OwnService<GapsRequest, GapsReport> = {
+type Services = Pick<ApiServices, "authorizer" | "metadata" | "partitions">;
+
+export const GAPS_SERVICE: OwnService<Services, GapsRequest, GapsReport> = {
   call: GAPS_CALL,
   permission: "per-resource",
   isBare: true,

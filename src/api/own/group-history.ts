@@ -8,7 +8,9 @@ import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { getVisibility, HIDDEN_TOPICS, type OwnService } from "./own-service.ts";
 
-export const GROUP_HISTORY_SERVICE: OwnService<{ readonly group: string }, GroupHistoryFields> = {
+type Services = Pick<ApiServices, "authorizer" | "groups">;
+
+export const GROUP_HISTORY_SERVICE: OwnService<Services, { readonly group: string }, GroupHistoryFields> = {
   call: GROUP_HISTORY_CALL,
   permission: "per-resource",
   isBare: true,
@@ -23,7 +25,7 @@ export const GROUP_HISTORY_SERVICE: OwnService<{ readonly group: string }, Group
 };
 
 /** The findings that the client may see. */
-export function listHistoryFindings(services: ApiServices, context: RequestContext): HistoryFindingFields[] {
+export function listHistoryFindings(services: Services, context: RequestContext): HistoryFindingFields[] {
   const isVisible = getVisibility(services, context);
   return services.groups.history
     .listFindings()

@@ -25,10 +25,12 @@ import type { ApiServices } from "../services.ts";
 import { listHistoryFindings } from "./group-history.ts";
 import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "clock" | "groups" | "lag">;
+
 /** The most findings of each kind in one response. */
 const FINDINGS_MAX = 50;
 
-export const GROUP_LAG_SERVICE: OwnService<LagRequest, { readonly groups: readonly GroupLagFields[] }> = {
+export const GROUP_LAG_SERVICE: OwnService<Services, LagRequest, { readonly groups: readonly GroupLagFields[] }> = {
   call: GROUP_LAG_CALL,
   permission: "per-resource",
   isBare: true,
@@ -44,6 +46,7 @@ export const GROUP_LAG_SERVICE: OwnService<LagRequest, { readonly groups: readon
 };
 
 export const OPEN_TRANSACTIONS_SERVICE: OwnService<
+  Services,
   { readonly topics: readonly string[] | null },
   { readonly transactions: readonly OpenTransactionFields[] }
 > = {
@@ -57,7 +60,7 @@ export const OPEN_TRANSACTIONS_SERVICE: OwnService<
   },
 };
 
-export const TRANSACTION_OUTCOME_SERVICE: OwnService<TransactionPlace, { readonly outcome: TransactionOutcome }> = {
+export const TRANSACTION_OUTCOME_SERVICE: OwnService<Services, TransactionPlace, { readonly outcome: TransactionOutcome }> = {
   call: TRANSACTION_OUTCOME_CALL,
   permission: "per-resource",
   isBare: true,
@@ -67,7 +70,7 @@ export const TRANSACTION_OUTCOME_SERVICE: OwnService<TransactionPlace, { readonl
   },
 };
 
-export const LAG_FINDINGS_SERVICE: OwnService<FindingsRequest, LagFindings> = {
+export const LAG_FINDINGS_SERVICE: OwnService<Services, FindingsRequest, LagFindings> = {
   call: LAG_FINDINGS_CALL,
   permission: "per-resource",
   isBare: true,
@@ -98,7 +101,7 @@ export const LAG_FINDINGS_SERVICE: OwnService<FindingsRequest, LagFindings> = {
 };
 
 /** By the permissions of DescribeTransactions and DescribeProducers. */
-function hideProducer(services: ApiServices, context: RequestContext, open: OpenTransactionFields): OpenTransactionFields {
+function hideProducer(services: Services, context: RequestContext, open: OpenTransactionFields): OpenTransactionFields {
   const { transactionalId, topic } = open;
   if (transactionalId !== null && isAllowed(services, context, PERMISSIONS[65].transaction, transactionalId, true)) return open;
   const producer = isAllowed(services, context, PERMISSIONS[61].topic, topic, true) ? open.producer : null;
@@ -106,7 +109,7 @@ function hideProducer(services: ApiServices, context: RequestContext, open: Open
 }
 
 function describeGroup(
-  { clock }: ApiServices,
+  { clock }: Services,
   { groupId, topics }: WatchedGroup,
   isVisible: (topic: string) => boolean,
   hasPartitions: boolean,

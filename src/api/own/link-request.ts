@@ -10,7 +10,9 @@ import { CHANGE_LINKS, isAllowed, isAllowedOnCluster, PERMISSIONS, refusalOf } f
 import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService } from "./own-service.ts";
 
-export const LINK_SERVICE: OwnService<unknown, LinkAnswer> = {
+type Services = Pick<ApiServices, "authorizer" | "config" | "links" | "logger">;
+
+export const LINK_SERVICE: OwnService<Services, unknown, LinkAnswer> = {
   call: LINK_CALL,
   permission: "per-resource",
   isBare: true,
@@ -69,12 +71,7 @@ function findRefusal(answer: LinkAnswer): LinkProblem | undefined {
   return answer.kind === "refused" ? answer.problem : undefined;
 }
 
-function audit(
-  { logger, authorizer, config }: ApiServices,
-  { connection }: RequestContext,
-  request: LinkQuestion,
-  answer: LinkAnswer,
-): void {
+function audit({ logger, authorizer, config }: Services, { connection }: RequestContext, request: LinkQuestion, answer: LinkAnswer): void {
   if (!authorizer.isEnabled && config.get("audit.log") === "") return;
   if (("isDryRun" in request && request.isDryRun) || (request.verb === "failover" && !request.acceptsLoss)) return;
   const refusal = findRefusal(answer);

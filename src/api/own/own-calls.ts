@@ -3,6 +3,7 @@
  * is served.
  */
 
+import type { ApiServices } from "../services.ts";
 import { BALANCE_SERVICE } from "./balance-report.ts";
 import { BROKERS_SERVICE } from "./broker-report.ts";
 import { BUG_REPORT_SERVICE } from "./bug-report.ts";
@@ -16,7 +17,7 @@ import { GAPS_SERVICE } from "./gaps-report.ts";
 import { GROUP_HISTORY_SERVICE } from "./group-history.ts";
 import { GROUP_LAG_SERVICE, LAG_FINDINGS_SERVICE, OPEN_TRANSACTIONS_SERVICE, TRANSACTION_OUTCOME_SERVICE } from "./lag-report.ts";
 import { LINK_SERVICE } from "./link-request.ts";
-import type { OwnService } from "./own-service.ts";
+import type { OwnHandler, OwnService } from "./own-service.ts";
 import { PROFILE_SERVICE } from "./profile-request.ts";
 import { REGISTRY_SERVICE } from "./registry-request.ts";
 import { RESTORE_SERVICE } from "./restore-request.ts";
@@ -25,7 +26,8 @@ import { DROP_TABLE_SERVICE, RESUME_TABLE_SERVICE, TABLES_SERVICE } from "./tabl
 import { TENANT_COSTS_SERVICE } from "./tenant-costs.ts";
 import { TENANT_SERVICE } from "./tenant-request.ts";
 
-export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
+// biome-ignore lint/suspicious/noExplicitAny: the list holds calls of every request type; each is checked where it is declared.
+export const OWN_SERVICES: readonly OwnService<ApiServices, any, object>[] = [
   REGISTRY_SERVICE,
   STATS_SERVICE,
   BROKERS_SERVICE,
@@ -52,3 +54,7 @@ export const OWN_SERVICES: readonly OwnService<unknown, object>[] = [
   RESTORE_SERVICE,
   GROUP_HISTORY_SERVICE,
 ];
+
+export function createOwnHandlers(services: ApiServices): readonly OwnHandler[] {
+  return OWN_SERVICES.map((own) => ({ ...own, answer: (request, context) => own.answer(services, request, context) }));
+}

@@ -10,14 +10,20 @@ import type { ApiServices } from "../services.ts";
 /** An error becomes the error of the DescribeCluster response. With undefined, the broker answers as if it did not know the call. */
 type Outcome<Answer> = Answer | ApiError | undefined;
 
-/** Only an error has a `code`. */
-export interface OwnService<Request, Answer extends object & { readonly code?: never }> {
+/** `Services`: the members of `ApiServices` that the call and its helpers use. Only an error has a `code`. */
+export interface OwnService<Services, Request, Answer extends object & { readonly code?: never }> {
   readonly call: OwnCall<Request, Answer>;
   /** A permission on the cluster, or "per-resource" if `answer` asks for the permission to each thing that it shows or changes. */
   readonly permission: Right | "per-resource";
   /** True: the response does not describe the cluster. */
   readonly isBare?: boolean;
-  answer(services: ApiServices, request: Request, context: RequestContext): Outcome<Answer> | Promise<Outcome<Answer>>;
+  /** It is not a method, because the compiler would then accept a function that needs more than `Services`. */
+  readonly answer: (services: Services, request: Request, context: RequestContext) => Outcome<Answer> | Promise<Outcome<Answer>>;
+}
+
+/** An `OwnService` that has been given its services. */
+export interface OwnHandler extends Omit<OwnService<never, unknown, object>, "answer"> {
+  answer(request: unknown, context: RequestContext): Outcome<object> | Promise<Outcome<object>>;
 }
 
 /** For work that grows with the cluster. */
@@ -28,7 +34,7 @@ export const HIDDEN_TOPICS = "(hidden by ACLs)";
 
 /** Whether a report may name a topic. */
 export function getVisibility(
-  services: ApiServices,
+  services: Pick<ApiServices, "authorizer">,
   context: RequestContext,
   right: Right = PERMISSIONS[60].topic,
 ): (topicName: string) => boolean {

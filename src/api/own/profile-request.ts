@@ -16,12 +16,14 @@ import { PROFILE_PERMISSION } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
 
+type Services = Pick<ApiServices, "clock" | "config" | "draining" | "logger" | "profiler">;
+
 /** This bounds the memory of the samples, and the pause in which they are collected. A profile of 60 s takes a sample every 30 ms. */
 const MAX_SAMPLES = 2_000;
 const MIN_INTERVAL_MICROS = 1_000;
 export const MAX_PROFILE_BYTES = 16 * 1024 * 1024;
 
-export const PROFILE_SERVICE: OwnService<ProfileRequest, ProfileResponse> = {
+export const PROFILE_SERVICE: OwnService<Services, ProfileRequest, ProfileResponse> = {
   call: PROFILE_CALL,
   permission: PROFILE_PERMISSION,
   isBare: true,
@@ -46,7 +48,7 @@ function findError(profiler: Profiler, seconds: number): ApiError | undefined {
 }
 
 async function takeProfile(
-  { clock, draining }: ApiServices,
+  { clock, draining }: Services,
   profiler: Profiler,
   seconds: number,
   { connection }: RequestContext,

@@ -6,9 +6,12 @@ import {
   type RegistryRequest,
   SCHEMAS_CALL,
 } from "../../protocol/registry-request.ts";
+import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
 
-export const REGISTRY_SERVICE: OwnService<RegistryRequest, RegistryAnswer> = {
+type Services = Pick<ApiServices, "registry">;
+
+export const REGISTRY_SERVICE: OwnService<Services, RegistryRequest, RegistryAnswer> = {
   call: SCHEMAS_CALL,
   permission: "per-resource",
   isBare: true,

@@ -26,6 +26,11 @@ import type { ApiServices } from "../services.ts";
 import { outcomeError, planConfigs, planTopic, reservedByLink } from "../topics/topic-creation.ts";
 import type { OwnService } from "./own-service.ts";
 
+type Services = Pick<
+  ApiServices,
+  "authorizer" | "clock" | "config" | "crc32c" | "links" | "logger" | "metadata" | "partitions" | "storage" | "topicRules"
+>;
+
 type Verb<Name> = Extract<RestoreRequest, { readonly verb: Name }>;
 type Outcome = RestoreAnswer | ApiError;
 
@@ -39,7 +44,7 @@ const GONE: ApiError = {
 
 const invalid = (message: string): ApiError => ({ code: ErrorCodes.INVALID_REQUEST, message });
 
-export const RESTORE_SERVICE: OwnService<RestoreRequest, RestoreAnswer> = {
+export const RESTORE_SERVICE: OwnService<Services, RestoreRequest, RestoreAnswer> = {
   call: RESTORE_CALL,
   permission: "per-resource",
   isBare: true,
@@ -55,7 +60,7 @@ export const RESTORE_SERVICE: OwnService<RestoreRequest, RestoreAnswer> = {
   },
 };
 
-async function serve(services: ApiServices, request: RestoreRequest, context: RequestContext): Promise<Outcome> {
+async function serve(services: Services, request: RestoreRequest, context: RequestContext): Promise<Outcome> {
   const { metadata, logger } = services;
   if (request.verb === "finish" || ("topicId" in request && metadata.image.getTopicById(request.topicId) === undefined))
     await metadata.readOn();
@@ -81,13 +86,13 @@ function describe(topic: TopicView | undefined): RestoreAnswer {
 }
 
 /** A table and the registry reach beyond the topic, so they are turned on afterwards, with the checks of a change of settings. */
-function planSettings(services: ApiServices, name: string, settings: RestoredSettings): ReadonlyMap<string, string> | ApiError {
+function planSettings(services: Services, name: string, settings: RestoredSettings): ReadonlyMap<string, string> | ApiError {
   const foreign = Object.keys(settings).find((setting) => isTableSetting(setting) || setting === REGISTRY_SETTING);
   if (foreign !== undefined) return { code: ErrorCodes.INVALID_CONFIG, message: `Set ${foreign} after the restore.` };
   return planConfigs(services, { name, configs: Object.entries(settings).map(([setting, value]) => ({ name: setting, value })) });
 }
 
-async function begin(services: ApiServices, request: Verb<"begin">, existing: TopicView | undefined): Promise<Outcome> {
+async function begin(services: Services, request: Verb<"begin">, existing: TopicView | undefined): Promise<Outcome> {
   const { metadata, links, topicRules } = services;
   const { name, partitionCount, replicationFactor } = request;
   if (!allows(metadata.image, "topicRestores")) return invalid(describeFormatNeed("topicRestores", "The restore of one topic"));
@@ -107,7 +112,7 @@ async function begin(services: ApiServices, request: Verb<"begin">, existing: To
   return { ...describe(topic), retention: isDeleted ? { ms: retentionMs, bytes: retentionBytes } : { ms: -1, bytes: -1 } };
 }
 
-async function write(services: ApiServices, request: Verb<"append" | "checkpoint">, { connection }: RequestContext): Promise<Outcome> {
+async function write(services: Services, request: Verb<"append" | "checkpoint">, { connection }: RequestContext): Promise<Outcome> {
   const parts = [];
   for (const piece of request.pieces) {
     const log = await services.partitions.open(request.topicId, piece.partition);
@@ -126,7 +131,7 @@ async function write(services: ApiServices, request: Verb<"append" | "checkpoint
   }
 }
 
-async function finish(services: ApiServices, { endOffsets, settings }: Verb<"finish">, topic: TopicView): Promise<Outcome> {
+async function finish(services: Services, { endOffsets, settings }: Verb<"finish">, topic: TopicView): Promise<Outcome> {
   const { name, topicId, partitionCount, replicationFactor } = topic;
   const configs = planSettings(services, name, settings);
   if ("code" in configs) return configs;
@@ -140,7 +145,7 @@ async function finish(services: ApiServices, { endOffsets, settings }: Verb<"fin
   return "code" in restored ? restored : describe(restored);
 }
 
-async function create({ metadata }: ApiServices, topic: NewTopic): Promise<TopicView | ApiError> {
+async function create({ metadata }: Services, topic: NewTopic): Promise<TopicView | ApiError> {
   const [outcome] = await metadata.createTopics([topic], WITHIN_MS);
   return outcome === undefined ? TIMED_OUT : outcome.kind === "done" ? outcome.topic : outcomeError(outcome, topic.name);
 }

@@ -1,8 +1,11 @@
 /** Serves the web console's live stats. `stats/report-stats.ts` is loaded on first use. */
 import { STATS_CALL, type StatsReport, type StatsRequest } from "../../protocol/stats-report.ts";
+import type { ApiServices } from "../services.ts";
 import type { OwnService } from "./own-service.ts";
 
-export const STATS_SERVICE: OwnService<StatsRequest, StatsReport> = {
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "metadata" | "partitions" | "ranges" | "stats">;
+
+export const STATS_SERVICE: OwnService<Services, StatsRequest, StatsReport> = {
   call: STATS_CALL,
   permission: "per-resource",
   answer(services, request, context) {

@@ -27,7 +27,9 @@ import type { ApiServices } from "../services.ts";
 import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 import { describeReading } from "./table-reading.ts";
 
-export const TABLES_SERVICE: OwnService<TablesRequest, TablesAnswer> = {
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" | "metadata" | "tables">;
+
+export const TABLES_SERVICE: OwnService<Services, TablesRequest, TablesAnswer> = {
   call: TABLES_CALL,
   permission: "per-resource",
   isBare: true,
@@ -61,7 +63,7 @@ function hideRecords(table: TableFields): TableFields {
   return { ...table, detail: table.detail && { ...table.detail, location: null, lastError: null, columns: [], warnings: [] } };
 }
 
-export const DROP_TABLE_SERVICE: OwnService<DropRequest, DropAnswer> = {
+export const DROP_TABLE_SERVICE: OwnService<Services, DropRequest, DropAnswer> = {
   call: DROP_TABLE_CALL,
   permission: "per-resource",
   isBare: true,
@@ -85,7 +87,7 @@ export const DROP_TABLE_SERVICE: OwnService<DropRequest, DropAnswer> = {
 };
 
 /** It needs the permission to change the topic's settings, as turning the table off and on does. */
-export const RESUME_TABLE_SERVICE: OwnService<{ readonly topic: string; readonly isDryRun: boolean }, ResumeAnswer> = {
+export const RESUME_TABLE_SERVICE: OwnService<Services, { readonly topic: string; readonly isDryRun: boolean }, ResumeAnswer> = {
   call: RESUME_TABLE_CALL,
   permission: "per-resource",
   isBare: true,
@@ -122,7 +124,7 @@ function findLosses(image: ImageView, { topicId, partitionCount }: TopicView, mo
 }
 
 function audit(
-  { logger, authorizer, config }: ApiServices,
+  { logger, authorizer, config }: Services,
   { connection }: RequestContext,
   topic: string,
   result: string,

@@ -15,7 +15,9 @@ import type { OwnService } from "./own-service.ts";
 import { startReport } from "./own-service.ts";
 import { addUsage, measureTopics, newUsage, readTableSizes } from "./topic-usage.ts";
 
-export const TENANT_COSTS_SERVICE: OwnService<null, TenantCostReport> = {
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "metadata" | "partitions" | "ranges" | "storeUsage" | "tables">;
+
+export const TENANT_COSTS_SERVICE: OwnService<Services, null, TenantCostReport> = {
   call: TENANT_COSTS_CALL,
   permission: "per-resource",
   isBare: true,
@@ -30,7 +32,7 @@ export const TENANT_COSTS_SERVICE: OwnService<null, TenantCostReport> = {
 };
 
 /** `hasRest`: `tenants` are all, and everything else gets a row. */
-async function report(services: ApiServices, tenants: readonly Tenant[], hasRest: boolean): Promise<TenantCostReport> {
+async function report(services: Services, tenants: readonly Tenant[], hasRest: boolean): Promise<TenantCostReport> {
   const { storeUsage } = services;
   const names = [...tenants.map(({ name }) => name), ...(hasRest ? [null] : [])];
   const newRow = () => ({ ...newUsage(), fetchedBytes: 0 });

@@ -38,6 +38,11 @@ import type { OwnService } from "./own-service.ts";
 import { startReport } from "./own-service.ts";
 import { findRequestError, MAX_ADMINS, MAX_PATTERNS, refuse } from "./tenant-checks.ts";
 
+type Services = Pick<
+  ApiServices,
+  "admin" | "authorizer" | "clock" | "config" | "credentials" | "links" | "logger" | "metadata" | "registry"
+>;
+
 type TenantChange = Exclude<TenantRequest, { readonly verb: "list" | "delete" }>;
 type TenantDeletion = Extract<TenantRequest, { readonly verb: "delete" }>;
 
@@ -54,7 +59,7 @@ const NOT_DELETED: ApiError = {
   message: "The tenant is closed, but not deleted, because a broker has not confirmed the closing. See `weir cluster describe`.",
 };
 
-export const TENANT_SERVICE: OwnService<TenantRequest, TenantAnswer> = {
+export const TENANT_SERVICE: OwnService<Services, TenantRequest, TenantAnswer> = {
   call: TENANT_CALL,
   permission: "per-resource",
   isBare: true,
@@ -81,7 +86,7 @@ const planAttempts = (tenant: string) =>
   ({ subject: "tenant", failedEvent: "tenant.change-failed", fields: { tenant }, timeoutMs: CHANGE_WITHIN_MS }) as const;
 const refuseUnknown = (name: string) => refuse("tenant-unknown", `There is no tenant ${name}.`, "See `weir tenant list`.");
 
-function change(services: ApiServices, request: TenantChange, asker: string): Promise<TenantAnswer | ApiError> {
+function change(services: Services, request: TenantChange, asker: string): Promise<TenantAnswer | ApiError> {
   const { metadata, logger } = services;
   const { name, settings } = request;
   return retryConflicts(services, planAttempts(name), async ({ deadlineMs, endMs }) => {
@@ -117,7 +122,7 @@ function change(services: ApiServices, request: TenantChange, asker: string): Pr
 }
 
 /** Undefined: the tenant may be stored. */
-async function checkAdoption(services: ApiServices, request: TenantCreation, tenant: Tenant): Promise<TenantAnswer | undefined> {
+async function checkAdoption(services: Services, request: TenantCreation, tenant: Tenant): Promise<TenantAnswer | undefined> {
   const { adopts, isDryRun, acceptsConflicts } = request;
   if (isDryRun) return { kind: "plan", plan: adopts ? await planAdoption(services, tenant) : joinPlans([]) };
   const conflicts = adopts && !acceptsConflicts ? (await planAdoption(services, tenant)).conflicts : [];
@@ -127,7 +132,7 @@ async function checkAdoption(services: ApiServices, request: TenantCreation, ten
 }
 
 /** The tenant is closed on all brokers before the check that decides, so no member adds anything after that check. */
-function remove(services: ApiServices, { name, releases }: TenantDeletion, asker: string): Promise<TenantAnswer | ApiError> {
+function remove(services: Services, { name, releases }: TenantDeletion, asker: string): Promise<TenantAnswer | ApiError> {
   const { metadata, logger } = services;
   return retryConflicts(services, planAttempts(name), async ({ deadlineMs, endMs }) => {
     const before = TENANTS.get(metadata.image, name);
@@ -158,7 +163,7 @@ function remove(services: ApiServices, { name, releases }: TenantDeletion, asker
   });
 }
 
-function findCreationError({ config, metadata: { image } }: ApiServices, tenant: Tenant, asker: string): TenantAnswer | undefined {
+function findCreationError({ config, metadata: { image } }: Services, tenant: Tenant, asker: string): TenantAnswer | undefined {
   const settings = readAuthorizerSettings(config);
   if (settings === undefined) {
     const remedy = `Restart all brokers with authorizer.class.name=${STANDARD_AUTHORIZER} and super.users.`;
@@ -239,7 +244,7 @@ function applySettings({ groups: oldGroups, clients: oldClients, ...tenant }: Te
   };
 }
 
-function listVisible(services: ApiServices, context: RequestContext): readonly Tenant[] {
+function listVisible(services: Services, context: RequestContext): readonly Tenant[] {
   const { authorizer, metadata } = services;
   if (isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true)) return listLiveTenants(metadata.image);
   const own = authorizer.findTenant(context.connection);
@@ -247,7 +252,7 @@ function listVisible(services: ApiServices, context: RequestContext): readonly T
 }
 
 async function report(
-  { metadata: { image }, credentials, clock }: ApiServices,
+  { metadata: { image }, credentials, clock }: Services,
   tenants: readonly Tenant[],
 ): Promise<TenantAnswer & { readonly kind: "tenants" }> {
   const turns = startReport({ clock });

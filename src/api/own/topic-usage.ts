@@ -16,6 +16,8 @@ import type { CommittedRange } from "../../storage/ports.ts";
 import type { ApiServices } from "../services.ts";
 import { startReport } from "./own-service.ts";
 
+type Services = Pick<ApiServices, "clock" | "config" | "metadata" | "partitions" | "ranges" | "storeUsage" | "tables">;
+
 export type TopicUsage = { -readonly [Field in Exclude<keyof TopicCostFields, "name">]-?: number };
 
 /** By topic name. Null: the size is not known now. */
@@ -31,7 +33,7 @@ export function addUsage(sum: TopicUsage, added: TopicUsage): void {
   for (const field of Object.keys(added) as (keyof TopicUsage)[]) sum[field] += added[field];
 }
 
-export async function readTableSizes(services: ApiServices): Promise<TableSizes> {
+export async function readTableSizes(services: Services): Promise<TableSizes> {
   const { image } = services.metadata;
   const topics = await filterInTurns(
     startReport(services),
@@ -45,7 +47,7 @@ export async function readTableSizes(services: ApiServices): Promise<TableSizes>
 }
 
 /** Also for the names of deleted topics. */
-export async function measureTopics(services: ApiServices, tables: TableSizes): Promise<ReadonlyMap<string, TopicUsage>> {
+export async function measureTopics(services: Services, tables: TableSizes): Promise<ReadonlyMap<string, TopicUsage>> {
   const { storeUsage, metadata, config } = services;
   const { image } = metadata;
   const usages = new Map<string, TopicUsage>();
@@ -63,7 +65,7 @@ export async function measureTopics(services: ApiServices, tables: TableSizes): 
   return usages;
 }
 
-function countsHere({ metadata: { image }, partitions, config }: ApiServices, topicId: string, partition: number): boolean {
+function countsHere({ metadata: { image }, partitions, config }: Services, topicId: string, partition: number): boolean {
   if (image.getPartition(topicId, partition)?.ownerNodeId === -1) return image.controllerNodeId === config.nodeId;
   return partitions.find(topicId, partition) !== "not-owner";
 }
@@ -72,7 +74,7 @@ function countsHere({ metadata: { image }, partitions, config }: ApiServices, to
  * Pages and merged objects have known sizes, which neither a restart nor a neighbour changes. A part of a shared object is taken to compress
  * as they do, or else as this broker's uploads. A range never costs more than its batches, because the rest may be a neighbour's garbage.
  */
-function addStored({ ranges, storeUsage }: ApiServices, usage: TopicUsage, stored: Iterable<Stored>): void {
+function addStored({ ranges, storeUsage }: Services, usage: TopicUsage, stored: Iterable<Stored>): void {
   let [allBytes, knownBytes, knownObjectBytes] = [0, 0, 0];
   for (const { objectKey, sizeBytes, page } of stored) {
     allBytes += sizeBytes;
@@ -87,14 +89,14 @@ function addStored({ ranges, storeUsage }: ApiServices, usage: TopicUsage, store
 
 /** Decides who pays for the ranges that several topics have. */
 class Sharing {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   /** The ids of the topics that a fork descends from, by its id. */
   readonly #sources = new Map<string, readonly string[]>();
   /** The ids of the forks that descend from a topic, by its id. */
   readonly #forks = new Map<string, string[]>();
   readonly #keptKeys = new Set<string>();
 
-  constructor(services: ApiServices) {
+  constructor(services: Services) {
     this.#services = services;
   }
 

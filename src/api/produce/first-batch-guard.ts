@@ -27,6 +27,8 @@ import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import type { VerifiedAppend } from "./produce-verification.ts";
 
+type Services = Pick<ApiServices, "clock" | "config" | "relay">;
+
 /** Batches in flight have arrived by then. The refused one may never be retried here, because the topic may be created on another broker. */
 const EARLY_REMEMBERED_MS = 30_000;
 
@@ -38,12 +40,12 @@ const RETRIED: ReadonlySet<number> = new Set([
 ]);
 
 export class FirstBatchGuard {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #refused = new RefusedSequences();
   /** These arrived before this broker knew their partition. Their topic is remembered as the request names it, by name or by id. */
   readonly #early = new RefusedSequences(EARLY_REMEMBERED_MS);
 
-  constructor(services: ApiServices) {
+  constructor(services: Services) {
     this.#services = services;
   }
 

@@ -35,6 +35,8 @@ import type { FirstBatchGuard } from "./first-batch-guard.ts";
 import type { PendingAppend, Produce } from "./produce-answers.ts";
 import type { ProducedBatch } from "./schema-demands.ts";
 
+type Services = Pick<ApiServices, "clock" | "crc32c" | "metadata" | "partitions">;
+
 /** A promotion takes 10 s at most. */
 const HOLD_MS = 12_000;
 /** A partition that has just been opened follows after its first fetch. For so long, its batches wait for that. */
@@ -61,14 +63,14 @@ interface Line {
 }
 
 export class LinkedProduce {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #forwarder: Forwarder;
   readonly #order: FirstBatchGuard;
   readonly #counts: RecordCounts;
   readonly #lines = new WeakMap<ConnectionView, Map<StreamKey, Line>>();
   readonly #behindSinceMs = new WeakMap<PartitionLog, number>();
 
-  constructor(services: ApiServices, forwarder: Forwarder, order: FirstBatchGuard, counts: RecordCounts) {
+  constructor(services: Services, forwarder: Forwarder, order: FirstBatchGuard, counts: RecordCounts) {
     this.#services = services;
     this.#forwarder = forwarder;
     this.#order = order;
@@ -263,7 +265,7 @@ export class LinkedProduce {
 }
 
 /** Why a client may not write to the topic. Undefined: it is no copy, or the batch can be forwarded. */
-export function findLinkRefusal({ metadata }: ApiServices, { name, topicId }: TopicView, isTransactional: boolean): string | undefined {
+export function findLinkRefusal({ metadata }: Services, { name, topicId }: TopicView, isTransactional: boolean): string | undefined {
   const entry = findCopy(metadata.image, topicId);
   if (entry === undefined) return undefined;
   const { link, state } = entry;
@@ -295,7 +297,7 @@ const newLine = (): Line => ({
 const isLinked = ({ batch }: PendingAppend): boolean => batch.linked !== undefined;
 
 /** A reason may name the link or the addresses of its source, which tenants do not learn. */
-function describeFailure({ metadata }: ApiServices, { name }: TopicView, reason: string): string {
+function describeFailure({ metadata }: Services, { name }: TopicView, reason: string): string {
   const shown = findTenantOfName(metadata.image, name) === undefined ? reason : "operators see why with `weir link status`";
   return `The linked topic ${name} cannot take the batch now: ${shown}.`;
 }

@@ -20,6 +20,8 @@ import type { ApiServices, Fencing } from "../services.ts";
 import { refuseLateAppend, type VerifiedAppend } from "./produce-verification.ts";
 import type { ProducedBatch } from "./schema-demands.ts";
 
+type Services = Pick<ApiServices, "fencing" | "metadata" | "storage">;
+
 const REFUSAL_CODES: Readonly<Record<RefusalReason, number>> = {
   "invalid-record": ErrorCodes.INVALID_RECORD,
   corrupt: ErrorCodes.CORRUPT_MESSAGE,
@@ -127,7 +129,7 @@ export function noteFromMemory(produce: Produce, answer: PartitionProduceRespons
 }
 
 /** Resolves when the answer may be sent. */
-export function finishProduce(services: ApiServices, produce: Produce): Promise<ProduceResponse | undefined> {
+export function finishProduce(services: Services, produce: Produce): Promise<ProduceResponse | undefined> {
   if (produce.forwarding !== undefined) return finishForwarded(services, produce, produce.forwarding);
   if (produce.failure !== undefined) return Promise.reject(produce.failure);
   if (produce.acks === 0) return finishUnacknowledged(produce);
@@ -137,18 +139,14 @@ export function finishProduce(services: ApiServices, produce: Produce): Promise<
   return confirm(services, produce, fencing, produce.fromMemory);
 }
 
-async function finishForwarded(
-  services: ApiServices,
-  produce: Produce,
-  forwarding: Promise<unknown>,
-): Promise<ProduceResponse | undefined> {
+async function finishForwarded(services: Services, produce: Produce, forwarding: Promise<unknown>): Promise<ProduceResponse | undefined> {
   await forwarding;
   produce.forwarding = undefined;
   return finishProduce(services, produce);
 }
 
 async function confirm(
-  services: ApiServices,
+  services: Services,
   produce: Produce,
   fencing: Fencing,
   answers: readonly PartitionProduceResponse[],
@@ -162,7 +160,7 @@ async function confirm(
   return response;
 }
 
-function whenDurable(services: ApiServices, produce: Produce): Promise<ProduceResponse> {
+function whenDurable(services: Services, produce: Produce): Promise<ProduceResponse> {
   if (!produce.needsDurability) return Promise.resolve(produce.response);
   return services.storage.whenDurable().then(
     () => produce.response,
@@ -182,7 +180,7 @@ function finishUnacknowledged(produce: Produce): Promise<undefined> {
   return Promise.resolve(undefined);
 }
 
-function addEndpoints(services: ApiServices, produce: Produce): void {
+function addEndpoints(services: Services, produce: Produce): void {
   if (produce.context.apiVersion < 10) return;
   const leaders: number[] = [];
   for (const topic of produce.response.responses) {

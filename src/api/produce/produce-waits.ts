@@ -19,6 +19,8 @@ import {
 import { needsVerification, verifyAppends } from "./produce-verification.ts";
 import type { SchemaDemands } from "./schema-demands.ts";
 
+type Services = Pick<ApiServices, "clock" | "config" | "fencing" | "gate" | "logger" | "metadata" | "partitions" | "storage">;
+
 /** Results of a verification that end neither the producer nor its transaction. */
 const PASSES_VERIFICATION: ReadonlySet<number> = new Set([
   ErrorCodes.NONE,
@@ -29,12 +31,12 @@ const PASSES_VERIFICATION: ReadonlySet<number> = new Set([
 type AppendAll = (produce: Produce, reservation: Reservation, nowMs: number) => void;
 
 export class ProduceWaits {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #order: FirstBatchGuard;
   readonly #schemas: SchemaDemands;
   readonly #appendAll: AppendAll;
 
-  constructor(services: ApiServices, order: FirstBatchGuard, schemas: SchemaDemands, appendAll: AppendAll) {
+  constructor(services: Services, order: FirstBatchGuard, schemas: SchemaDemands, appendAll: AppendAll) {
     this.#services = services;
     this.#order = order;
     this.#schemas = schemas;
@@ -137,7 +139,7 @@ export class ProduceWaits {
   }
 }
 
-export const hasLease = ({ fencing }: ApiServices): boolean => fencing?.hasLease() ?? true;
+export const hasLease = ({ fencing }: Services): boolean => fencing?.hasLease() ?? true;
 export const hasUnverifiedIds = ({ batch }: PendingAppend): boolean => batch.unverified !== undefined;
 const isAppendable = ({ log, answer }: PendingAppend): boolean => log !== undefined && answer.errorCode === ErrorCodes.NONE;
 const isFrozen = (append: PendingAppend): boolean => isAppendable(append) && append.log?.isFrozen === true;

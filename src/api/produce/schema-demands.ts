@@ -18,6 +18,11 @@ import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { SchemaWarnings } from "./schema-warnings.ts";
 
+type Services = Pick<
+  ApiServices,
+  "clock" | "config" | "decompress" | "logger" | "metadata" | "metrics" | "quotas" | "registry" | "startChecker"
+>;
+
 /**
  * With `unverified`, the batch must not be appended before `confirm` has passed it. It is set, and may be empty, if `valueCheck` is.
  * `linked`: see `linked-produce.ts`.
@@ -43,14 +48,14 @@ const REASONS = ["no-id", "not-registered", "content", "unavailable"] as const;
 type Reason = (typeof REASONS)[number];
 
 export class SchemaDemands {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #refusals: ReadonlyMap<Reason, Counter>;
   readonly #lookUps: Counter;
   readonly #warnings: SchemaWarnings;
   #loaded: BatchCheck | undefined;
   #values: ValueChecks | undefined;
 
-  constructor(services: ApiServices) {
+  constructor(services: Services) {
     const { metrics } = services;
     this.#services = services;
     const help = "Record batches that topics with schema validation have rejected. With the reason unavailable, the producer retries.";

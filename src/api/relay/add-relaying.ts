@@ -9,9 +9,29 @@ import { LaneServer, type LaneServerParts } from "./lane-server.ts";
 import { RelayedShares } from "./relayed-shares.ts";
 import { TailShipper } from "./tail-shipper.ts";
 
+type Services = Pick<
+  ApiServices,
+  | "authorizer"
+  | "clock"
+  | "config"
+  | "crc32c"
+  | "fencing"
+  | "logger"
+  | "metadata"
+  | "metrics"
+  | "partitions"
+  | "quotas"
+  | "random"
+  | "ranges"
+  | "shares"
+  | "storeUsage"
+  | "waiters"
+  | "zoneTraffic"
+>;
+
 /** `produce`: the handler that only appends. Produce and Fetch among `handlers` relay by themselves. */
 export function addRelaying(
-  services: ApiServices,
+  services: Services,
   relay: Relay,
   produce: LaneServerParts["produce"],
   handlers: readonly ApiHandler[],

@@ -9,16 +9,26 @@ import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import type { PartitionReplicas } from "../topics/replicas.ts";
 
-type Services = Pick<ApiServices, "relay" | "clientZones" | "metadata" | "config" | "admin">;
+type Services = Pick<ApiServices, "admin" | "clientZones" | "config" | "metadata" | "relay">;
 
 /** `rack`: that of a Fetch. Undefined: the client should use the owner. */
-export function findRelayFor(services: Services, context: RequestContext, owner: number, rack?: string): number | undefined {
+export function findRelayFor(
+  services: Pick<ApiServices, "clientZones" | "metadata" | "relay">,
+  context: RequestContext,
+  owner: number,
+  rack?: string,
+): number | undefined {
   const zone = services.clientZones.find(context, rack);
   const relay = zone === undefined ? undefined : services.relay?.routes.getRelays(owner).get(zone);
   return relay !== undefined && hasListener(services, context, relay) ? relay : undefined;
 }
 
-export function findLeaderFor(services: Services, context: RequestContext, topic: TopicView, owner: number): number {
+export function findLeaderFor(
+  services: Pick<ApiServices, "clientZones" | "metadata" | "relay">,
+  context: RequestContext,
+  topic: TopicView,
+  owner: number,
+): number {
   return (services.relay?.routes.getMode(topic) === "all" ? findRelayFor(services, context, owner) : undefined) ?? owner;
 }
 
@@ -63,7 +73,7 @@ export function routeReplicas(
   };
 }
 
-function hasListener({ metadata }: Services, { connection }: RequestContext, nodeId: number): boolean {
+function hasListener({ metadata }: Pick<ApiServices, "metadata">, { connection }: RequestContext, nodeId: number): boolean {
   const broker = findBroker(metadata.image, nodeId);
   return broker !== undefined && findEndpoint(broker, connection.listenerName) !== undefined;
 }

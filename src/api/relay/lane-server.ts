@@ -29,8 +29,25 @@ import { PollServer } from "./poll-server.ts";
 import { notForwarded, tooLate } from "./relay-troubles.ts";
 import type { TailShipper } from "./tail-shipper.ts";
 
+type Services = Pick<
+  ApiServices,
+  | "authorizer"
+  | "clock"
+  | "config"
+  | "crc32c"
+  | "fencing"
+  | "logger"
+  | "metadata"
+  | "metrics"
+  | "partitions"
+  | "ranges"
+  | "storeUsage"
+  | "waiters"
+  | "zoneTraffic"
+>;
+
 export interface LaneServerParts {
-  readonly services: ApiServices;
+  readonly services: Services;
   readonly relay: Relay;
   readonly shipper: TailShipper;
   /** The two forward nothing themselves, so a request passes one relay at most. */

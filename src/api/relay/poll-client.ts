@@ -16,6 +16,8 @@ import type { ApiServices } from "../services.ts";
 import { decodePollAnswer, encodePoll, type PollChange, type PollNews, type PollPosition } from "./poll-messages.ts";
 import { loadNamed, loadSent, type NotLoaded } from "./poll-records.ts";
 
+type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "storage">;
+
 /** A partition as the client's present Fetch asks for it. */
 export interface Wanted extends StreamId, Omit<PollPosition, "ownerReads"> {
   /** In the relay's image. */
@@ -60,7 +62,7 @@ export class PollClient {
   isOwed = false;
   /** Called when a poll has ended. */
   onAnswered: ((mustRepeat: boolean) => void) | undefined;
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #relay: Relay;
   readonly #partitions = new Map<string, PolledPartition>();
   readonly #byHandle: PolledPartition[] = [];
@@ -70,7 +72,7 @@ export class PollClient {
   #expiry: TimerHandle | undefined;
   #directUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(services: ApiServices, relay: Relay, lane: RelayLane) {
+  constructor(services: Services, relay: Relay, lane: RelayLane) {
     this.#services = services;
     this.#relay = relay;
     this.lane = lane;

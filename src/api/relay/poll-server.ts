@@ -15,6 +15,23 @@ import { measureRead, RecordCounts } from "../topics/record-counts.ts";
 import { decodePoll, encodePollAnswer, type Poll, type PollNews, type PollPosition } from "./poll-messages.ts";
 import type { TailShipper } from "./tail-shipper.ts";
 
+type Services = Pick<
+  ApiServices,
+  | "authorizer"
+  | "clock"
+  | "config"
+  | "crc32c"
+  | "fencing"
+  | "logger"
+  | "metadata"
+  | "metrics"
+  | "partitions"
+  | "ranges"
+  | "storeUsage"
+  | "waiters"
+  | "zoneTraffic"
+>;
+
 interface PolledTarget extends FetchTarget, PollPosition {
   readonly handle: number;
   /** What the relay was last told for this position. */
@@ -25,7 +42,7 @@ interface PolledTarget extends FetchTarget, PollPosition {
 const POLL_BYTES_MAX = 16 * 1024 * 1024;
 
 export class PollServer {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #counts: RecordCounts;
   readonly #relay: Relay;
   readonly #shipper: TailShipper;
@@ -37,7 +54,7 @@ export class PollServer {
   readonly #targets = new Map<number, PolledTarget>();
   #stopWaiting = new AbortController();
 
-  constructor(services: ApiServices, relay: Relay, shipper: TailShipper) {
+  constructor(services: Services, relay: Relay, shipper: TailShipper) {
     this.#services = services;
     this.#counts = new RecordCounts(services);
     this.#relay = relay;

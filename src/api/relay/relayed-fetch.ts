@@ -12,15 +12,20 @@ import type { ApiServices } from "../services.ts";
 import { OwnerFetch, type RelayedTarget } from "./owner-fetch.ts";
 import { PollClient } from "./poll-client.ts";
 
+type Services = Pick<
+  ApiServices,
+  "authorizer" | "clock" | "config" | "crc32c" | "fencing" | "logger" | "metadata" | "partitions" | "ranges" | "storage" | "waiters"
+>;
+
 /** How long after the client's own time an answer is sent without the owners that are late. It covers a parcel that fails. */
 const LATE_MS = 5_000;
 
 export class RelayedFetch {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #relay: Relay;
   readonly #clients = new WeakMap<RelayLane, PollClient>();
 
-  constructor(services: ApiServices, relay: Relay) {
+  constructor(services: Services, relay: Relay) {
     this.#services = services;
     this.#relay = relay;
   }

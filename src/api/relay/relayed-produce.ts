@@ -25,6 +25,8 @@ import { findLeaderFor } from "./client-routes.ts";
 import { encodeProduceHead, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
 import { laneEnded, notForwarded } from "./relay-troubles.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "clientZones" | "clock" | "metadata" | "partitions" | "relay">;
+
 type Handler = PipelinedHandler<ProduceRequest, ProduceResponse>;
 type Begun = ReturnType<Handler["begin"]>;
 
@@ -40,14 +42,14 @@ export class RelayedProduce implements Handler {
   readonly api = produceApi;
   readonly minVersion: number;
   readonly maxVersion: number;
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #relay: Relay;
   readonly #own: Handler;
   /** When this broker last refused a batch of the connection that it might have forwarded a moment later. */
   readonly #refusedMs = new WeakMap<ConnectionView, number>();
   readonly #broken = new WeakSet<ConnectionView>();
 
-  constructor(services: ApiServices, relay: Relay, own: Handler) {
+  constructor(services: Services, relay: Relay, own: Handler) {
     this.#services = services;
     this.#relay = relay;
     this.#own = own;

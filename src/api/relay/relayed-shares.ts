@@ -20,6 +20,8 @@ import { checkPartition, NO_HINT, type PartitionPlace, RECORD_LIMIT_MODE } from 
 import { ShareLeg } from "./share-leg.ts";
 import { describeChange, divide, listNamed, type NamedPartition, type Places, type SharePart, toTopics } from "./share-split.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "clock" | "metadata" | "quotas" | "random" | "shares">;
+
 type FetchHandler = SerialHandler<fetching.ShareFetchRequest, fetching.ShareFetchResponse>;
 type AcknowledgeHandler = SerialHandler<acknowledging.ShareAcknowledgeRequest, acknowledging.ShareAcknowledgeResponse>;
 type Request = fetching.ShareFetchRequest | acknowledging.ShareAcknowledgeRequest;
@@ -33,12 +35,12 @@ const NOT_LEADER = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
 const NO_RECORDS = new Uint8Array(0);
 
 export class RelayedShares {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #relay: Relay;
   /** By owner. */
   readonly #legs = new WeakMap<ShareSession, Map<number, ShareLeg>>();
 
-  constructor(services: ApiServices, relay: Relay) {
+  constructor(services: Services, relay: Relay) {
     this.#services = services;
     this.#relay = relay;
   }

@@ -16,6 +16,8 @@ import type { RelayBuffers } from "../../zones/relay-buffers.ts";
 import type { ApiServices } from "../services.ts";
 import type { SentRecords } from "./poll-messages.ts";
 
+type Services = Pick<ApiServices, "clock" | "ranges">;
+
 /** Consecutive batches in one parcel. */
 interface Piece {
   readonly key: string;
@@ -44,13 +46,13 @@ interface ShipperParts {
 const SHARED_MS = 10_000;
 
 export class TailShipper {
-  readonly #services: Pick<ApiServices, "clock" | "ranges">;
+  readonly #services: Services;
   readonly #relay: ShipperParts;
   /** By partition and leader epoch, oldest first. */
   readonly #pieces = new Map<string, Piece[]>();
   readonly #byAge = new Set<Piece>();
 
-  constructor(services: Pick<ApiServices, "clock" | "ranges">, relay: ShipperParts) {
+  constructor(services: Services, relay: ShipperParts) {
     this.#services = services;
     this.#relay = relay;
   }

@@ -11,6 +11,8 @@ import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { findLeaderFor } from "../relay/client-routes.ts";
 import type { ApiServices } from "../services.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "clientZones" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares">;
+
 const MAX_MEMBER_ID_LENGTH = 36;
 export const RECORD_LIMIT_MODE = 1;
 
@@ -56,7 +58,7 @@ const ACKNOWLEDGE_ERRORS: Readonly<Record<AcknowledgeResult, ApiError>> = {
 };
 
 /** In Kafka's order. */
-export function checkMember(services: ApiServices, context: RequestContext, { groupId, memberId }: ShareRequest): Member | ApiError {
+export function checkMember(services: Services, context: RequestContext, { groupId, memberId }: ShareRequest): Member | ApiError {
   const { image } = services.metadata;
   if (getShareLevel(image) < 1) return { code: ErrorCodes.UNSUPPORTED_VERSION, message: findQueuesFormatError(image) ?? null };
   if (groupId === null) return errorOf(ErrorCodes.INVALID_REQUEST);
@@ -67,7 +69,7 @@ export function checkMember(services: ApiServices, context: RequestContext, { gr
 
 /** Undefined: the partition exists, and the client may read it. */
 export function checkPartition(
-  services: ApiServices,
+  services: Pick<ApiServices, "authorizer" | "metadata">,
   context: RequestContext,
   { topicId, partition }: PartitionPlace,
 ): ApiError | undefined {
@@ -82,12 +84,7 @@ export interface Acknowledged extends PartitionPlace {
 }
 
 /** Applies all acknowledgements in this step, and resolves when they are stored. Partitions without any are left out. */
-export function acknowledge(
-  services: ApiServices,
-  context: RequestContext,
-  member: Member,
-  request: ShareRequest,
-): Promise<Acknowledged[]> {
+export function acknowledge(services: Services, context: RequestContext, member: Member, request: ShareRequest): Promise<Acknowledged[]> {
   const answers: Promise<Acknowledged>[] = [];
   for (const { topicId, partitions } of request.topics) {
     for (const { partitionIndex: partition, acknowledgementBatches: batches } of partitions) {
@@ -101,7 +98,7 @@ export function acknowledge(
 }
 
 async function acknowledgeOne(
-  services: ApiServices,
+  services: Services,
   context: RequestContext,
   { groupId, memberId }: Member,
   place: PartitionPlace,
@@ -146,11 +143,11 @@ export const NO_HINT: LeaderIdAndEpoch = { leaderId: -1, leaderEpoch: -1 };
 
 /** KIP-951: collects who leads the partitions that this broker does not. */
 export class LeaderHints {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #context: RequestContext;
   readonly #nodeIds: number[] = [];
 
-  constructor(services: ApiServices, context: RequestContext) {
+  constructor(services: Services, context: RequestContext) {
     this.#services = services;
     this.#context = context;
   }

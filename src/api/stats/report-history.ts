@@ -9,7 +9,7 @@ import type { StatsSources } from "./stats-sources.ts";
 
 /** `isTotal`: the topics are all that exist, and the counts of deleted topics and the latencies are wanted too. */
 export async function reportTopicHistory(
-  { metadata: { image }, clock, config }: ApiServices,
+  { metadata: { image }, clock, config }: Pick<ApiServices, "clock" | "config" | "metadata">,
   { sampler, ownershipLog }: StatsSources,
   topicIds: readonly string[],
   isTotal: boolean,

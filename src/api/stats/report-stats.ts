@@ -26,6 +26,8 @@ import type { StatsSources } from "./stats-sources.ts";
 import { summarizeTopics } from "./topic-summaries.ts";
 import { countUploadedBytes, surveyTopics, type TopicSurvey } from "./topic-survey.ts";
 
+type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "metadata" | "partitions" | "ranges">;
+
 const BUSIEST_TOPICS = 20;
 /** A client that may not see all topics gets the sum of the histories of its own, if they are not more. */
 const SUMMED_TOPICS_MAX = 1_000;
@@ -33,7 +35,7 @@ const NAMED_PARTITIONS = 5;
 const NO_RATES = [0, 0, 0, 0] as const;
 
 interface Asked {
-  readonly services: ApiServices;
+  readonly services: Services;
   readonly stats: StatsSources;
   readonly mayDescribeCluster: boolean;
   /** Undefined: it is gone or hidden. */
@@ -43,7 +45,7 @@ interface Asked {
 }
 
 export async function reportStats(
-  services: ApiServices,
+  services: Services,
   stats: StatsSources,
   context: RequestContext,
   request: StatsRequest,

@@ -8,12 +8,14 @@ import { MAX_TENANT_SERIES } from "../../security/tenants/tenant-quotas.ts";
 import { sumStoredBytes } from "../own/cost-report.ts";
 import type { ApiServices } from "../services.ts";
 
+type Services = Pick<ApiServices, "clock" | "config" | "metadata" | "metrics" | "partitions" | "ranges">;
+
 type Sizes = ReadonlyMap<string, { partitions: number; storedBytes: number }>;
 
 /** Also keeps the two metrics of one scrape from summing twice. */
 const FRESH_MS = 5_000;
 
-export function declareTenantMetrics(services: ApiServices): void {
+export function declareTenantMetrics(services: Services): void {
   const { metadata, metrics, clock } = services;
   const listNames = TENANTS.derive((image) => listLiveTenants(image).map(({ name }) => name));
   let sizes: Sizes = new Map();

@@ -14,9 +14,11 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "config" | "metadata" | "partitions">;
+
 /** Topics without a partition at this broker are left out. */
 export function summarizeTopics(
-  services: ApiServices,
+  services: Services,
   context: RequestContext,
   topics: readonly TopicView[],
   turns: Turns,

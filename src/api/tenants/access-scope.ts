@@ -27,20 +27,22 @@ import type { RequestContext } from "../handler.ts";
 import { isAllowedOnCluster, type Right } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "credentials" | "metadata">;
+
 const MAX_NAME_LENGTH = 512;
 
 /** For each broker: the tenant of every entry that is being added. */
-const UNDER_WAY = new WeakMap<ApiServices, Set<readonly string[]>>();
+const UNDER_WAY = new WeakMap<Services, Set<readonly string[]>>();
 
 export class AccessScope {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #context: RequestContext;
   readonly #right: Right;
   /** Undefined: the whole cluster. */
   readonly #tenants: ReadonlySet<string | undefined> | undefined;
   readonly #administered: readonly Tenant[];
 
-  constructor(services: ApiServices, context: RequestContext, { all: [right] }: { readonly all: readonly [Right] }) {
+  constructor(services: Services, context: RequestContext, { all: [right] }: { readonly all: readonly [Right] }) {
     this.#services = services;
     this.#context = context;
     this.#right = right;

@@ -22,15 +22,17 @@ import { isSharedWith } from "../../security/tenants/shared-topics.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "metadata">;
+
 /** Undefined: the client is no member, and may name every topic. */
-function findTopicFilter({ authorizer, metadata }: ApiServices, { connection }: RequestContext): ((topic: string) => boolean) | undefined {
+function findTopicFilter({ authorizer, metadata }: Services, { connection }: RequestContext): ((topic: string) => boolean) | undefined {
   const tenant = authorizer.findTenant(connection)?.name;
   if (tenant === undefined) return undefined;
   return (topic) => topic.startsWith(toTenantPrefix(tenant)) || isSharedWith(metadata.image, tenant, topic);
 }
 
 /** For stored names. With short names, `short-names.ts` has called `hideForeignTopics` for the request. */
-export function namesForeignTopic(services: ApiServices, context: RequestContext, request: JoinGroupRequest | SyncGroupRequest): boolean {
+export function namesForeignTopic(services: Services, context: RequestContext, request: JoinGroupRequest | SyncGroupRequest): boolean {
   const isKnown = context.connection.namePrefix ? undefined : findTopicFilter(services, context);
   if (isKnown === undefined || (request.protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE) return false;
   const names =
@@ -46,7 +48,7 @@ const FILTERS = { subscription: filterSubscription, assignment: filterAssignment
 
 /** For a member, the bytes lose the topics that its tenant neither has nor reads. */
 export function hideForeignTopics(
-  services: ApiServices,
+  services: Services,
   context: RequestContext,
   protocolType: string | undefined,
 ): (kind: keyof typeof FILTERS, bytes: Uint8Array) => Uint8Array {
@@ -58,7 +60,7 @@ const RENAMERS = { subscription: renameSubscription, assignment: renameAssignmen
 
 /** The bytes as the client sees them in DescribeGroups: without foreign topics, and with the names that its connection uses. */
 export function showEmbeddedTopics(
-  services: ApiServices,
+  services: Services,
   context: RequestContext,
   protocolType: string,
 ): ReturnType<typeof hideForeignTopics> {
@@ -69,7 +71,7 @@ export function showEmbeddedTopics(
 }
 
 /** An ordinary user may have given a streams group its topology. Its statuses and endpoints then name topics that the member has not sent. */
-export function hasForeignTopic(services: ApiServices, context: RequestContext, topology: Topology): boolean {
+export function hasForeignTopic(services: Services, context: RequestContext, topology: Topology): boolean {
   const isKnown = findTopicFilter(services, context);
   return isKnown !== undefined && !listNamedTopics(topology).every(isKnown);
 }

@@ -11,7 +11,7 @@ import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
 export function findLetterTopicError(
-  { config, metadata }: ApiServices,
+  { config, metadata }: Pick<ApiServices, "config" | "metadata">,
   { connection }: RequestContext,
   groupId: string,
   sets: readonly { readonly name: string; readonly value: string | undefined }[],

@@ -17,7 +17,11 @@ interface TopicChange {
   readonly assignments?: readonly unknown[] | null;
 }
 
-export function findPlacementRefusal(services: ApiServices, context: RequestContext, change: TopicChange): ApiError | undefined {
+export function findPlacementRefusal(
+  services: Pick<ApiServices, "authorizer" | "metadata">,
+  context: RequestContext,
+  change: TopicChange,
+): ApiError | undefined {
   const what = change.assignments?.length ? "assign replicas" : change.configs?.find(({ name }) => isPlacementSetting(name))?.name;
   if (what === undefined || findTenantOfName(services.metadata.image, change.name) === undefined) return undefined;
   if (isAllowedOnCluster(services, context, PLACE_FOR_TENANT)) return undefined;

@@ -33,6 +33,8 @@ import { type ApiHandler, factsOf } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { hideForeignTopics } from "./embedded-topics.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata">;
+
 type Rename = (name: string) => string;
 
 interface Names {
@@ -48,7 +50,7 @@ type Renaming<Request, Response> = (
   request: Request,
   names: Names,
   handle: () => Promise<Response>,
-  services: ApiServices,
+  services: Services,
 ) => Promise<Response>;
 
 const renaming = <Request, Response>({ key }: ApiDefinition<Request, Response>, rename: Renaming<Request, Response>) =>
@@ -166,7 +168,7 @@ const RENAMINGS = new Map([
 ]);
 
 /** Members cannot log in without an authorizer, so the handlers then stay the same objects. */
-export function addShortNames(services: ApiServices, handlers: readonly ApiHandler[]): readonly ApiHandler[] {
+export function addShortNames(services: Services, handlers: readonly ApiHandler[]): readonly ApiHandler[] {
   if (!services.authorizer.isEnabled) return handlers;
   return handlers.map((handler): ApiHandler => {
     const rename = RENAMINGS.get(handler.api.key);

@@ -9,10 +9,12 @@ import { readAcls } from "../../security/acl-store.ts";
 import { refuse } from "../own/tenant-checks.ts";
 import type { ApiServices } from "../services.ts";
 
+type Services = Pick<ApiServices, "config" | "logger" | "metadata" | "registry">;
+
 const REMEDY = "Delete its topics with --purge, its groups, subjects, users, ACLs and delegation tokens, and remove its OAuth clients.";
 
 /** Undefined: the tenant is empty. */
-export async function findContents({ metadata, registry, config }: ApiServices, tenant: Tenant): Promise<TenantAnswer | undefined> {
+export async function findContents({ metadata, registry, config }: Services, tenant: Tenant): Promise<TenantAnswer | undefined> {
   const { image } = metadata;
   const { name, clients: [client] = [] } = tenant;
   const has = (what: string) => refuse("tenant-not-empty", `The tenant ${name} is not empty. It has ${what}.`, REMEDY);
@@ -42,7 +44,7 @@ export async function findContents({ metadata, registry, config }: ApiServices, 
 }
 
 /** A failure does not stop the deletion, because a registry that a link copies is read-only for as long as the link runs. */
-export async function deleteRegistrySettings({ metadata, registry, config, logger }: ApiServices, name: string): Promise<void> {
+export async function deleteRegistrySettings({ metadata, registry, config, logger }: Services, name: string): Promise<void> {
   if (metadata.image.getTopic(SCHEMAS_TOPIC) === undefined || !config.getBoolean("schema.registry.enable")) return;
   const request = { method: "DELETE", target: `/contexts/.${name}?recursive=true`, body: new Uint8Array() };
   const { status, body } = await registry.ask(request, "broker");

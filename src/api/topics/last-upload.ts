@@ -10,7 +10,11 @@ import type { ApiServices } from "../services.ts";
 const MAX_WAIT_MS = 5_000;
 
 /** `deadlineMs` is that of the whole deletion. Never rejects. */
-export async function uploadBeforeDeletion(services: ApiServices, topics: readonly TopicView[], deadlineMs: number): Promise<void> {
+export async function uploadBeforeDeletion(
+  services: Pick<ApiServices, "admin" | "clock" | "logger">,
+  topics: readonly TopicView[],
+  deadlineMs: number,
+): Promise<void> {
   const { admin, clock, logger } = services;
   const waitMs = Math.min(MAX_WAIT_MS, deadlineMs / 2);
   const topicIds = topics.map(({ topicId }) => topicId);

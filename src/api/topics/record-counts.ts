@@ -10,6 +10,8 @@ import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "metrics" | "storeUsage" | "zoneTraffic">;
+
 /** Offsets that an answer has from the log. */
 interface Read {
   readonly sizeBytes: number;
@@ -30,11 +32,11 @@ export function measureRead({ sizeBytes, firstOffset, nextOffset }: Read): Fetch
 }
 
 export class RecordCounts {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #producedBytes: Counter;
   readonly #producedBatches: Counter;
 
-  constructor(services: ApiServices) {
+  constructor(services: Services) {
     this.#services = services;
     this.#producedBytes = services.metrics.counter("weir_produced_bytes_total", "Bytes of record batches appended for clients.");
     this.#producedBatches = services.metrics.counter("weir_produced_batches_total", "Record batches appended for clients.");

@@ -18,6 +18,8 @@ import { findPlacementRefusal } from "../tenants/placement.ts";
 import { getTopicPermissions } from "./table-topic.ts";
 import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic, reservedByLink } from "./topic-creation.ts";
 
+type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas">;
+
 const CREATION_TIMEOUT_MS = 30_000;
 /** Beyond this the oldest failure is forgotten, and its topic is tried again sooner. */
 const MAX_FAILURES = 10_000;
@@ -25,11 +27,11 @@ const MAX_FAILURES = 10_000;
 const MAX_NAMED = 3;
 
 export class StreamsTopics {
-  readonly #services: ApiServices;
+  readonly #services: Services;
   readonly #creating = new Set<string>();
   readonly #failures = new BoundedMap<string, { readonly message: string; readonly untilMs: number }>(MAX_FAILURES);
 
-  constructor(services: ApiServices) {
+  constructor(services: Services) {
     this.#services = services;
   }
 

@@ -34,7 +34,7 @@ export interface TopicPermissions {
   mayRead(name: string): boolean;
 }
 
-export function getTopicPermissions(services: ApiServices, context: RequestContext): TopicPermissions {
+export function getTopicPermissions(services: Pick<ApiServices, "authorizer">, context: RequestContext): TopicPermissions {
   return {
     isVisible: (name) => isAllowed(services, context, PERMISSIONS[19].colliding, name, true),
     mayRead: (name) => isAllowed(services, context, READ_TABLE, name),

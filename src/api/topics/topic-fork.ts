@@ -22,6 +22,8 @@ import type { ApiServices } from "../services.ts";
 import { getReplicationFactor } from "./replicas.ts";
 import type { TopicRequest } from "./topic-creation.ts";
 
+type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "partitions" | "storage">;
+
 /** Between looks at what other brokers have uploaded. */
 const LOOK_MS = 50;
 const FORK_SETTINGS: ReadonlySet<string> = new Set([FORK_SOURCE, FORK_AT, FORK_UNCLEANED]);
@@ -60,7 +62,7 @@ export function isFork({ configs }: Pick<TopicRequest, "configs">): boolean {
 }
 
 /** Never rejects. */
-export async function planFork(services: ApiServices, request: TopicRequest, options: ForkOptions): Promise<PlannedFork | ApiError> {
+export async function planFork(services: Services, request: TopicRequest, options: ForkOptions): Promise<PlannedFork | ApiError> {
   const sourceName = findSetting(request, FORK_SOURCE) ?? "";
   if (!options.mayRead(sourceName)) {
     return { code: ErrorCodes.TOPIC_AUTHORIZATION_FAILED, message: `Not authorized to read topic ${sourceName}, which is to be forked.` };
@@ -146,7 +148,7 @@ function parseEnds(text: string): readonly WantedEnd[] | undefined {
 
 /** undefined: what others own was not uploaded in time. Rejects with a Trouble. */
 async function findEndOffsets(
-  services: ApiServices,
+  services: Services,
   { topicId }: TopicView,
   ends: readonly WantedEnd[],
   { timeoutMs, isDryRun }: ForkOptions,

@@ -43,7 +43,11 @@ export function findUndeleteLimit({ config }: Pick<ApiServices, "config">): stri
   return isMemoryMode(config) ? MEMORY_UNDELETE_RULE : undefined;
 }
 
-export async function planUndelete(services: ApiServices, request: TopicRequest, options: ForkOptions): Promise<PlannedFork | ApiError> {
+export async function planUndelete(
+  services: Pick<ApiServices, "clock" | "config" | "metadata">,
+  request: TopicRequest,
+  options: ForkOptions,
+): Promise<PlannedFork | ApiError> {
   const { metadata, config, clock } = services;
   const sourceName = findSetting(request, UNDELETE_SOURCE);
   const sourceId = findSetting(request, UNDELETE_ID);

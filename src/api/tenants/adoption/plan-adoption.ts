@@ -22,7 +22,7 @@ type Part = Partial<AdoptionPlan>;
 
 const NAMED_RESOURCES: readonly number[] = [AclResource.TOPIC, AclResource.GROUP, AclResource.TRANSACTIONAL_ID];
 
-export async function planAdoption(services: ApiServices, tenant: Tenant): Promise<AdoptionPlan> {
+export async function planAdoption(services: Pick<ApiServices, "config" | "metadata" | "registry">, tenant: Tenant): Promise<AdoptionPlan> {
   const { image } = services.metadata;
   const prefix = toTenantPrefix(tenant.name);
   const topics = [...image.topics()].filter(({ name }) => name.startsWith(prefix));

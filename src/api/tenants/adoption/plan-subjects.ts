@@ -14,6 +14,8 @@ import { AclResource } from "../../../security/authorizer.ts";
 import type { SharingSource } from "../../../security/tenants/shared-topics.ts";
 import type { ApiServices } from "../../services.ts";
 
+type Services = Pick<ApiServices, "config" | "metadata" | "registry">;
+
 /** An entry of `GET /schemas`. */
 interface Listed {
   readonly subject: string;
@@ -28,7 +30,7 @@ const UNAVAILABLE: AdoptionFinding = {
   remedy: "Try again.",
 };
 
-export async function planSubjects(services: ApiServices, tenant: Tenant): Promise<Partial<AdoptionPlan>> {
+export async function planSubjects(services: Services, tenant: Tenant): Promise<Partial<AdoptionPlan>> {
   const { image } = services.metadata;
   const [prefix, scope] = [toTenantPrefix(tenant.name), qualify("", toTenantContext(tenant.name))];
   const [before, after] = [new TenantSubjects(image, "broker"), new TenantSubjects(withTenant(image, tenant), "broker")];
@@ -66,7 +68,7 @@ function withTenant(image: ImageView, tenant: Tenant): SharingSource {
 }
 
 /** Soft-deleted versions count, because their ids are still in records. */
-async function tryListVersions({ metadata, config, registry }: ApiServices, prefixes: readonly string[]): Promise<Listed[] | undefined> {
+async function tryListVersions({ metadata, config, registry }: Services, prefixes: readonly string[]): Promise<Listed[] | undefined> {
   if (metadata.image.getTopic(SCHEMAS_TOPIC) === undefined || !config.getBoolean("schema.registry.enable")) return [];
   const lists: Listed[][] = [];
   for (const prefix of prefixes) {
