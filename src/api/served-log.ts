@@ -1,7 +1,6 @@
 /** Finds or opens the log of a partition that this broker leads, or returns the Kafka error code that says why it cannot. */
 import { messageOf } from "../base/trouble.ts";
 import type { ClusterMetadata, ImageView, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
-import { isRestoring } from "../metadata/topics/restoring-topics.ts";
 import { PartitionLog } from "../partition/partition-log.ts";
 import type { Unavailable } from "../partition/partition-registry.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
@@ -88,7 +87,7 @@ export function findLogToRead(
   partition: number,
 ): PartitionLog | NotServed | Promise<PartitionLog | NotServed> {
   if (topic === undefined) return { errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, isTrouble: false };
-  const found = isRestoring(topic) ? undefined : services.partitions.find(topic.topicId, partition);
+  const found = services.partitions.findForClient(topic, partition);
   if (found === undefined) return findServedLog(services, topic, partition);
   return found instanceof PartitionLog ? found : { errorCode: codeOfUnavailable(found), isTrouble: false };
 }
@@ -101,10 +100,8 @@ export async function findServedLog(
   isAppending = false,
 ): Promise<PartitionLog | NotServed> {
   if (topic === undefined) return { errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, isTrouble: false };
-  if (isRestoring(topic)) return { errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER, isTrouble: false };
   try {
-    const open = isAppending ? partitions.findForAppend(topic.topicId, partition) : partitions.find(topic.topicId, partition);
-    const found = open ?? (await partitions.open(topic.topicId, partition));
+    const found = partitions.findForClient(topic, partition, isAppending) ?? (await partitions.open(topic.topicId, partition));
     return found instanceof PartitionLog ? found : { errorCode: codeOfUnavailable(found), isTrouble: false };
   } catch (error) {
     logger.warn("partition.open-failed", `a partition log could not be opened: ${messageOf(error)}`, { topic: topic.name, partition });

@@ -17,7 +17,8 @@ import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import { Turns } from "../base/turns.ts";
 import { TaskQueue } from "../base/work/task-queue.ts";
 import type { Config } from "../config/config.ts";
-import type { ClusterMetadata, PartitionView } from "../metadata/cluster-metadata.ts";
+import type { ClusterMetadata, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
+import { isRestoring } from "../metadata/topics/restoring-topics.ts";
 import type { CommittedRangesPort } from "../storage/ports.ts";
 import type { Storage } from "../storage/storage.ts";
 import { type Reservation, type Stream, type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
@@ -195,6 +196,15 @@ export class PartitionRegistry {
   findForAppend(topicId: string, partition: number): Lookup | undefined {
     const found = this.find(topicId, partition);
     return found instanceof PartitionLog && found.isFrozen ? undefined : found;
+  }
+
+  /**
+   * As `find` or `findForAppend`, for a client's request. A topic that is being restored has no leader for clients. The restore itself,
+   * hand-overs and maintenance use its logs as usual.
+   */
+  findForClient(topic: TopicView, partition: number, isAppending = false): Lookup | undefined {
+    if (isRestoring(topic)) return "not-owner";
+    return isAppending ? this.findForAppend(topic.topicId, partition) : this.find(topic.topicId, partition);
   }
 
   /**

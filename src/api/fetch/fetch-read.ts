@@ -12,7 +12,6 @@
 
 import { messageOf } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
-import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import type { AbortedTransaction } from "../../partition/transaction-state.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -279,7 +278,7 @@ function findLog(services: Services, image: ImageView, one: TargetRead, topic: T
   const { target } = one;
   one.topic = topic;
   target.topicName = topic.name;
-  const found = isRestoring(topic) ? "not-owner" : services.partitions.find(topic.topicId, target.partition);
+  const found = services.partitions.findForClient(topic, target.partition);
   if (found instanceof PartitionLog) one.log = found;
   else if (found === "unknown-partition") one.errorCode = codeOfUnavailable(found);
   else if (found === "not-owner") {

@@ -4,7 +4,6 @@
  *
  * It has its own copy of the records, so it need not be released. It keeps no part of the metadata image.
  */
-import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { JointLogs } from "../../partition/waiters/joint-logs.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -105,7 +104,8 @@ export class SharedResponse {
         return false;
       if (log.topicId === checkedId) continue;
       const topic = findTargetTopic(services.metadata.image, target, this.#usesTopicIds);
-      if (topic?.topicId !== log.topicId || isRestoring(topic) || !mayRead(services, context, topic, topic.name)) return false;
+      if (topic === undefined || services.partitions.findForClient(topic, log.partition) !== log) return false;
+      if (!mayRead(services, context, topic, topic.name)) return false;
       checkedId = log.topicId;
     }
     return true;
