@@ -8,10 +8,10 @@
 import { findRepeated } from "../base/collections/lists.ts";
 import { findBrokerConfigError, findGroupConfigError } from "../config/checks/setting-errors.ts";
 import { findClientMetricsError } from "../config/client-metrics-settings.ts";
-import { findBatchSizeWarning } from "../config/limits.ts";
 import { SETTINGS } from "../config/settings.ts";
 import { fromStoredNames, STORED_LEVEL, toStoredName } from "../config/sources/stored-names.ts";
 import { findInternalSettingError, findTopicConfigError, getBrokerDefault, getTopicSetting } from "../config/topic-settings.ts";
+import { findBatchSizeWarning } from "../config/topics/batch-limit.ts";
 import { findTopicNameError } from "../config/topics/topic-names.ts";
 import { isCopiedSetting } from "../link/controller/copied-settings.ts";
 import { findTopicFormatError } from "../metadata/cluster-format.ts";

@@ -4,8 +4,9 @@
  */
 
 import type { Config } from "../config/config.ts";
-import { deriveSizeLimits, findBatchSizeWarning } from "../config/limits.ts";
+import { deriveSizeLimits } from "../config/limits.ts";
 import type { LiveConfig } from "../config/live-config.ts";
+import { findBatchSizeWarning } from "../config/topics/batch-limit.ts";
 import { changesSides, getWalKind } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { StatedVolumeLimits } from "../flow/volume/volume-budget.ts";

@@ -77,13 +77,6 @@ export function describeLargestBatch({ largestBatchBytes, boundBy }: SizeLimits)
   return `${largestBatchBytes}, the largest record batch that this broker can store (${bounds[boundBy]})`;
 }
 
-/** The warning for a setting that allows larger batches than this broker can store. Such a value is valid, as in Kafka. */
-export function findBatchSizeWarning(limits: SizeLimits, name: string, value: string | undefined): string | undefined {
-  const isBatchSize = name === "max.message.bytes" || name === "message.max.bytes";
-  if (!isBatchSize || value === undefined || Number(value) <= limits.largestBatchBytes) return undefined;
-  return `${name}=${Number(value)} is above ${describeLargestBatch(limits)}`;
-}
-
 /** From here on the default ring takes batches of 64 MiB. A machine that is sold with 1 GiB has a little less. */
 const ROOMY_LIMIT_BYTES = 0.9 * GIBIBYTE;
 const ROOMY_RING_BYTES = RING_PARTS * 66 * MEBIBYTE;

@@ -3,6 +3,7 @@
  * keep old metadata in memory.
  */
 import type { Config } from "../config/config.ts";
+import { getMaxBatchBytes } from "../config/topics/batch-limit.ts";
 import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import type { TopicRulesCache } from "../partition/topic-rules.ts";
 
@@ -14,6 +15,5 @@ export interface MaxBatchBytesSources {
 
 export function readMaxBatchBytes({ config, metadata, topicRules }: MaxBatchBytesSources, topicName: string): number {
   const topic = metadata.image.getTopic(topicName);
-  if (topic !== undefined) return topicRules.get(topic).maxMessageBytes;
-  return Math.min(config.getNumber("message.max.bytes"), config.sizeLimits.largestBatchBytes);
+  return topic === undefined ? getMaxBatchBytes(config) : topicRules.get(topic).maxMessageBytes;
 }

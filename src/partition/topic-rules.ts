@@ -2,6 +2,7 @@
 import type { Config } from "../config/config.ts";
 import { describeLargestBatch } from "../config/limits.ts";
 import { getTopicValue, type TopicSettingName, type TopicValues } from "../config/topic-settings.ts";
+import { getMaxBatchBytes } from "../config/topics/batch-limit.ts";
 import { SHARE_STATE_TOPIC } from "../config/topics/topic-names.ts";
 import { RECORD_PARTS, type SubjectStrategy } from "../config/topics/weir-topic-settings.ts";
 import type { RelayMode } from "../config/weir-settings.ts";
@@ -98,7 +99,8 @@ export class TopicRulesCache {
   #parse({ name: topicName, configs, isInternal }: TopicView): TopicRules {
     const get: GetValue = (name) => getTopicValue(configs, name, this.#config);
     const policies = get("cleanup.policy");
-    const [{ sizeLimits }, wantedBytes] = [this.#config, get("max.message.bytes")];
+    const { sizeLimits } = this.#config;
+    const maxMessageBytes = getMaxBatchBytes(this.#config, configs);
     return {
       relay: isInternal ? "none" : get("weir.zone.relay"),
       ...parseSchemaDemands(topicName, get),
@@ -113,8 +115,8 @@ export class TopicRulesCache {
         minDirtyRatio: get("min.cleanable.dirty.ratio"),
         segmentMs: get("segment.ms"),
       },
-      maxMessageBytes: Math.min(wantedBytes, sizeLimits.largestBatchBytes),
-      brokerLimit: wantedBytes >= sizeLimits.largestBatchBytes ? describeLargestBatch(sizeLimits) : undefined,
+      maxMessageBytes,
+      brokerLimit: maxMessageBytes === sizeLimits.largestBatchBytes ? describeLargestBatch(sizeLimits) : undefined,
       isLogAppendTime: get("message.timestamp.type") === "LogAppendTime",
       timestampBeforeMaxMs: get("message.timestamp.before.max.ms"),
       timestampAfterMaxMs: get("message.timestamp.after.max.ms"),

@@ -1,6 +1,7 @@
 /** The largest batch, and what is said when somebody asks for more. */
 import { describe, expect, test } from "bun:test";
-import { deriveMemoryDefaults, deriveMemoryWalBytes, deriveSizeLimits, findBatchSizeWarning } from "../../../src/config/limits.ts";
+import { deriveMemoryDefaults, deriveMemoryWalBytes, deriveSizeLimits } from "../../../src/config/limits.ts";
+import { findBatchSizeWarning } from "../../../src/config/topics/batch-limit.ts";
 
 const MEBIBYTE = 1024 ** 2;
 const GIBIBYTE = 1024 ** 3;

@@ -1,5 +1,6 @@
 /** Rejects the JSON of a record before it is parsed, if its topic cannot take it. Parsing 40 MB would block the event loop for seconds. */
-import { getTopicValue } from "../../../config/topic-settings.ts";
+
+import { getMaxBatchBytes } from "../../../config/topics/batch-limit.ts";
 import { MAX_DECODED_BYTES } from "../../../schema/limits.ts";
 import { Operation } from "../../../security/authorizer.ts";
 import { ApiProblem } from "../problems.ts";
@@ -15,8 +16,7 @@ export function getMaxJsonBytes(scope: UserScope, topic: string, mayHaveSchema: 
   const { config, metadata } = scope.services;
   // Other users must not learn that the topic exists.
   const configs = mayOnTopic(scope, Operation.WRITE, topic) ? metadata.image.getTopic(topic)?.configs : undefined;
-  const batchBytes = Math.min(getTopicValue(configs ?? new Map(), "max.message.bytes", config), config.sizeLimits.largestBatchBytes);
-  return Math.max(JSON_BYTES_OF_A_BYTE * batchBytes, mayHaveSchema ? MAX_DECODED_BYTES : 0) + OTHER_BYTES;
+  return Math.max(JSON_BYTES_OF_A_BYTE * getMaxBatchBytes(config, configs), mayHaveSchema ? MAX_DECODED_BYTES : 0) + OTHER_BYTES;
 }
 
 export function tooMuchJson(name: string, json: Buffer): ApiProblem {
