@@ -1,7 +1,6 @@
 /** Creates the topic of a run, and removes it with its groups. A run touches no other names. */
 import { keepTrouble, nonRetryable, type Trouble, unlessTrouble } from "../base/trouble.ts";
 import { deleteGroup } from "../client/admin/groups/group-listing.ts";
-import { toKafkaValue } from "../client/admin/setting-values.ts";
 import { deleteTopic, requestTopic } from "../client/admin/topic-changes.ts";
 import type { KafkaClient } from "../client/kafka-client.ts";
 import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
@@ -9,6 +8,7 @@ import { BENCH_PREFIX, type BenchLoad } from "./bench-options.ts";
 import { findMaxBatchBytes } from "./load/outgoing-batch.ts";
 import type { PatientClient } from "./load/patient-client.ts";
 import type { BenchNames } from "./permissions.ts";
+import { findTopicNumber } from "./topic-numbers.ts";
 
 /** A run of days must not fill a disk. */
 const RETENTION_MS = 3_600_000;
@@ -58,9 +58,9 @@ export function expectRecordsFit(load: BenchLoad): void {
   );
 }
 
-function fitsRecord({ topicConfigs, recordBytes }: BenchLoad): boolean {
-  const limit = new Map(topicConfigs).get(SIZE_LIMIT);
-  return limit === undefined || BATCH_HEADER_BYTES + recordBytes < Number(toKafkaValue(SIZE_LIMIT, limit));
+function fitsRecord(load: BenchLoad): boolean {
+  const limit = findTopicNumber(load, SIZE_LIMIT);
+  return limit === undefined || BATCH_HEADER_BYTES + load.recordBytes < limit;
 }
 
 /** Resolves with the Trouble of each that is left. Weir would otherwise keep a deleted topic's records for a day. */

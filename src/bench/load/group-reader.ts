@@ -4,7 +4,6 @@
  */
 import { ignoreTrouble, keepTrouble, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { commitOffsets } from "../../client/admin/groups/committed-offsets.ts";
-import { toKafkaValue } from "../../client/admin/setting-values.ts";
 import { freeAnswer } from "../../client/client-connection.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
 import { EARLIEST, LATEST, listBatches } from "../../client/consumer.ts";
@@ -15,6 +14,7 @@ import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "
 import type { BenchLoad } from "../bench-options.ts";
 import { type GroupCheck, MISSING_MS } from "../check/group-check.ts";
 import type { Measurements } from "../measure/measurements.ts";
+import { findTopicNumber } from "../topic-numbers.ts";
 import { toThrottling } from "./batch-sender.ts";
 import { ABANDON_MS, type LeaderConnection, LeaderConnections, RETRY_MS } from "./leader-connections.ts";
 import type { Leaders } from "./leaders.ts";
@@ -260,9 +260,9 @@ export class GroupReader {
 
   #mayHaveExpired({ caughtUpMs }: PartitionPosition): boolean {
     const { load, measurements } = this.#options;
-    const settings = new Map(load.topicConfigs);
-    const retentionMs = Number(toKafkaValue("retention.ms", settings.get("retention.ms") ?? "-1"));
-    return settings.has("retention.bytes") || (retentionMs >= 0 && measurements.nowMs - caughtUpMs >= retentionMs / 2);
+    if (new Map(load.topicConfigs).has("retention.bytes")) return true;
+    const retentionMs = findTopicNumber(load, "retention.ms") ?? -1;
+    return retentionMs >= 0 && measurements.nowMs - caughtUpMs >= retentionMs / 2;
   }
 
   #noteTrouble(positions: readonly PartitionPosition[], trouble: Trouble): void {

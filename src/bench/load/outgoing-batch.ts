@@ -1,11 +1,11 @@
 /** One batch of a producer, from its first record until its acknowledgement. Records are written straight into pooled memory. */
 import type { BufferPool } from "../../base/buffer-pool.ts";
-import { toKafkaValue } from "../../client/admin/setting-values.ts";
 import { viewOf } from "../../protocol/big-endian.ts";
 import { compress } from "../../protocol/compression.ts";
 import * as header from "../../protocol/record-batch.ts";
 import type { BenchLoad, BenchWorld } from "../bench-options.ts";
 import { PLANNED_AT, type RecordValues, SEQUENCE_AT, WRITER_AT } from "../check/record-values.ts";
+import { findTopicNumber } from "../topic-numbers.ts";
 
 /** Well under Kafka's default `max.message.bytes`. */
 const MAX_BATCH_BYTES = 512 * 1024;
@@ -13,9 +13,9 @@ const MAX_BATCH_BYTES = 512 * 1024;
 const MAX_RECORD_OVERHEAD_BYTES = 20;
 
 /** It leaves room for the last record's key, and for a codec that enlarges random bytes. */
-export function findMaxBatchBytes({ topicConfigs }: Pick<BenchLoad, "topicConfigs">): number {
-  const limit = new Map(topicConfigs).get("max.message.bytes");
-  return limit === undefined ? MAX_BATCH_BYTES : Math.min(MAX_BATCH_BYTES, Number(toKafkaValue("max.message.bytes", limit)) / 2);
+export function findMaxBatchBytes(load: Pick<BenchLoad, "topicConfigs">): number {
+  const limit = findTopicNumber(load, "max.message.bytes");
+  return limit === undefined ? MAX_BATCH_BYTES : Math.min(MAX_BATCH_BYTES, limit / 2);
 }
 
 export interface ProducerIdentity {

@@ -1,0 +1,13 @@
+/** Reads the numeric settings of the bench's topic. They are as the user typed them, so they may have a unit, such as "2MB". */
+import { toKafkaValue } from "../client/admin/setting-values.ts";
+import { parseTopicValue } from "../config/topic-settings.ts";
+import type { BenchLoad } from "./bench-options.ts";
+
+/** Undefined: the setting is absent, or the broker will reject its value. Throws Trouble "invalid-config" for a wrong unit. */
+export function findTopicNumber(
+  { topicConfigs }: Pick<BenchLoad, "topicConfigs">,
+  name: "max.message.bytes" | "retention.ms",
+): number | undefined {
+  const text = new Map(topicConfigs).get(name);
+  return text === undefined ? undefined : parseTopicValue(name, toKafkaValue(name, text));
+}
