@@ -67,6 +67,7 @@ import {
 import type { GroupHistory } from "./history/group-history.ts";
 import { mayReplace } from "./members/replacements.ts";
 import { markLoaded } from "./moves/member-timers.ts";
+import { applyMarker, applyOffset } from "./offsets/apply-offsets.ts";
 import { findExpiredOffsets, findRetention } from "./offsets/offset-expiry.ts";
 import { OffsetStore } from "./offsets/offset-store.ts";
 import { PendingOffsets } from "./offsets/pending-offsets.ts";
@@ -228,26 +229,13 @@ export class CoordinatorShard implements GroupHost, LogShard {
   }
 
   #applyOffset(groupId: string, at: TopicPartition, committed: CommittedOffset | undefined, producerId?: number, isRestated = false): void {
-    if (committed === undefined) {
-      this.offsets.remove(groupId, at);
-      this.pending.clear(groupId, at);
-      return;
-    }
     // Offsets of a group that nobody ever joined: a group without a protocol type.
-    this.#getOrCreate(groupId);
-    if (producerId !== undefined) {
-      this.pending.put(producerId, groupId, at, committed);
-      return;
-    }
-    this.offsets.put(groupId, at, committed);
-    if (!isRestated) this.pending.outdate(groupId, at);
+    if (committed !== undefined) this.#getOrCreate(groupId);
+    applyOffset(this, groupId, at, committed, producerId, isRestated);
   }
 
   #endTransaction(producerId: number, isCommit: boolean): void {
-    for (const { groupId, at, committed } of this.pending.end(producerId, isCommit)) {
-      this.#getOrCreate(groupId);
-      this.offsets.put(groupId, at, committed);
-    }
+    for (const { groupId } of applyMarker(this, producerId, isCommit)) this.#getOrCreate(groupId);
   }
 
   #applyStoredGroup(groupId: string, stored: StoredGroup | undefined): void {

@@ -4,6 +4,8 @@ import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
 import { shardOfKey } from "../../coordinator/shard-of-key.ts";
 import { type RecordVisitor, replayBatches } from "../../group/group-records.ts";
 import type { CommittedOffset } from "../../group/group-types.ts";
+import { applyMarker, applyOffset, type OffsetState } from "../../group/offsets/apply-offsets.ts";
+import { PendingOffsets } from "../../group/offsets/pending-offsets.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { RangeEntry } from "../../metadata/range-run.ts";
 import type { Decompress } from "../../partition/batch/batch-validation.ts";
@@ -34,7 +36,7 @@ export async function readGroupOffsets(
     ranges.push(isWanted ? await listRanges(log, shard, logStartOffset) : []);
   }
   const offsets: Offsets = new Map();
-  const visitors = ranges.map(() => makeVisitor(topic.name, offsets));
+  const visitors = ranges.map(() => makeOffsetVisitor(topic.name, offsets));
   const unpack: Decompress = (codec, bytes, start, end, maxBytes) =>
     decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs);
   for await (const blocks of readTopic(log, ranges)) {
@@ -48,22 +50,20 @@ export async function readGroupOffsets(
   );
 }
 
-/** For one partition of the log. It follows the rules of `group/coordinator-shard.ts`. */
-function makeVisitor(topicName: string, offsets: Offsets): RecordVisitor {
-  const pending = new Map<number, Offsets>();
+/** Collects the topic's offsets from one partition of the log. */
+export function makeOffsetVisitor(topicName: string, offsets: Offsets): RecordVisitor {
+  const state: OffsetState = {
+    offsets: {
+      put: (group, { partition }, committed) => offsets.set(`${partition} ${group}`, { ...committed, group, partition }),
+      remove: (group, { partition }) => offsets.delete(`${partition} ${group}`),
+    },
+    pending: new PendingOffsets(),
+  };
   return {
-    onOffset(group, { topic, partition }, committed, producerId, isRestated) {
-      if (topic !== topicName) return;
-      const key = `${partition} ${group}`;
-      if (producerId === undefined && !isRestated) for (const ofProducer of pending.values()) ofProducer.delete(key);
-      const target = producerId === undefined ? offsets : pending.getOrInsertComputed(producerId, () => new Map());
-      if (committed === undefined) offsets.delete(key);
-      else target.set(key, { ...committed, group, partition });
+    onOffset(group, at, committed, producerId, isRestated) {
+      if (at.topic === topicName) applyOffset(state, group, at, committed, producerId, isRestated);
     },
-    onMarker(producerId, isCommit) {
-      if (isCommit) for (const [key, offset] of pending.get(producerId) ?? []) offsets.set(key, offset);
-      pending.delete(producerId);
-    },
+    onMarker: (producerId, isCommit) => applyMarker(state, producerId, isCommit),
     onGroup() {},
     onOther() {},
     // The coordinator has skipped such records too.

@@ -40,9 +40,9 @@ export const REWRITE_MUTANTS: readonly Mutant[] = [
     name: "rewritten-offset-outdates-transaction",
     scenario: "crowded",
     harm: "an offset that was written anew counts as newer than what a transaction is about to commit",
-    file: "src/group/coordinator-shard.ts",
-    find: "    if (!isRestated) this.pending.outdate(groupId, at);",
-    replace: "    this.pending.outdate(groupId, at);",
+    file: "src/group/offsets/apply-offsets.ts",
+    find: "    if (!isRestated) pending.outdate(groupId, at);",
+    replace: "    pending.outdate(groupId, at);",
   },
   {
     name: "changing-id-rewritten",

@@ -132,9 +132,9 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     name: "offsets-visible-before-commit",
     scenario: "crowded",
     harm: "offsets of a transaction count before it is committed",
-    file: "src/group/coordinator-shard.ts",
-    find: "      this.pending.put(producerId, groupId, at, committed);\n",
-    replace: "      this.pending.put(producerId, groupId, at, committed);\n      this.offsets.put(groupId, at, committed);\n",
+    file: "src/group/offsets/apply-offsets.ts",
+    find: "    pending.put(producerId, groupId, at, committed);\n",
+    replace: "    pending.put(producerId, groupId, at, committed);\n    offsets.put(groupId, at, committed);\n",
   },
   {
     name: "offsets-lost-with-restart",

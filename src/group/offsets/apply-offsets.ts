@@ -1,0 +1,37 @@
+/** What a record of an offset and a marker do to committed offsets. The coordinator and the restore of a topic both follow these rules. */
+import type { TopicPartition } from "../../coordinator/topic-partition.ts";
+import type { CommittedOffset } from "../group-types.ts";
+import type { OffsetStore } from "./offset-store.ts";
+import type { EndedOffset, PendingOffsets } from "./pending-offsets.ts";
+
+export interface OffsetState {
+  readonly offsets: Pick<OffsetStore, "put" | "remove">;
+  readonly pending: PendingOffsets;
+}
+
+/** The arguments are those of `RecordVisitor.onOffset`. */
+export function applyOffset(
+  { offsets, pending }: OffsetState,
+  groupId: string,
+  at: TopicPartition,
+  committed: CommittedOffset | undefined,
+  producerId: number | undefined,
+  isRestated: boolean,
+): void {
+  if (committed === undefined) {
+    offsets.remove(groupId, at);
+    pending.clear(groupId, at);
+  } else if (producerId !== undefined) {
+    pending.put(producerId, groupId, at, committed);
+  } else {
+    offsets.put(groupId, at, committed);
+    if (!isRestated) pending.outdate(groupId, at);
+  }
+}
+
+/** Returns the offsets that the marker has committed. */
+export function applyMarker({ offsets, pending }: OffsetState, producerId: number, isCommit: boolean): readonly EndedOffset[] {
+  const ended = pending.end(producerId, isCommit);
+  for (const { groupId, at, committed } of ended) offsets.put(groupId, at, committed);
+  return ended;
+}
