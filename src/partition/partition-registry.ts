@@ -33,6 +33,7 @@ import type { Ownership } from "./ownership.ts";
 import { PartitionLog } from "./partition-log.ts";
 import type { ProducerEntry } from "./producer-state.ts";
 import type { RecordHold } from "./record-hold.ts";
+import { findReplayStart } from "./replay-start.ts";
 import type { TopicRulesCache } from "./topic-rules.ts";
 import { MARKER_BATCH_BYTES } from "./transaction-ports.ts";
 
@@ -361,7 +362,7 @@ export class PartitionRegistry {
     logStartOffset: number,
     committedEndOffset: number,
   ): Promise<PartitionLog> {
-    const { storage, crc32c, logger, checkpointBatches } = this.#options;
+    const { storage, ranges, crc32c, logger, checkpointBatches } = this.#options;
     const id = { topicId, partition };
     const log: PartitionLog = new PartitionLog({
       topicId,
@@ -389,12 +390,11 @@ export class PartitionRegistry {
       const stored = bytes === undefined ? undefined : decodeCheckpoint(bytes, crc32c);
       const checkpoint = stored === undefined || forkedEnd === undefined ? stored : cutCheckpoint(stored, this.#findSharedEnd(id));
       if (this.#lacksOwnCheckpoint(id, checkpoint?.endOffset ?? 0)) log.requireCheckpoint();
-      const replayStart = this.#findReplayStart(stream, checkpoint?.endOffset ?? 0, logStartOffset);
+      const findFirstKept = (offset: number): number => ranges.findRange(id, offset)?.baseOffset ?? ranges.getCommittedEnd(id);
+      const { replayStart, sourceStart } = findReplayStart(checkpoint, logStartOffset, findFirstKept);
       if (checkpoint !== undefined) log.restoreCheckpoint(checkpoint, replayStart);
       let batches = 0;
       if (forkedEnd !== undefined) {
-        // Without a checkpoint, merging may have removed the source's batches below the log start, even all of a range.
-        const sourceStart = checkpoint === undefined ? logStartOffset : replayStart;
         batches = await this.#replay(log, stream, sourceStart, forkedEnd);
         log.leaveSource();
       }
@@ -443,16 +443,6 @@ export class PartitionRegistry {
   /** Log compaction has been below at most. A run may rewrite a range beyond the end that it notes. */
   #findCompactedEnd(id: StreamId): number {
     return this.#isCompacted(id.topicId) ? this.#options.ranges.getCommittedEnd(id) : 0;
-  }
-
-  /**
-   * State above the checkpoint is replayed also from below the log start, as far as its ranges are kept. What was released there is gone from the front; a hole
-   * anywhere else is met by the replay, which fails.
-   */
-  #findReplayStart(stream: Stream, checkpointEnd: number, logStartOffset: number): number {
-    const { ranges } = this.#options;
-    const firstKept = ranges.findRange(stream.id, checkpointEnd)?.baseOffset ?? ranges.getCommittedEnd(stream.id);
-    return Math.max(checkpointEnd, Math.min(firstKept, logStartOffset));
   }
 
   /** Brings the state up to `endOffset`; answers the number of batches read. */

@@ -10,6 +10,7 @@ import type { RangeEntry } from "../../metadata/range-run.ts";
 import { findPurgedEnd } from "../../metadata/uncleaned.ts";
 import { readStoredBatch } from "../../partition/batch/batch-layout.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
+import { findReplayStart } from "../../partition/replay-start.ts";
 import { viewOf } from "../../protocol/big-endian.ts";
 import type { RestorePiece } from "../../protocol/topics/restore-call.ts";
 import { listRanges, readCheckpoint, readFirstBatches, readTopic, type TopicSource } from "./topic-reader.ts";
@@ -157,16 +158,14 @@ async function tryCopy(
   return (await isTaken("append", rests)) && isTaken("checkpoint", checkpoints);
 }
 
-/** A log without a stream, which follows transactions and leader epochs. It begins as that of `partition/partition-registry.ts` does. */
+/** A log without a stream, which follows transactions and leader epochs. */
 async function openState(source: TopicSource, { partition, logStartOffset, endOffset }: PlannedPartition) {
   const { topic, world } = source;
   const { leaderEpoch, ranges } = topic.partitions[partition]!;
   const log = new PartitionLog({ topicId: topic.topicId, partition, leaderEpoch, logStartOffset, crc32c: world.crc32c });
   const checkpoint = await readCheckpoint(source, partition);
-  const stateEnd = checkpoint?.endOffset ?? 0;
-  const isForkedWithoutState = checkpoint === undefined && topic.fork !== undefined;
-  const firstKept = isForkedWithoutState ? logStartOffset : (ranges.find(stateEnd)?.baseOffset ?? endOffset);
-  const replayStart = Math.max(stateEnd, Math.min(firstKept, logStartOffset));
+  const start = findReplayStart(checkpoint, logStartOffset, (offset) => ranges.find(offset)?.baseOffset ?? endOffset);
+  const replayStart = topic.fork === undefined ? start.replayStart : start.sourceStart;
   if (checkpoint !== undefined) log.restoreCheckpoint(checkpoint, replayStart);
   return { log, replayStart };
 }
