@@ -9,8 +9,9 @@ import type { Config } from "./config.ts";
 import type { SettingName } from "./settings.ts";
 import type { TopicSetting, TopicSynonym } from "./topic-setting.ts";
 import { KAFKA_TOPIC_SETTINGS } from "./topics/kafka-topic-settings.ts";
+import { RECORD_PARTS } from "./topics/record-parts.ts";
 import { isInternalTopicName } from "./topics/topic-names.ts";
-import { CONFLUENT_TOPIC_SETTINGS, RECORD_PARTS, WEIR_TOPIC_SETTINGS } from "./topics/weir-topic-settings.ts";
+import { CONFLUENT_TOPIC_SETTINGS, WEIR_TOPIC_SETTINGS } from "./topics/weir-topic-settings.ts";
 
 export const RESTORE_SETTING = "weir.restore";
 const TABLE_PREFIX = "weir.table";

@@ -9,11 +9,11 @@ import {
   readTableMode,
   readTableName,
   TABLE_NAME_SETTING,
-  TABLE_PARTS,
   TABLE_SETTING,
   toMessageSetting,
   toSchemaSetting,
 } from "../../config/tables/topic-table.ts";
+import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import { isInternalTopicName, SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { TABLE_BINDINGS } from "../../metadata/maps/table-bindings.ts";
@@ -82,7 +82,7 @@ function findSchemaChoiceError(
   changed: readonly string[],
   permissions: TopicPermissions,
 ): ApiError | undefined {
-  for (const part of TABLE_PARTS) {
+  for (const part of RECORD_PARTS) {
     const [setting, choice] = [toSchemaSetting(part), readSchemaChoice(topic.configs, part)];
     if (choice === undefined || !(changed.includes(setting) || changed.includes(toMessageSetting(part)))) continue;
     const written = trySplitVersion(choice.schema)?.subject;

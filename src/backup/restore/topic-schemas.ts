@@ -1,4 +1,6 @@
 /** Finds the schemas that one topic of a backup point needs, in the point's own `_schemas`. */
+
+import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import { replayRecords } from "../../coordinator/replay-records.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { findTenantOfName } from "../../metadata/maps/tenants.ts";
@@ -21,8 +23,6 @@ export interface NeededSchema {
   /** True: its subject is the topic's own, `TOPIC-key` or `TOPIC-value`. */
   readonly isOwn: boolean;
 }
-
-const PARTS = ["key", "value"] as const;
 
 /** Undefined: the point has no schema in Weir's registry. Rejects with Trouble "backup-damaged", or the store's. */
 export async function readTopicSchemas(source: TopicSource, image: ClusterImage): Promise<TopicSchemas | undefined> {
@@ -72,7 +72,7 @@ export class TopicSchemas {
 
   /** Those that the noted batches name, and the latest versions of the topic's own subjects, which producers and checks use. */
   listNeeded(): readonly NeededSchema[] {
-    return PARTS.flatMap((part) => {
+    return RECORD_PARTS.flatMap((part) => {
       const own = this.#names.read(`${this.#topic}-${part}`, this.state);
       const { all, byId } = this.#counts[part];
       const named = [...byId].flatMap(([id, count]) => {
@@ -99,7 +99,7 @@ export class TopicSchemas {
   }
 
   #noteRecord(record: DecodedRecord): void {
-    for (const part of PARTS) {
+    for (const part of RECORD_PARTS) {
       const [data, counts] = [record[part], this.#counts[part]];
       if (data === null) continue;
       counts.all += 1;

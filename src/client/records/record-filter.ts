@@ -1,5 +1,6 @@
 /** Which records a search wants, for the console and `weir consume`. A filter looks at a record in pieces, so a broker can yield between them. */
 import { compilePattern } from "../../base/linear-pattern.ts";
+import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import type { DecodedRecord } from "../../protocol/records.ts";
 import { makeFieldFinder } from "./field-filter.ts";
 import { isOneOf, type KeyForm, listKeyForms, makeDecodedKeyTest } from "./key-filter.ts";
@@ -71,7 +72,7 @@ export function judgeRecord(filter: RecordFilter, record: SearchedRecord, decode
 }
 
 function filterEachPart(place: Place, find: (bytes: Uint8Array) => Generator<void, Verdict>, mayBeHeader = true): RecordFilter {
-  const parts = (["key", "value"] as const).filter((part) => place === "all" || place === part);
+  const parts = RECORD_PARTS.filter((part) => place === "all" || place === part);
   const hasHeaders = mayBeHeader && (place === "all" || place === "headers");
   return {
     parts,

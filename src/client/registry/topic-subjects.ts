@@ -4,7 +4,7 @@
  */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";
-import { RECORD_PARTS } from "../../config/topics/weir-topic-settings.ts";
+import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
 import { tryInTime } from "../admin/ask-brokers.ts";
 import { readConfigs, topicResource } from "../admin/configs.ts";

@@ -1,5 +1,6 @@
 /** Reads the `weir.table*` settings, which keep a topic as an Iceberg table, and checks them in combination. */
 import { getTopicValue } from "../topic-settings.ts";
+import { RECORD_PARTS } from "../topics/record-parts.ts";
 import { MAX_TABLE_NAME_LENGTH, TABLE_NAME, type TableMode, type TopicTable } from "./table-config.ts";
 
 export const TABLE_SETTING = "weir.table";
@@ -8,8 +9,7 @@ const INTERVAL_SETTING = "weir.table.interval.ms";
 const HISTORY_SETTING = "weir.table.history.ms";
 export const TABLE_RETENTION_SETTING = "weir.table.retention.ms";
 
-type Part = "key" | "value";
-export const TABLE_PARTS: readonly Part[] = ["key", "value"];
+type Part = (typeof RECORD_PARTS)[number];
 export const toSchemaSetting = (part: Part) => `${TABLE_SETTING}.${part}.schema` as const;
 export const toMessageSetting = (part: Part) => `${TABLE_SETTING}.${part}.message` as const;
 
@@ -61,7 +61,7 @@ export function readSchemaChoice(
 export function findTopicTableError(topic: ConfiguredTopic): string | undefined {
   const table = readTopicTable(topic);
   if (table === undefined) return undefined;
-  const lone = TABLE_PARTS.find((part) => getTopicValue(topic.configs, toMessageSetting(part)) && !readSchemaChoice(topic.configs, part));
+  const lone = RECORD_PARTS.find((part) => getTopicValue(topic.configs, toMessageSetting(part)) && !readSchemaChoice(topic.configs, part));
   if (lone !== undefined) return `${toMessageSetting(lone)} needs a subject. Set ${toSchemaSetting(lone)} too.`;
   if (!TABLE_NAME.test(table.name)) {
     return `The topic's name is too long for a table. Set ${TABLE_NAME_SETTING} to at most ${MAX_TABLE_NAME_LENGTH} characters.`;

@@ -1,5 +1,6 @@
 /** The produce routes of the REST Proxy's API v2 and v1. If one record cannot be encoded, none is stored. */
 import { Turns } from "../../base/turns.ts";
+import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import { printExactJson } from "../../schema/exact-json.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
 import { waitBeforeStep } from "../access/long-steps.ts";
@@ -11,8 +12,7 @@ import type { ProxyMode } from "./proxy-mode.ts";
 import { type NamedSchema, ProxySchemas, SCHEMA_FORMATS } from "./proxy-schemas.ts";
 import type { NamedTopic } from "./topic-names.ts";
 
-const PARTS = ["key", "value"] as const;
-const SCHEMA_FIELDS = PARTS.flatMap((part) => [`${part}_schema`, `${part}_schema_id`]);
+const SCHEMA_FIELDS = RECORD_PARTS.flatMap((part) => [`${part}_schema`, `${part}_schema_id`]);
 const CONTENT_TYPE = /^application\/(?:json|octet-stream|vnd\.kafka(?:\.(binary|json|avro|protobuf|jsonschema))?(?:\.v[12])?\+json)$/;
 
 /** A string is JSON that a schema will encode. */
@@ -44,7 +44,7 @@ export async function produceV2(call: ProxyCall, request: RequestV2): Promise<Re
     await waitBeforeStep(clock, item.length);
     drafts.push(readRecord(item, name, format, request.partition, call.mode));
   }
-  const named = PARTS.flatMap((part) => readSchema(body, part, format, drafts) ?? []);
+  const named = RECORD_PARTS.flatMap((part) => readSchema(body, part, format, drafts) ?? []);
   const topic = await openTopic(call, request.storedName);
   const missing = drafts
     .values()
@@ -80,7 +80,7 @@ function readFormat(contentType: string): string {
 }
 
 function readRecord(json: Buffer, name: string, format: string, ofPath: number | undefined, mode: ProxyMode): Draft {
-  const fields = new Fields(parseJson(json, name), name, [...PARTS, "partition"]);
+  const fields = new Fields(parseJson(json, name), name, [...RECORD_PARTS, "partition"]);
   const partition = fields.getInt("partition") ?? ofPath;
   if (partition !== (ofPath ?? partition)) throw fields.reject("partition", "differs from the partition in the path");
   const readPart = (part: RecordPart): Draft[RecordPart] => {

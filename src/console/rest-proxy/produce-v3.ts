@@ -1,6 +1,7 @@
 /** The produce routes of the REST Proxy's API v3. Each record names its own formats, and gets its own delivery report. */
 import { z } from "zod";
 import { Turns } from "../../base/turns.ts";
+import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import type { RecordHeader } from "../../protocol/records.ts";
 import { type ExactJson, ExactNumber, printExactJson } from "../../schema/exact-json.ts";
 import { trySplitDecimal } from "../../schema/numbers.ts";
@@ -134,7 +135,7 @@ async function produce(call: ProxyCall, target: Target, all: readonly (Draft | P
     if (drafts.length > 0) {
       const topic = await openTopic(call, target.storedName);
       for (const draft of drafts) draft.outcome = findPartitionError(topic, draft.partition);
-      for (const part of ["key", "value"] as const) await encodeParts(call, target, part, listOpen());
+      for (const part of RECORD_PARTS) await encodeParts(call, target, part, listOpen());
       const valid = listOpen();
       const records = valid.map((draft) => ({ ...draft, key: draft.key?.bytes ?? null, value: draft.value?.bytes ?? null }));
       for (const [at, outcome] of (await writeRecords(call, topic, records)).entries()) valid[at]!.outcome = outcome;

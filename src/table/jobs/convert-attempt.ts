@@ -1,7 +1,8 @@
 /** One attempt to convert records for an Iceberg table. Partitions take turns, and the worker's counts are compared with the log's. */
 import { Trouble } from "../../base/trouble.ts";
 import { Turns } from "../../base/turns.ts";
-import { readSchemaChoice, TABLE_PARTS } from "../../config/tables/topic-table.ts";
+import { readSchemaChoice } from "../../config/tables/topic-table.ts";
+import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { findEvolutionError } from "../../schema/columns/check-evolution.ts";
 import type { TableSchema } from "../../schema/columns/table-schema.ts";
@@ -63,7 +64,7 @@ export class ConvertAttempt {
     );
     const fit = (bytes: number, share: number): number => history.getScale(this.#startMs) * Math.min(bytes, share * limits.memoryBytes);
     const sizes = { rowGroupBytes: fit(ROW_GROUP_BYTES, 1 / 16), fileBytes: fit(TARGET_FILE_BYTES, 1 / 8), keyBytes: fit(Infinity, 1 / 8) };
-    const chosenParts = TABLE_PARTS.filter((part) => readSchemaChoice(topic.configs, part) !== undefined);
+    const chosenParts = RECORD_PARTS.filter((part) => readSchemaChoice(topic.configs, part) !== undefined);
     this.task = {
       mode,
       schema,

@@ -1,6 +1,7 @@
 /** Validates the messages that a broker receives from the worker process of Iceberg tables. The worker is not trusted. */
 import { z } from "zod";
 import { tryParseJson } from "../../base/text/json.ts";
+import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
 import { BrokenProtocol } from "../../machine/child-frames.ts";
 import { MAX_COLUMNS } from "../../schema/columns/table-schema.ts";
 import { KEY_FORM, MAX_KEY_FORMS } from "../rows/key-history.ts";
@@ -71,7 +72,7 @@ export const OUTCOME: z.ZodType<Outcome> = z.object({
 });
 
 export const SCHEMA_QUESTION: z.ZodType<SchemaQuestion> = z.object({
-  part: z.enum(["key", "value"]),
+  part: z.enum(RECORD_PARTS),
   id: z.union([z.uint32(), z.string().regex(GUID)]).optional(),
   isAlone: z.boolean(),
 });

@@ -1,6 +1,7 @@
 /** The registry's part of an adoption: the subjects that a new tenant gets, and the settings and aliases that would find other schemas. */
-import { readSchemaChoice, readTableMode, TABLE_PARTS, toSchemaSetting } from "../../../config/tables/topic-table.ts";
+import { readSchemaChoice, readTableMode, toSchemaSetting } from "../../../config/tables/topic-table.ts";
 import { getTopicValue } from "../../../config/topic-settings.ts";
+import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
 import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
 import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
 import { TENANTS, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
@@ -81,7 +82,7 @@ async function tryListVersions({ metadata, config, registry }: Services, prefixe
 }
 
 function checkChoices({ name, configs }: TopicView, before: TenantSubjects, after: TenantSubjects): AdoptionFinding[] {
-  return TABLE_PARTS.flatMap((part) => {
+  return RECORD_PARTS.flatMap((part) => {
     const written = trySplitVersion(readSchemaChoice(configs, part)?.schema ?? "")?.subject;
     if (!written) return [];
     const [was, would] = [before.readForTopic(name, written), after.readForTopic(name, written)];
@@ -95,7 +96,7 @@ function checkChoices({ name, configs }: TopicView, before: TenantSubjects, afte
 
 /** A tenant's topic looks for the subjects of RecordNameStrategy in the tenant's context. Nothing says which ones its producers use. */
 function checkStrategies({ name, configs }: TopicView, scope: string): AdoptionFinding[] {
-  return TABLE_PARTS.flatMap((part) => {
+  return RECORD_PARTS.flatMap((part) => {
     if (getTopicValue(configs, `confluent.${part}.subject.name.strategy`) !== "RecordNameStrategy") return [];
     const check = part === "value" ? getTopicValue(configs, "weir.schema.check") : "off";
     const effects = [

@@ -5,6 +5,7 @@ import { findNameDoubt, spellName } from "../../../base/text/name-doubt.ts";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { DECODER_CHOICES, type DecoderChoice, isDecoderChoice } from "../../../client/records/plain-decoders.ts";
 import type { RecordSearch } from "../../../client/records/record-filter.ts";
+import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
 import { GROUPS_TOPIC, isInternalTopicName } from "../../../config/topics/topic-names.ts";
 import { isStdoutClosed } from "../../stdout.ts";
 import { warn } from "../../terminal.ts";
@@ -144,7 +145,7 @@ function checkGroupFlags({ group, shareGroup, last }: ConsumeFlags, searches: re
 }
 
 function checkSchemaFlags(flags: ConsumeFlags): void {
-  for (const part of ["key", "value"] as const) {
+  for (const part of RECORD_PARTS) {
     if (flags[`${part}Schema`] === undefined) {
       if (flags[`${part}Message`] !== undefined) throw usage(`--${part}-message needs a schema`, `add --${part}-schema`);
     } else if (flags.decode === false || flags[`${part}Decoder`] !== undefined) {
@@ -167,13 +168,13 @@ function checkDecodingFlags(flags: ConsumeFlags, format: Format, searches: reado
       typeof format === "string" ? `add --format ${part === "key" ? "key-value" : "json"}` : `add ${PART_TOKENS[part]} to --format`;
     throw usage(`${part === "headers" ? part : `${part}s`} are not printed, so ${option} has no effect`, remedy);
   };
-  for (const part of ["key", "value"] as const) {
+  for (const part of RECORD_PARTS) {
     expectUsed(part, `--${part}-schema`, flags[`${part}Schema`]);
     expectUsed(part, `--${part}-decoder`, flags[`${part}Decoder`]);
   }
   expectUsed("headers", "--header-decoder", flags.headerDecoder[0]);
   if (!flags.decode) return;
-  const printed = (["key", "value"] as const).filter((part) => printsPart(format, part));
+  const printed = RECORD_PARTS.filter((part) => printsPart(format, part));
   if (printed.length === 0 && !isUsed("key"))
     throw usage("keys and values are not printed, so --decode has no effect", "add %s to --format");
   if (printed.length > 0 && printed.every((part) => flags[`${part}Decoder`] !== undefined))

@@ -3,6 +3,7 @@ import { isUtf8 } from "node:buffer";
 import { escapeControls, Trouble } from "../../../base/trouble.ts";
 import { asBuffer } from "../../../client/records/record-lines.ts";
 import type { RecordEncoder } from "../../../client/registry/record-codec.ts";
+import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
 import type { Converted } from "../../../schema/schema-decoder.ts";
 import { type Header, type RecordPart, splitSchemaId } from "../../../schema/wire-format.ts";
 import type { LineRecord, ReadRecords } from "../records/line-sender.ts";
@@ -26,7 +27,7 @@ export class LineEncoder {
   readonly #isKept: KeepsPart;
 
   constructor(encoders: Encoders, isKept: KeepsPart = () => false) {
-    this.parts = (["key", "value"] as const).filter((part) => encoders[part] !== undefined);
+    this.parts = RECORD_PARTS.filter((part) => encoders[part] !== undefined);
     this.#encoders = encoders;
     this.#isKept = isKept;
   }

@@ -4,6 +4,7 @@ import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { estimateBytes, requestProducerId } from "../../../client/producer.ts";
 import { PARTITIONERS, type PartitionerName } from "../../../client/records/key-partitions.ts";
 import { describeMissingPartition } from "../../../client/records/record-lines.ts";
+import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
 import type { RecordHeader } from "../../../protocol/records.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PROBLEMS, TopicPath } from "../api-router.ts";
@@ -84,7 +85,7 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     const type = context.req.header("content-type")?.split(";")[0]?.trim().toLowerCase();
     const isMany = type === LINES_TYPE || type === ARRAY_TYPE;
     const ofBody = isMany ? [] : checkRawBody(body, type);
-    const encoded = (["key", "value"] as const).filter((part) => query[`${part}Subject`] !== undefined);
+    const encoded = RECORD_PARTS.filter((part) => query[`${part}Subject`] !== undefined);
     const maxJsonBytes = getMaxJsonBytes(context.var, topic.name, encoded.length > 0);
     const given = isMany
       ? await parseRecords(body, { type, clock, maxJsonBytes, encoded, firstLine: query.firstLine })

@@ -3,6 +3,7 @@
 import { createRoute, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
+import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiEnv, type ApiRouter, answers, PROBLEMS, StreamEvent, TopicPath } from "../api-router.ts";
 import { ApiProblem } from "../problems.ts";
@@ -50,7 +51,7 @@ const DOWNLOAD = createRoute({
   operationId: "downloadRecord",
   summary: "Download the key or the value of one record",
   request: {
-    params: RecordPath.extend({ part: z.enum(["key", "value"]).openapi({ example: "value" }) }),
+    params: RecordPath.extend({ part: z.enum(RECORD_PARTS).openapi({ example: "value" }) }),
     query: OneRecordQuery.pick({ isolation: true }),
   },
   responses: {
