@@ -48,15 +48,15 @@ export async function completePoint(options: CompletionOptions, world: BackupWor
   const hasUploads = later.ranges.length > 0;
   const lastWait = new UploadWait(waiting, world);
   const search = { ...waiting, baseMs, pointMs: readTimeMs() };
-  const ledger = hasWholeTransactions && !hasUploads ? undefined : await findCommits(search, world);
+  const tracker = hasWholeTransactions && !hasUploads ? undefined : await findCommits(search, world);
   // A transaction may hold offsets.
-  if (changelogRanges.length > 0 || (hasUploads && ledger?.hasRecentCommits === true)) unconfirmed.push(...(await lastWait.run()));
+  if (changelogRanges.length > 0 || (hasUploads && tracker?.hasRecentCommits === true)) unconfirmed.push(...(await lastWait.run()));
   following.dispose();
 
   const timeMs = later.ranges.length > 0 ? readTimeMs() : baseMs;
-  const step = { store: cluster.store, builder, later, ledger, changelogRanges, takesOutput: hasApplications };
+  const step = { store: cluster.store, builder, later, tracker, changelogRanges, takesOutput: hasApplications };
   const records = await extendPartitions(step, world);
-  return { records, timeMs, partialTransactions: ledger?.listPartial() ?? [], unconfirmedBrokers: listBrokers(unconfirmed) };
+  return { records, timeMs, partialTransactions: tracker?.listPartial() ?? [], unconfirmedBrokers: listBrokers(unconfirmed) };
 }
 
 function listBrokers(partitions: readonly OwnedPartition[]): readonly UnconfirmedBroker[] {

@@ -20,8 +20,8 @@ import { partitionKey } from "../transaction/transaction-entry.ts";
 import type { BackupWorld } from "./backup-world.ts";
 import { hasConnectOffsets, isChangelog, isCompacted, isGroupLog } from "./progress/progress-records.ts";
 import type { SegmentBuilder } from "./segment-builder.ts";
-import type { CommitLedger } from "./transactions/commit-ledger.ts";
 import { tryReadCommit } from "./transactions/commit-search.ts";
+import type { CommitTracker } from "./transactions/commit-tracker.ts";
 import type { LaterRanges } from "./transactions/later-ranges.ts";
 import { groupByObject, type PartitionRange, readBatches } from "./transactions/range-batches.ts";
 
@@ -31,7 +31,7 @@ export interface ExtensionStep {
   readonly builder: SegmentBuilder;
   readonly later: LaterRanges;
   /** Undefined: no later transaction belongs to the point. */
-  readonly ledger: CommitLedger | undefined;
+  readonly tracker: CommitTracker | undefined;
   /** The later ranges of changelogs that belong to the point. */
   readonly changelogRanges: readonly PartitionRange[];
   /** False: partitions are continued only up to the last marker of a transaction that belongs to the point. */
@@ -40,20 +40,20 @@ export interface ExtensionStep {
 
 /** Resolves with the records that add the batches to the image. Rejects as `readBatches`. */
 export async function extendPartitions(step: ExtensionStep, world: BackupWorld): Promise<readonly MetadataRecord[]> {
-  const { store, builder, later, ledger, takesOutput } = step;
+  const { store, builder, later, tracker, takesOutput } = step;
   const { base } = later;
   const { crc32c } = world;
   const unpack: Decompress = (codec, bytes, start, end, maxBytes) =>
     decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs);
-  const markerEnds = ledger?.listEnds();
+  const markerEnds = tracker?.listEnds();
   const changelogEnds = new Map(step.changelogRanges.map((each) => [partitionKey(each), each.range.endOffset]));
   const findEnd = (topic: TopicView, key: string): number => {
     if (takesOutput && !isGroupLog(topic) && !isChangelog(topic) && topic.name !== TRANSACTIONS_TOPIC) return Number.POSITIVE_INFINITY;
     return Math.max(markerEnds?.get(key) ?? 0, changelogEnds.get(key) ?? 0);
   };
   const isLeftOut = (topic: TopicView, key: string, { bytes, baseOffset }: RepackedBatch): boolean => {
-    // Without a ledger, the point may have no coordinator that would end the transaction.
-    if ((readStoredBatch(viewOf(bytes), 0).attributes & TRANSACTIONAL_BIT) !== 0) return ledger === undefined;
+    // Without a tracker, the point may have no coordinator that would end the transaction.
+    if ((readStoredBatch(viewOf(bytes), 0).attributes & TRANSACTIONAL_BIT) !== 0) return tracker === undefined;
     if (isChangelog(topic)) return baseOffset >= (changelogEnds.get(key) ?? 0);
     return isGroupLog(topic) || (isCompacted(topic) && hasConnectOffsets(bytes, unpack));
   };
@@ -71,7 +71,7 @@ export async function extendPartitions(step: ExtensionStep, world: BackupWorld):
         let bytes: Uint8Array = batch.bytes.slice();
         if (isLeftOut(topic, key, batch)) {
           bytes = makeEmptyBatch({ baseOffset, offsets: lastOffset - baseOffset + 1, leaderEpoch }, crc32c);
-        } else if (marker !== undefined && ledger?.belongs(marker.producerId, marker.maxTimestampMs) !== true) {
+        } else if (marker !== undefined && tracker?.belongs(marker.producerId, marker.maxTimestampMs) !== true) {
           const isLogAppendTime = (marker.attributes & LOG_APPEND_TIME_BIT) !== 0;
           bytes = makeMarker({ ...marker, isCommit: false, transactionVersion: 0 }, marker.maxTimestampMs, isLogAppendTime, crc32c);
         }

@@ -6,9 +6,9 @@ import { keepTrouble, nonRetryable, type Trouble } from "../base/trouble.ts";
 import type { BenchLoad, BenchWorld } from "./bench-options.ts";
 import type { BenchResult, TimelinePoint, Violation } from "./bench-result.ts";
 import { GroupCheck } from "./check/group-check.ts";
-import { Ledger } from "./check/ledger.ts";
 import { RecordValues } from "./check/record-values.ts";
 import { Violations } from "./check/violations.ts";
+import { WriteCounts } from "./check/write-counts.ts";
 import { GroupReader } from "./load/group-reader.ts";
 import type { Leaders } from "./load/leaders.ts";
 import { LoadProducer } from "./load/load-producer.ts";
@@ -46,7 +46,7 @@ export class BenchRun {
   readonly #world: BenchWorld;
   readonly #load: BenchLoad;
   readonly #leaders: Leaders;
-  readonly #ledger: Ledger;
+  readonly #writes: WriteCounts;
   readonly #violations: Violations;
   readonly #measurements: Measurements;
   readonly #producers: readonly LoadProducer[];
@@ -63,13 +63,13 @@ export class BenchRun {
     this.#world = world;
     this.#load = load;
     this.#leaders = leaders;
-    this.#ledger = new Ledger(load.partitions);
+    this.#writes = new WriteCounts(load.partitions);
     this.#violations = new Violations(names.topic);
     const findLeader = (partition: number, atMs: number): number => leaders.getNodeIdAt(partition, atMs);
     this.#measurements = new Measurements({ clock, stallMs: load.stallMs, readBusyMs: world.readBusyMs, findLeader });
     const shared = {
       ...{ load, leaders, codecs: world.codecs, signal: this.#ending.signal },
-      ...{ ledger: this.#ledger, violations: this.#violations, measurements: this.#measurements },
+      ...{ writes: this.#writes, violations: this.#violations, measurements: this.#measurements },
       values: new RecordValues(load, random.nextInt(2 ** 31)),
     };
     const isAhead = (): boolean => this.#countUnread() * load.recordBytes > MAX_UNREAD_BYTES;
@@ -171,7 +171,7 @@ export class BenchRun {
     while (!isOver() && !this.#ending.signal.aborted) {
       const { nowMs } = this.#measurements;
       const { endMs } = this.#producers[0]!.plan;
-      const progress = this.#readers.reduce((sum, { check }) => sum + check.passedCount, this.#ledger.acknowledgedCount);
+      const progress = this.#readers.reduce((sum, { check }) => sum + check.passedCount, this.#writes.acknowledgedCount);
       if (progress !== count || nowMs < endMs) [count, sinceMs] = [progress, nowMs];
       if (nowMs - sinceMs > PATIENCE_MS) this.fail(this.#explainSilence(failure));
       await this.#world.client.clock.sleep(endMs - nowMs > TICK_MS ? TICK_MS : POLL_MS);
@@ -188,12 +188,12 @@ export class BenchRun {
 
   #countUnread(): number {
     let unread = 0;
-    for (const { check } of this.#readers) unread = Math.max(unread, this.#ledger.acknowledgedCount - check.passedCount);
+    for (const { check } of this.#readers) unread = Math.max(unread, this.#writes.acknowledgedCount - check.passedCount);
     return unread;
   }
 
   #toResult(startedAtMs: number, producedMs: number): BenchResult {
-    const [load, { acknowledgedCount, abortedCount }, violations] = [this.#load, this.#ledger, this.#violations];
+    const [load, { acknowledgedCount, abortedCount }, violations] = [this.#load, this.#writes, this.#violations];
     // The last record of a slow plan is due well before the plan's end.
     const elapsedMs = Math.round(this.#failure === undefined ? Math.max(producedMs, this.#producers[0]!.plan.endMs) : producedMs);
     const recordsPerSecond = (1000 * acknowledgedCount) / Math.max(1, elapsedMs);
@@ -209,7 +209,7 @@ export class BenchRun {
         acknowledged: acknowledgedCount,
         read: this.#readers.map(({ check }) => check.readCount),
         aborted: abortedCount,
-        unacknowledged: this.#ledger.countWritten() - acknowledgedCount,
+        unacknowledged: this.#writes.countWritten() - acknowledgedCount,
         unsent: this.#producers.reduce((sum, { plan }) => sum + plan.countUntaken(producedMs), 0),
       },
       rate: { recordsPerSecond: Math.round(recordsPerSecond * 100) / 100, bytesPerSecond: Math.round(recordsPerSecond * load.recordBytes) },

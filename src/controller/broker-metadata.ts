@@ -53,7 +53,7 @@ import type { Change, ChangeOutcome, HandedPartition, LeaveReason, MoveCause } f
 import type { Controller } from "./controller.ts";
 import type { Relay } from "./controller-client.ts";
 import type { GarbageCollector } from "./gc/garbage-collector.ts";
-import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
+import type { KeyTracker, ObjectChange } from "./key-tracker.ts";
 import { LogPoller, type LogPollerDependencies } from "./log-poller.ts";
 import type { PageWriter } from "./page-writer.ts";
 import type { Loads } from "./placement/placement.ts";
@@ -73,7 +73,7 @@ export interface BrokerMetadataDependencies
   readonly undelete: UndeleteOptions | undefined;
   readonly pages: PageReader;
   readonly pageWriter: PageWriter;
-  readonly keys: KeyLedger;
+  readonly keys: KeyTracker;
   readonly channel: BrokerChannel;
   readonly relay: Relay;
   readonly controller: Controller;
@@ -421,7 +421,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   /**
    * Returns the key for a new object in the bucket. The caller must later commit the object to the metadata log, or mark it for deletion.
    * An object that is left undecided costs memory: the metadata of this broker's later objects cannot be paged out to the bucket until then
-   * (`key-ledger.ts`).
+   * (`key-tracker.ts`).
    */
   makeObjectKey(request?: KeyRequest): string {
     return this.#deps.keys.make(request);

@@ -39,7 +39,7 @@ import { Controller } from "./controller.ts";
 import { connectThroughRecoveringBroker, connectToController, type Relay } from "./controller-client.ts";
 import { GarbageCollector } from "./gc/garbage-collector.ts";
 import { DEFAULT_SWEEP_INTERVAL_MS, standsInForController } from "./gc/sweep-times.ts";
-import { KeyLedger } from "./key-ledger.ts";
+import { KeyTracker } from "./key-tracker.ts";
 import { claimNodeId } from "./node-id.ts";
 import { PageWriter } from "./page-writer.ts";
 import { DEFAULT_SNAPSHOT_EVERY_SLOTS } from "./snapshot-times.ts";
@@ -282,7 +282,7 @@ export class OpenedCluster {
     const isActiveController = (): boolean => controller.isActiveController;
     const replacedRetentionMs = this.#options.replacedRetentionMs ?? DEFAULT_REPLACED_RETENTION_MS;
     const writer = { brokerEpoch: channel.brokerEpoch, walId };
-    const keys = new KeyLedger({ ...common, channel, writer });
+    const keys = new KeyTracker({ ...common, channel, writer });
     const pageWriter = new PageWriter(store, keys, crc32c);
     const collector = new GarbageCollector({
       ...common,

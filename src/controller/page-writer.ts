@@ -8,7 +8,7 @@ import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { StreamId } from "../storage/types.ts";
 import { pageKey } from "../storage/upload/object-keys.ts";
 import type { WrittenPage } from "./changes.ts";
-import type { KeyLedger, ObjectChange } from "./key-ledger.ts";
+import type { KeyTracker, ObjectChange } from "./key-tracker.ts";
 
 const PUT_DEADLINE_MS = 60_000;
 
@@ -19,10 +19,10 @@ const PUT_DEADLINE_MS = 60_000;
  */
 export class PageWriter {
   readonly #store: ObjectStore;
-  readonly #keys: KeyLedger;
+  readonly #keys: KeyTracker;
   readonly #crc32c: Crc32c;
 
-  constructor(store: ObjectStore, keys: KeyLedger, crc32c: Crc32c) {
+  constructor(store: ObjectStore, keys: KeyTracker, crc32c: Crc32c) {
     this.#store = store;
     this.#keys = keys;
     this.#crc32c = crc32c;

@@ -19,7 +19,7 @@ import { partitionKey } from "../../transaction/transaction-entry.ts";
 import { replayTransactions } from "../../transaction/transaction-records.ts";
 import type { BackupWorld } from "../backup-world.ts";
 import { findLongestWaitMs, POLL_MS, UPLOAD_MS } from "../progress/upload-wait.ts";
-import { CommitLedger } from "./commit-ledger.ts";
+import { CommitTracker } from "./commit-tracker.ts";
 import { hasOwnTransactions, type LaterRanges } from "./later-ranges.ts";
 import { groupByObject, OBJECT_GONE, objectGone, type PartitionRange, readBatches, type WantedRange } from "./range-batches.ts";
 import { listNewestObjects, RemovedMarkers } from "./removed-markers.ts";
@@ -53,7 +53,7 @@ export function tryReadCommit(bytes: Uint8Array): (StoredBatch & StoredMarker) |
 }
 
 /** Undefined: the cluster had never had a transaction. Rejects as `readBatches`, or with the signal's reason. */
-export async function findCommits(options: SearchOptions, world: BackupWorld): Promise<CommitLedger | undefined> {
+export async function findCommits(options: SearchOptions, world: BackupWorld): Promise<CommitTracker | undefined> {
   const { cluster, later, baseMs, pointMs, uploadIntervalMs, signal } = options;
   const image = later.base;
   if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return undefined;
@@ -62,13 +62,13 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
   const windowMs = findLongestWaitMs(uploadIntervalMs);
   const sinceMs = baseMs - windowMs;
   const uploads = new WalUploads(image);
-  const ledger = new CommitLedger({
+  const tracker = new CommitTracker({
     pointMs,
     sinceMs,
     findNewestMs: makeNewestFinder(image, cluster),
     getUploadedMs: () => uploads.leastMs,
   });
-  const scanner = { ...options, ledger, world };
+  const scanner = { ...options, tracker, world };
   let scannedCount = 0;
   const scanAdded = async (isInImage: boolean): Promise<void> => {
     const added = later.ranges.slice(scannedCount);
@@ -79,28 +79,28 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
 
   for (const [object, ranges] of await listRecent(image, sinceMs, options)) await scan(object, ranges, true, scanner);
   await scanAdded(true);
-  if (ledger.lacksPartitions) await scanRemoved(image, sinceMs, scanner);
-  const removed = new RemovedMarkers({ cluster, image, ledger, sinceMs, scanNewest: scanNewest.bind(undefined, scanner, sinceMs) }, world);
+  if (tracker.lacksPartitions) await scanRemoved(image, sinceMs, scanner);
+  const removed = new RemovedMarkers({ cluster, image, tracker, sinceMs, scanNewest: scanNewest.bind(undefined, scanner, sinceMs) }, world);
   // The point cannot get the marker of a partition that was deleted or created meanwhile, or whose uploads could not be followed.
   const isFollowed = ({ topic, partition }: TopicPartition): boolean => {
     const topicId = image.getTopic(topic)?.topicId;
     if (topicId === undefined || image.getPartitionState(topicId, partition) === undefined) return false;
     return later.getEnd({ topicId, partition }) === cluster.log.image.getPartitionState(topicId, partition)?.committedEndOffset;
   };
-  while (ledger.hasRecentCommits) {
+  while (tracker.hasRecentCommits) {
     const waitedMs = clock.monotonicMs() - startMs;
     await cluster.log.readToEnd();
     await scanAdded(false);
     if (waitedMs >= Math.min(uploadIntervalMs + UPLOAD_MS, LATEST_SEARCH_MS)) await removed.search();
     if (waitedMs >= uploadIntervalMs + UPLOAD_MS) {
-      ledger.closeLimits();
-      if (waitedMs >= windowMs || !ledger.awaitsUploads(isFollowed)) break;
+      tracker.closeLimits();
+      if (waitedMs >= windowMs || !tracker.awaitsUploads(isFollowed)) break;
     }
     world.onProgress(() => "waiting for the brokers to upload the rest of committed transactions");
     await clock.sleep(POLL_MS, signal);
   }
   await removed.search();
-  return ledger;
+  return tracker;
 }
 
 /** The ranges of the image that may have recent markers, and the logs of the coordinators. */
@@ -128,7 +128,7 @@ async function listRecent(image: ClusterImage, sinceMs: number, { cluster, point
   return groupByObject([...ofCoordinators, ...others.filter(({ range }) => range.object.number >= oldestNumber)]);
 }
 
-type Scanner = SearchOptions & { readonly ledger: CommitLedger; readonly world: BackupWorld };
+type Scanner = SearchOptions & { readonly tracker: CommitTracker; readonly world: BackupWorld };
 
 /** Reads what rewrites have removed from the coordinators' logs. The objects stay for a minute or longer. */
 async function scanRemoved(image: ClusterImage, sinceMs: number, scanner: Scanner): Promise<void> {
@@ -136,7 +136,7 @@ async function scanRemoved(image: ClusterImage, sinceMs: number, scanner: Scanne
   const ranges = Array.from(partitions.entries(), ([partition, { logStartOffset: endOffset }]) => {
     return { topicId, topic, partition, range: { baseOffset: 0, endOffset }, sinceMs: Number.NEGATIVE_INFINITY };
   });
-  const isNeeded = (): boolean => scanner.ledger.lacksPartitions;
+  const isNeeded = (): boolean => scanner.tracker.lacksPartitions;
   await scanNewest(scanner, sinceMs, listNewestObjects(image), () => ranges, isNeeded);
 }
 
@@ -158,7 +158,7 @@ async function scanNewest(
 }
 
 async function scan(object: SegmentObject, ranges: readonly WantedRange[], isInImage: boolean, scanner: Scanner): Promise<void> {
-  const { cluster, ledger, world, signal } = scanner;
+  const { cluster, tracker, world, signal } = scanner;
   signal.throwIfAborted();
   const unpack: Decompress = (codec, bytes, start, end, maxBytes) =>
     decompress(codec, bytes.subarray(start, end), maxBytes, world.blockCodecs);
@@ -166,7 +166,7 @@ async function scan(object: SegmentObject, ranges: readonly WantedRange[], isInI
     for (const { bytes, baseOffset } of batches) {
       if (place.topic === TRANSACTIONS_TOPIC) {
         replayTransactions(bytes, 0, unpack, {
-          onTransaction: (transactionalId, fields) => fields && ledger.noteState(transactionalId, fields, isInImage),
+          onTransaction: (transactionalId, fields) => fields && tracker.noteState(transactionalId, fields, isInImage),
           onUnknown: () => {},
           onUnreadable: () => {},
         });
@@ -174,7 +174,7 @@ async function scan(object: SegmentObject, ranges: readonly WantedRange[], isInI
       }
       const marker = tryReadCommit(bytes);
       if (marker === undefined || marker.maxTimestampMs < place.sinceMs) continue;
-      ledger.noteMarker(place, marker.producerId, marker.maxTimestampMs, baseOffset, isInImage);
+      tracker.noteMarker(place, marker.producerId, marker.maxTimestampMs, baseOffset, isInImage);
     }
   }
 }

@@ -16,16 +16,16 @@ import { readIndexIfWhole } from "../../storage/segment/read-index.ts";
 import { isPageKey } from "../../storage/upload/object-keys.ts";
 import { partitionKey } from "../../transaction/transaction-entry.ts";
 import type { BackupWorld } from "../backup-world.ts";
-import type { CommitLedger } from "./commit-ledger.ts";
+import type { CommitTracker } from "./commit-tracker.ts";
 import type { WantedRange } from "./range-batches.ts";
 
 export interface RemovedMarkersOptions {
   readonly cluster: AuditedCluster;
   readonly image: ClusterImage;
-  readonly ledger: CommitLedger;
+  readonly tracker: CommitTracker;
   /** Objects are searched for the markers from this time on. */
   readonly sinceMs: number;
-  /** Reads the ranges of each object into the ledger, from the newest object on, while `isNeeded`. */
+  /** Reads the ranges of each object into the tracker, from the newest object on, while `isNeeded`. */
   readonly scanNewest: (
     objects: readonly SegmentObject[],
     listRanges: (object: SegmentObject) => readonly WantedRange[],
@@ -59,10 +59,10 @@ export class RemovedMarkers {
     this.#world = world;
   }
 
-  /** Searches each partition once, when the ledger first misses a marker there. Rejects with a Trouble. */
+  /** Searches each partition once, when the tracker first misses a marker there. Rejects with a Trouble. */
   async search(): Promise<void> {
-    const { image, ledger, sinceMs, scanNewest } = this.#options;
-    const lacking = [...ledger.listLacking(Number.NEGATIVE_INFINITY)].filter(([key]) => !this.#searched.has(key));
+    const { image, tracker, sinceMs, scanNewest } = this.#options;
+    const lacking = [...tracker.listLacking(Number.NEGATIVE_INFINITY)].filter(([key]) => !this.#searched.has(key));
     if (lacking.length === 0) return;
     for (const [key] of lacking) this.#searched.add(key);
     this.#noteDeletions();
@@ -76,7 +76,7 @@ export class RemovedMarkers {
 
     // The checkpoint proves nothing if the producer has a transaction open in it.
     const listOpen = (): readonly Place[] => {
-      const recent = ledger.listLacking(sinceMs);
+      const recent = tracker.listLacking(sinceMs);
       return places.filter((place) => recent.has(partitionKey(place)));
     };
     const open = listOpen();
@@ -94,14 +94,14 @@ export class RemovedMarkers {
 
   /** A new topic may have the name of the deleted one that got the marker. */
   #noteDeletions(): void {
-    const { image, ledger } = this.#options;
+    const { image, tracker } = this.#options;
     for (const { name, hidden } of image.topicsAndHidden())
-      if (hidden?.cause === HiddenCause.DELETION) ledger.noteDeletion(name, hidden.hiddenAtMs);
+      if (hidden?.cause === HiddenCause.DELETION) tracker.noteDeletion(name, hidden.hiddenAtMs);
   }
 
   /** Batches are removed only below the checkpoint. It has the time of the last marker of each producer without an open transaction. */
   async #readCheckpoint(place: Place): Promise<void> {
-    const { cluster, ledger } = this.#options;
+    const { cluster, tracker } = this.#options;
     const { crc32c } = this.#world;
     const { topicState, state, partition } = place;
     const object = state.checkpoint?.object;
@@ -113,7 +113,7 @@ export class RemovedMarkers {
     // Without the proof, the transaction is listed.
     if (bytes === undefined || crc32c(bytes, 0, bytes.length) !== stored?.crc) return;
     for (const { producerId, transactionFirstOffset, lastTimestampMs } of decodeCheckpoint(bytes, crc32c).producers)
-      if (transactionFirstOffset === NO_OFFSET) ledger.noteLastMarker(place, producerId, lastTimestampMs);
+      if (transactionFirstOffset === NO_OFFSET) tracker.noteLastMarker(place, producerId, lastTimestampMs);
   }
 
   /** The recent members of the pages among `ranges`. */

@@ -1,5 +1,5 @@
 /**
- * Checks what one group reads against the ledger. It remembers the next sequence of each writer in each partition.
+ * Checks what one group reads against what was written. It remembers the next sequence of each writer in each partition.
  *
  * If sequence 7 follows 4, then 5 and 6 are missing. They are out of order if they come soon, and otherwise they are lost.
  */
@@ -12,16 +12,16 @@ import { BATCH_CRC_START, CRC_AT } from "../../protocol/record-batch.ts";
 import { openBatch } from "../../protocol/records.ts";
 import type { ViolationKind } from "../bench-result.ts";
 import type { Measurements } from "../measure/measurements.ts";
-import type { Ledger } from "./ledger.ts";
 import { ABORTED_SEQUENCE, LEAST_RECORD_BYTES, PLANNED_AT, type RecordValues, SEQUENCE_AT, WRITER_AT } from "./record-values.ts";
 import type { Violations } from "./violations.ts";
+import type { WriteCounts } from "./write-counts.ts";
 
 export const MISSING_MS = 10_000;
 const MAX_MISSING = 1_000;
 const MAX_BATCH_CONTENT_BYTES = 64 * 1024 * 1024;
 
 export interface GroupCheckOptions {
-  readonly ledger: Ledger;
+  readonly writes: WriteCounts;
   readonly values: RecordValues;
   readonly violations: Violations;
   readonly measurements: Pick<Measurements, "nowMs" | "noteDelivered">;
@@ -74,7 +74,7 @@ export class GroupCheck {
 
   /** Whether an acknowledged record of the partition has not been passed yet. */
   awaits(partition: number): boolean {
-    return this.#options.ledger.writers.some(({ id, acknowledged }) => this.#getNext(id)[partition]! < acknowledged[partition]!);
+    return this.#options.writes.writers.some(({ id, acknowledged }) => this.#getNext(id)[partition]! < acknowledged[partition]!);
   }
 
   /** Reports the records that have been missing since before `untilMs`. */
@@ -84,7 +84,7 @@ export class GroupCheck {
 
   /** The group has read the partition to its end, at `offset`. */
   endPartition(partition: number, offset: number): void {
-    for (const { id, acknowledged } of this.#options.ledger.writers) {
+    for (const { id, acknowledged } of this.#options.writes.writers) {
       const [from, to] = [this.#getNext(id)[partition]!, acknowledged[partition]!];
       if (from >= to) continue;
       this.#getNext(id)[partition] = to;
@@ -99,7 +99,7 @@ export class GroupCheck {
 
   /** It allocates nothing, which `iterateRecords` would. */
   #checkRecord(reader: Reader, view: DataView, partition: number, baseOffset: number, fromOffset: number, nowMs: number): void {
-    const { values, ledger, measurements } = this.#options;
+    const { values, writes, measurements } = this.#options;
     const { bytes } = reader;
     const end = reader.readVarint() + reader.pos;
     if (end <= reader.pos || end > bytes.length) throw new DecodeError("a record ends outside its batch");
@@ -118,7 +118,7 @@ export class GroupCheck {
 
     const hasFields = valueBytes >= LEAST_RECORD_BYTES && at + valueBytes < end;
     const isKnown = hasFields && values.hasIntactFields(bytes, view, at, partition, keyAt, keyAt + keyBytes);
-    const writer = isKnown ? ledger.writers[view.getUint32(at + WRITER_AT, true)] : undefined;
+    const writer = isKnown ? writes.writers[view.getUint32(at + WRITER_AT, true)] : undefined;
     const hasNoHeaders = at + valueBytes + 1 === end && bytes[end - 1] === 0;
     if (writer === undefined || !hasNoHeaders || !values.hasIntactFiller(bytes, view, at, at + valueBytes))
       this.report("changed", partition, offset);
@@ -160,12 +160,12 @@ export class GroupCheck {
   }
 
   #reportLost({ writer, partition, from, to, offset }: Missing): void {
-    const { ledger, violations } = this.#options;
-    this.report("lost", partition, (violations.isFull ? undefined : ledger.findOffset(writer, partition, from)) ?? offset, to - from);
+    const { writes, violations } = this.#options;
+    this.report("lost", partition, (violations.isFull ? undefined : writes.findOffset(writer, partition, from)) ?? offset, to - from);
   }
 
   #getNext(writer: number): Float64Array {
-    this.#next[writer] ??= new Float64Array(this.#options.ledger.partitions);
+    this.#next[writer] ??= new Float64Array(this.#options.writes.partitions);
     return this.#next[writer];
   }
 }

@@ -8,8 +8,8 @@ import { codeOf, keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { requestProducerId } from "../../client/producer.ts";
 import { Codec } from "../../protocol/compression.ts";
 import type { BenchLoad, BenchWorld } from "../bench-options.ts";
-import type { Ledger, Writer } from "../check/ledger.ts";
 import { ABORTED_SEQUENCE, type RecordValues } from "../check/record-values.ts";
+import type { WriteCounts, Writer } from "../check/write-counts.ts";
 import type { Measurements } from "../measure/measurements.ts";
 import { BatchSender } from "./batch-sender.ts";
 import type { Leaders } from "./leaders.ts";
@@ -49,7 +49,7 @@ export interface LoadProducerOptions {
   readonly load: BenchLoad;
   readonly codecs: BenchWorld["codecs"];
   readonly leaders: Leaders;
-  readonly ledger: Ledger;
+  readonly writes: WriteCounts;
   readonly values: RecordValues;
   readonly measurements: Measurements;
   readonly pool: BufferPool;
@@ -99,7 +99,7 @@ export class LoadProducer {
 
   /** Resolves when the plan has ended and nothing is in flight, or after the signal. Rejects with a Trouble. */
   async run(): Promise<void> {
-    const { signal, measurements, leaders, ledger } = this.#options;
+    const { signal, measurements, leaders, writes } = this.#options;
     let lastTrouble: Trouble | undefined;
     while (!signal.aborted) {
       try {
@@ -121,7 +121,7 @@ export class LoadProducer {
         await leaders.options.clock.sleep(NEW_WRITER_PAUSE_MS);
       }
     }
-    if (lastTrouble !== undefined && ledger.acknowledgedCount === 0) throw lastTrouble;
+    if (lastTrouble !== undefined && writes.acknowledgedCount === 0) throw lastTrouble;
   }
 
   tick(): void {
@@ -153,10 +153,10 @@ export class LoadProducer {
   }
 
   async #openSession(): Promise<Session> {
-    const { load, codecs, leaders, ledger, values, measurements, pool } = this.#options;
+    const { load, codecs, leaders, writes, values, measurements, pool } = this.#options;
     const transactions = this.#transactions;
     const identity = await this.#client.call((client) => transactions?.init(client) ?? requestProducerId(client));
-    const writer = ledger.addWriter();
+    const writer = writes.addWriter();
     const isTransactional = transactions !== undefined;
     const limits = { codec: Codec[load.compression], maxBytes: findMaxBatchBytes(load) };
     const sender = new BatchSender({
@@ -165,7 +165,7 @@ export class LoadProducer {
       transactionalId: transactions?.id ?? null,
       onStored: ({ partition, firstSequence, plannedMs }, baseOffset) => {
         if (firstSequence === ABORTED_SEQUENCE) return;
-        if (baseOffset >= 0) ledger.noteStored(writer, partition, firstSequence, plannedMs.length, baseOffset);
+        if (baseOffset >= 0) writes.noteStored(writer, partition, firstSequence, plannedMs.length, baseOffset);
         if (isTransactional) session.uncommitted.push({ partition, plannedMs });
         else this.#acknowledge(writer, partition, plannedMs);
       },
@@ -187,7 +187,7 @@ export class LoadProducer {
 
   #acknowledge(writer: Writer, partition: number, plannedMs: readonly number[]): void {
     this.#failedWriters = 0;
-    this.#options.ledger.noteAcknowledged(writer, partition, plannedMs.length);
+    this.#options.writes.noteAcknowledged(writer, partition, plannedMs.length);
     this.#options.measurements.noteAcknowledged(partition, plannedMs);
   }
 
@@ -205,7 +205,7 @@ export class LoadProducer {
    * False: the plan has not ended, and the producer needs a new epoch.
    */
   async #transact(session: Session, transactions: Transactions): Promise<boolean> {
-    const { measurements, ledger } = this.#options;
+    const { measurements, writes } = this.#options;
     const { writer, sender, uncommitted } = session;
     for (let count = 0; !this.#isOver(); ) {
       const startMs = measurements.nowMs;
@@ -220,10 +220,10 @@ export class LoadProducer {
         if (count++ % ABORT_EVERY === 0) {
           sender.hold();
           for (let record = 0; record < ABORTED_RECORDS; record++)
-            sender.add(count % ledger.partitions, undefined, ABORTED_SEQUENCE, measurements.nowMs);
+            sender.add(count % writes.partitions, undefined, ABORTED_SEQUENCE, measurements.nowMs);
           await this.#store(session, transactions);
           const isAbortSettled = await this.#end(session, transactions, false);
-          ledger.abortedCount += ABORTED_RECORDS;
+          writes.abortedCount += ABORTED_RECORDS;
           if (!isAbortSettled) return false;
         }
       }

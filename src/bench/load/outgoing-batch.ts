@@ -36,7 +36,7 @@ export interface BatchFormat extends ProducerIdentity {
 
 export class OutgoingBatch {
   readonly partition: number;
-  /** The first record's sequence in the ledger. */
+  /** The first record's sequence, as `WriteCounts` numbers it. */
   readonly firstSequence: number;
   readonly plannedMs: number[] = [];
   /** Once it is set, no record is added, and every try sends these bytes. */

@@ -85,7 +85,7 @@ export function keyPrefixAt(brokerEpoch: number, walPart: string, count: number)
   return `data/${brokerEpoch}-${walPart}-${String(count).padStart(COUNT_DIGITS, "0")}`;
 }
 
-/** Counts from 1. A broker has one sequence, that of `controller/key-ledger.ts`. */
+/** Counts from 1. A broker has one sequence, that of `controller/key-tracker.ts`. */
 export function makeObjectKeys(brokerEpoch: number, walId: string, random: Random): MakeObjectKey {
   let count = 0;
   return ({ name = (key: string): string => key } = {}) => {

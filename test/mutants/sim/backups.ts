@@ -15,7 +15,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     harm: "a restored cluster has a part of a transaction",
     scenario: "backups-stalls",
     file: "src/backup/extend-partitions.ts",
-    find: "const markerEnds = ledger?.listEnds();",
+    find: "const markerEnds = tracker?.listEnds();",
     replace: "const markerEnds = new Map<string, number>();",
   },
   {

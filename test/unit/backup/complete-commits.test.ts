@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { extendPartitions } from "../../../src/backup/extend-partitions.ts";
-import { CommitLedger } from "../../../src/backup/transactions/commit-ledger.ts";
+import { CommitTracker } from "../../../src/backup/transactions/commit-tracker.ts";
 import { LaterRanges } from "../../../src/backup/transactions/later-ranges.ts";
 import { groupByObject, readBatches } from "../../../src/backup/transactions/range-batches.ts";
 import { GROUPS_TOPIC } from "../../../src/config/topics/topic-names.ts";
@@ -38,12 +38,12 @@ test.each([
   const later = new LaterRanges(image);
   const batches = [plain(), pending(8), commit(8, 101), plain(), pending(7), commit(7, 99), plain()];
   later.follow(await append(image, store, topic, batches, 101), new Set(["*"]));
-  const ledger = new CommitLedger({ pointMs: 100, sinceMs: 0, findNewestMs: () => 0, getUploadedMs: () => 200 });
-  ledger.noteMarker({ topic, partition: 0 }, 8, 101, 2, false);
-  ledger.noteMarker({ topic, partition: 0 }, 7, 99, 5, false);
+  const tracker = new CommitTracker({ pointMs: 100, sinceMs: 0, findNewestMs: () => 0, getUploadedMs: () => 200 });
+  tracker.noteMarker({ topic, partition: 0 }, 8, 101, 2, false);
+  tracker.noteMarker({ topic, partition: 0 }, 7, 99, 5, false);
 
   const records = await extendPartitions(
-    { store, ledger, later, changelogRanges: [], takesOutput: false, builder: makeBuilder(store, "p1") },
+    { store, tracker, later, changelogRanges: [], takesOutput: false, builder: makeBuilder(store, "p1") },
     world,
   );
   const completed = new LaterRanges(image);

@@ -34,8 +34,8 @@ async function open() {
     const nowMs = base.clock.wallMs();
     const options = { later: new LaterRanges(image), baseMs: nowMs, pointMs: nowMs, uploadIntervalMs: 1_000 };
     const { signal } = new AbortController();
-    const ledger = await base.drive(findCommits({ ...options, cluster: { ...cluster, log }, signal }, new Vault(base.clock).world));
-    return { partitions: ledger!.listPartial().flatMap((each) => each.partitions), hasGivenUp: base.clock.wallMs() - nowMs >= 60_000 };
+    const tracker = await base.drive(findCommits({ ...options, cluster: { ...cluster, log }, signal }, new Vault(base.clock).world));
+    return { partitions: tracker!.listPartial().flatMap((each) => each.partitions), hasGivenUp: base.clock.wallMs() - nowMs >= 60_000 };
   };
   return { base, commitMs, search };
 }

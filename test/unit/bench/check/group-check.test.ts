@@ -1,9 +1,9 @@
 import { expect, test } from "bun:test";
 import { BufferPool } from "../../../../src/base/buffer-pool.ts";
 import { GroupCheck } from "../../../../src/bench/check/group-check.ts";
-import { Ledger } from "../../../../src/bench/check/ledger.ts";
 import { ABORTED_SEQUENCE, RecordValues } from "../../../../src/bench/check/record-values.ts";
 import { MAX_VIOLATIONS, Violations } from "../../../../src/bench/check/violations.ts";
+import { WriteCounts } from "../../../../src/bench/check/write-counts.ts";
 import { OutgoingBatch } from "../../../../src/bench/load/outgoing-batch.ts";
 import { loadAddon } from "../../../../src/native/load-addon.ts";
 import { setInt64Number } from "../../../../src/protocol/big-endian.ts";
@@ -19,14 +19,14 @@ const KEY = Buffer.from("key-1");
 
 /** One writer, and one group that reads partition 1. The log begins at offset 100. */
 class Partition {
-  readonly ledger = new Ledger(2);
-  readonly writer = this.ledger.addWriter();
+  readonly writes = new WriteCounts(2);
+  readonly writer = this.writes.addWriter();
   readonly violations = new Violations("t");
   readonly check = new GroupCheck("g", { ...this, values, codecs, measurements: { nowMs: 0, noteDelivered() {} } });
   #offset = 100;
 
   write(count: number, { codec = 0, state = "acknowledged" } = {}): Uint8Array {
-    const { writer, ledger } = this;
+    const { writer, writes } = this;
     const format = {
       producerId: 1n,
       producerEpoch: 0,
@@ -48,8 +48,8 @@ class Partition {
     batch.seal(first);
     if (state === "acknowledged" || state === "sent") writer.readable[1] = writer.written[1]!;
     if (state === "acknowledged") {
-      ledger.noteStored(writer, 1, first, count, this.#offset);
-      ledger.noteAcknowledged(writer, 1, count);
+      writes.noteStored(writer, 1, first, count, this.#offset);
+      writes.noteAcknowledged(writer, 1, count);
     }
     setInt64Number(batch.sealed!, 0, this.#offset);
     this.#offset += count;
@@ -112,7 +112,7 @@ test("a change of any bit of a key or a value is noticed at that record, also wi
     changed[index]! ^= 1 << (index % 8);
     patchCrc(changed, 0, codecs.crc32c);
     new GroupCheck("g", {
-      ledger: partition.ledger,
+      writes: partition.writes,
       violations,
       values,
       codecs,
@@ -128,7 +128,7 @@ test("damage anywhere in a batch's records is a violation, and never an exceptio
   for (let index = BATCH_HEADER_BYTES; index < original.length; index++) {
     for (const byte of [0x00, 0x7f, 0xff].filter((each) => each !== original[index])) {
       const violations = new Violations("t");
-      const options = { ledger: partition.ledger, violations, values, codecs, measurements: { nowMs: 0, noteDelivered() {} } };
+      const options = { writes: partition.writes, violations, values, codecs, measurements: { nowMs: 0, noteDelivered() {} } };
       new GroupCheck("g", options).checkBatch(1, original.with(index, byte));
       expect(violations.count, `byte ${index}`).toBeGreaterThan(0);
     }

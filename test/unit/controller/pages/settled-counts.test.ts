@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { ignoreTrouble, Trouble } from "../../../../src/base/trouble.ts";
 import type { Change, ChangeOutcome } from "../../../../src/controller/changes.ts";
-import { KeyLedger } from "../../../../src/controller/key-ledger.ts";
+import { KeyTracker } from "../../../../src/controller/key-tracker.ts";
 import { FORMAT_LEVELS } from "../../../../src/metadata/cluster-format.ts";
 import { parseWriterKey } from "../../../../src/metadata/log/keys.ts";
 import { noteEpochSweeps, readEndedEpochs } from "../../../../src/metadata/maps/ended-epochs.ts";
@@ -110,7 +110,7 @@ test("a key that has met a full queue is written off, unless its job sends it ag
   };
   const log = { image: broker.image, onImage: () => new DisposableStack() };
   const writer = { brokerEpoch: broker.brokerEpoch, walId: "wal-1" };
-  const keys = new KeyLedger({ log, channel: { submit }, writer, clock, logger, random: new SeededRandom(1), metrics: NO_METRICS, onBug });
+  const keys = new KeyTracker({ log, channel: { submit }, writer, clock, logger, random: new SeededRandom(1), metrics: NO_METRICS, onBug });
   const send = (objectKey: string) =>
     keys.submit({ kind: "page-replaced", objectKey, sizeBytes: 1, hash: "", memberKeys: [] }).catch(ignoreTrouble);
   const [dropped, retried] = [keys.make(), keys.make()];

@@ -20,7 +20,7 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { BrokerChannel } from "./broker-channel.ts";
 import type { Change, ChangeOutcome } from "./changes.ts";
 
-export interface KeyLedgerDependencies {
+export interface KeyTrackerDependencies {
   readonly log: Pick<MetadataLog, "image" | "onImage">;
   readonly channel: Pick<BrokerChannel, "submit">;
   readonly writer: Writer;
@@ -58,8 +58,8 @@ const REPORT_EVERY_MS = 5_000;
 /** If a broker sends no other request to the controller for this long, it reports its finished uploads in a request of their own. */
 const REPORT_ALONE_AFTER_MS = 30_000;
 
-export class KeyLedger {
-  readonly #deps: KeyLedgerDependencies;
+export class KeyTracker {
+  readonly #deps: KeyTrackerDependencies;
   readonly #makeKey: MakeObjectKey;
   readonly #tasks: PeriodicTasks;
   readonly #loneReports: PeriodicTask;
@@ -70,7 +70,7 @@ export class KeyLedger {
   #nextCount = 1;
   #reportedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(dependencies: KeyLedgerDependencies) {
+  constructor(dependencies: KeyTrackerDependencies) {
     const { writer, random, log, clock, metrics } = dependencies;
     this.#deps = dependencies;
     this.#makeKey = makeObjectKeys(writer.brokerEpoch, writer.walId, random);

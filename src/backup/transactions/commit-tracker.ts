@@ -12,7 +12,7 @@ import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { partitionKey, type TransactionFields } from "../../transaction/transaction-entry.ts";
 import type { PartialTransactions } from "../point-format.ts";
 
-export interface LedgerOptions {
+export interface CommitTrackerOptions {
   /** While the limits are open, commits up to this time raise them. A pipeline's later step is then not saved without its earlier one. */
   readonly pointMs: number;
   /** All markers from this time on are reported. */
@@ -48,14 +48,14 @@ interface Doubt {
 
 const max = (left: number, right: number): number => Math.max(left, right);
 
-export class CommitLedger {
-  readonly #options: LedgerOptions;
+export class CommitTracker {
+  readonly #options: CommitTrackerOptions;
   readonly #producers = new Map<number, Producer>();
   /** By topic name: when a topic of that name was deleted last. */
   readonly #deletionsMs = new Map<string, number>();
   #areLimitsOpen = true;
 
-  constructor(options: LedgerOptions) {
+  constructor(options: CommitTrackerOptions) {
     this.#options = options;
   }
 

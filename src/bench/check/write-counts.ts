@@ -26,7 +26,7 @@ export class Writer {
   }
 }
 
-export class Ledger {
+export class WriteCounts {
   readonly partitions: number;
   /** By id. */
   readonly writers: Writer[] = [];
