@@ -2,7 +2,7 @@
  * Opens a backup in its bucket: which cluster it belongs to, and which restore points it has (`point-format.ts`).
  *
  * A point exists if its manifest and its objects do. Pruning deletes no object of a point in the chain, in which each point names the one
- * before it, up to the newest. Other points are doubted, and their objects are looked up. Release 0.2.0 leaves such manifests below the
+ * before it, up to the newest. Other points are unverified, and their objects are looked up. Release 0.2.0 leaves such manifests below the
  * floor, and so does a slow command that creates a deleted number again.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
@@ -24,13 +24,13 @@ export interface PointList {
   readonly points: readonly Point[];
   /** The numbers of the points whose manifests are damaged. */
   readonly damaged: readonly number[];
-  /** Counts the oldest doubted points, which were not looked up because of the limit. */
+  /** Counts the oldest unverified points, which were not looked up because of the limit. */
   readonly unchecked: number;
 }
 
-/** Each list has the oldest first, and the doubted points are older than the chain. */
+/** Each list has the oldest first, and the unverified points are older than the chain. */
 export interface Manifests extends Pick<PointList, "damaged"> {
-  readonly doubted: readonly Point[];
+  readonly unverified: readonly Point[];
   readonly chain: readonly Point[];
 }
 
@@ -129,14 +129,14 @@ export class Backup {
     let start = points.findLastIndex((point, at) => !isLinked(point, points[at + 1])) + 1;
     // A repeated PUT can bring back the very manifest that was pruned. Its image is deleted before any of its objects.
     while (start < points.length - 1 && !(await this.#hasImage(points[start]!))) start += 1;
-    return { doubted: points.slice(0, start), chain: points.slice(start), damaged };
+    return { unverified: points.slice(0, start), chain: points.slice(start), damaged };
   }
 
-  /** `checkLimit`: at most so many doubted points are looked up. Each costs the reading of its image. */
+  /** `checkLimit`: at most so many unverified points are looked up. Each costs the reading of its image. */
   async list(checkLimit = Number.POSITIVE_INFINITY): Promise<PointList> {
-    const { doubted, chain, damaged } = await this.readManifests();
-    const unchecked = Math.max(0, doubted.length - checkLimit);
-    const whole = await Array.fromAsync(this.#selectWhole(doubted.slice(unchecked)));
+    const { unverified, chain, damaged } = await this.readManifests();
+    const unchecked = Math.max(0, unverified.length - checkLimit);
+    const whole = await Array.fromAsync(this.#selectWhole(unverified.slice(unchecked)));
     return { points: [...whole, ...chain], damaged, unchecked };
   }
 
@@ -173,16 +173,16 @@ export class Backup {
 
   /** The newest point at or before `atMs`. Without a time it is the newest, and never an older one in its place. Rejects with a Trouble. */
   async find(atMs: number | undefined): Promise<Point> {
-    const { doubted, chain, damaged } = await this.readManifests();
+    const { unverified, chain, damaged } = await this.readManifests();
     const isInTime = ({ timeMs }: Point): boolean => timeMs <= (atMs ?? Number.POSITIVE_INFINITY);
-    const point = chain.findLast(isInTime) ?? (await this.#selectWhole(doubted.filter(isInTime).reverse()).next()).value;
+    const point = chain.findLast(isInTime) ?? (await this.#selectWhole(unverified.filter(isInTime).reverse()).next()).value;
     const { description } = this.store;
     if (atMs === undefined && damaged.some((number) => number > (point?.number ?? 0))) {
       const message = `the manifest of the newest point of ${description} is damaged`;
       throw nonRetryable("backup-damaged", message, "choose an older point of `weir backup list` with --at");
     }
     if (point !== undefined) return point;
-    const oldest = (await this.#selectWhole(doubted).next()).value ?? chain[0];
+    const oldest = (await this.#selectWhole(unverified).next()).value ?? chain[0];
     if (oldest === undefined) throw mistake("backup-point-missing", `${description} has no point`, "let `weir backup create` finish once");
     const message = `${description} has no point at or before ${new Date(atMs!).toISOString()}`;
     throw mistake("backup-point-missing", message, `its oldest point is of ${new Date(oldest.timeMs).toISOString()}`);

@@ -45,8 +45,8 @@ const DUE_MS = 86_400_000;
 export async function pruneBackup(backup: Backup, options: PruneOptions, world: BackupWorld): Promise<Pruned | undefined> {
   const { keepMs, nowMs, isUrgent, isLossAccepted } = options;
   if (!isUrgent && !(await isDue(backup, options))) return undefined;
-  const { doubted, chain, damaged } = await backup.readManifests();
-  const all = [...doubted, ...chain];
+  const { unverified, chain, damaged } = await backup.readManifests();
+  const all = [...unverified, ...chain];
   const first = all.find(({ timeMs }) => timeMs >= nowMs - keepMs) ?? all.at(-1);
   if (first === undefined) return undefined;
   const expired = all.slice(0, all.indexOf(first));
@@ -62,7 +62,7 @@ export async function pruneBackup(backup: Backup, options: PruneOptions, world: 
   const protectedKeys = await remove(keys);
   const points = keys.length - protectedKeys.size;
   const oldest = expired.find(({ number }) => protectedKeys.has(pointKey(number))) ?? first;
-  // The image of a doubted point may be newer than those of its successors. Objects stay until that point is deleted.
+  // The image of an unverified point may be newer than those of its successors. Objects stay until that point is deleted.
   const sweeps = chain.includes(oldest) && (points > 0 || isUrgent);
   const total = sweeps ? await sweep(backup, oldest, chain.slice(0, chain.indexOf(oldest)), remove, world) : { objects: 0, bytes: 0 };
   return { points, ...total, refused };

@@ -60,15 +60,15 @@ async function contradicts({ log: { image }, store }: AuditedCluster, backup: Ba
   const { slot, nextObjectNumber } = point.source;
   const earlier = await backup.loadImage(point);
   if (listEventKeys(image).some((key) => key.slot <= slot && EVENTS.get(earlier, key)?.atMs !== EVENTS.get(image, key)?.atMs)) return true;
-  const doubted: string[] = [];
+  const missing: string[] = [];
   await walkObjects(image, store, world, ({ key, number }) => {
     if (earlier.isReferenced(key)) return false;
     const isOld = number < nextObjectNumber || isClosedAt(point, earlier, key);
-    if (isOld) doubted.push(key);
+    if (isOld) missing.push(key);
     return !isOld;
   });
-  if (doubted.length === 0) return false;
+  if (missing.length === 0) return false;
   // They may have been in pages.
   const reached = await findReached(earlier, backup.store, world);
-  return doubted.some((key) => !reached.has(key));
+  return missing.some((key) => !reached.has(key));
 }

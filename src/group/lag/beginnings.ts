@@ -3,7 +3,7 @@ import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { type GroupClientFields, type GroupFindingFields, UNCOMMITTED_MS } from "../../protocol/lag/lag-report.ts";
 import type { Fetcher } from "./fetch-probes.ts";
 import type { Bounds } from "./partition-probes.ts";
-import { findRetry, RETRYING_MS } from "./standstill.ts";
+import { findRetry, RETRYING_MS } from "./stall.ts";
 
 /** A consumer that began at the end is reported for so long, unless it receives a record. */
 const REPORTED_MS = 3_600_000;

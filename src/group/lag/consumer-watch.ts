@@ -63,7 +63,7 @@ export class ConsumerWatch {
     if (group.state === "Stable" && group.kind !== "streams")
       this.#assignments.judge(this.#groupId, consumers, group.kind === "classic", image, nowMs);
     const [standing, others]: [Probe[], Probe[]] = [[], []];
-    const unread = new Set([...topics.values()].flatMap(({ positions }) => positions.filter(({ standstill }) => standstill !== undefined)));
+    const unread = new Set([...topics.values()].flatMap(({ positions }) => positions.filter(({ stall }) => stall !== undefined)));
     const byTopic = new Map<string, ReadonlyMap<number, Position>>();
     for (const consumer of consumers) {
       for (const [topic, partitions] of consumer.assigned) {
@@ -89,8 +89,8 @@ export class ConsumerWatch {
         }
       }
     }
-    for (const { standstill, offset } of unread) standstill!.note(undefined, null, offset, 0, nowMs);
-    standing.sort((left, right) => left.position!.standstill!.probedMs - right.position!.standstill!.probedMs);
+    for (const { stall, offset } of unread) stall!.note(undefined, null, offset, 0, nowMs);
+    standing.sort((left, right) => left.position!.stall!.probedMs - right.position!.stall!.probedMs);
     return [...standing, ...others].slice(0, GROUP_PROBES_MAX);
   }
 
@@ -100,7 +100,7 @@ export class ConsumerWatch {
     for (const { consumed, consumer, position, isNew, fetchers, bounds } of results) {
       const client = toClientFields(consumer);
       const known = consumer.mayHaveMoved && fetchers?.length === 0 ? null : fetchers;
-      position?.standstill?.note(client, known, position.offset, position.partition.stableEnd, nowMs);
+      position?.stall?.note(client, known, position.offset, position.partition.stableEnd, nowMs);
       const probed = { topic: consumed[1], partition: consumed[2], client, fetchers: fetchers ?? [], bounds };
       if (isNew) fresh.push(probed);
       if (position === undefined) uncommitted.push(probed);

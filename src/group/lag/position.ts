@@ -1,7 +1,7 @@
 /** The lag of one group in one partition. No IO. The result for an offset is cached, so a group that stands still causes no reads. */
 import { countRecords, subtractGaps } from "../../base/collections/offset-gaps.ts";
 import type { Search } from "./partition-probes.ts";
-import type { Standstill } from "./standstill.ts";
+import type { Stall } from "./stall.ts";
 import type { Unread } from "./unread-record.ts";
 import type { WatchedPartition } from "./watched-partition.ts";
 
@@ -34,7 +34,7 @@ export class Position {
   /** For how long the offset before this one had stood still. */
   waitedMs = 0;
   /** While a record that members could read waits here. */
-  standstill: Standstill | undefined;
+  stall: Stall | undefined;
   /** Monotonic. Since when it has waited for members that make no progress. */
   stuckSinceMs: number | undefined;
   loss: Loss | undefined;
@@ -95,8 +95,8 @@ export class Position {
       this.offset = offset;
       this.#forgetFrom(offset);
       this.#firstCommittedAtMs = this.committedAtMs;
-      this.waitedMs = nowMs - (this.standstill?.sinceMs ?? nowMs);
-      this.standstill = this.stuckSinceMs = undefined;
+      this.waitedMs = nowMs - (this.stall?.sinceMs ?? nowMs);
+      this.stall = this.stuckSinceMs = undefined;
       if (this.loss !== undefined && offset >= this.loss.to) this.loss.passedMs ??= nowMs;
     }
     const { start, gaps } = this.partition;

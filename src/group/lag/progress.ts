@@ -6,7 +6,7 @@ import { type GroupFindingFields, STUCK_MS, UNCOMMITTED_MS } from "../../protoco
 import type { GroupHistory } from "../history/group-history.ts";
 import type { Departure } from "../history/history-types.ts";
 import type { Position } from "./position.ts";
-import { RETRYING_MS, Standstill } from "./standstill.ts";
+import { RETRYING_MS, Stall } from "./stall.ts";
 
 /** A group commits promptly if its offsets have moved in so many measurements, and no record has waited for a minute before that. */
 const PROMPT_MOVES = 18;
@@ -41,7 +41,7 @@ export class Progress {
   /** When an offset was last seen to move. */
   movedMs = Number.NEGATIVE_INFINITY;
   #moves = 0;
-  /** The longest standstill that a commit has ended. */
+  /** The longest stall that a commit has ended. */
   #longestWaitMs = 0;
   #shortCommits = 0;
 
@@ -50,10 +50,10 @@ export class Progress {
     let worst: { kind: Kind; position: Position; count: number } | undefined;
     for (const position of positions) {
       this.#follow(position, circumstances);
-      const kind = position.standstill && this.#classify(position, position.standstill, circumstances);
+      const kind = position.stall && this.#classify(position, position.stall, circumstances);
       if (kind === undefined || (worst !== undefined && KINDS.indexOf(kind) > KINDS.indexOf(worst.kind))) continue;
       if (kind !== worst?.kind) worst = { kind, position, count: 0 };
-      if (position.standstill!.sinceMs < worst.position.standstill!.sinceMs) worst.position = position;
+      if (position.stall!.sinceMs < worst.position.stall!.sinceMs) worst.position = position;
       worst.count++;
     }
     return worst && this.#describe(worst.kind, worst.position, worst.count, circumstances);
@@ -71,41 +71,41 @@ export class Progress {
       if (position.lag === 0) this.#shortCommits = 0;
     }
     if (position.next === undefined || position.hasMoved || !position.isReadable) {
-      position.standstill = position.stuckSinceMs = undefined;
+      position.stall = position.stuckSinceMs = undefined;
       return;
     }
-    position.standstill ??= new Standstill(nowMs);
-    const { standstill } = position;
-    if (!standstill.isShort && standstill.isFollowing && position.isLastRecordCommitted) {
-      standstill.isShort = true;
+    position.stall ??= new Stall(nowMs);
+    const { stall } = position;
+    if (!stall.isShort && stall.isFollowing && position.isLastRecordCommitted) {
+      stall.isShort = true;
       this.#shortCommits++;
     }
     if (!isRead(topic)) position.stuckSinceMs = undefined;
-    else if (standstill.isFollowing && (!this.#isPrompt || standstill.isShort)) position.stuckSinceMs = standstill.probedMs;
+    else if (stall.isFollowing && (!this.#isPrompt || stall.isShort)) position.stuckSinceMs = stall.probedMs;
     else position.stuckSinceMs ??= nowMs;
   }
 
-  #classify(position: Position, standstill: Standstill, circumstances: Circumstances): Kind | undefined {
+  #classify(position: Position, stall: Stall, circumstances: Circumstances): Kind | undefined {
     const { nowMs } = circumstances;
-    const forMs = nowMs - standstill.sinceMs;
-    if (forMs >= RESTARTING_MS && listRestarts(standstill, circumstances).length >= RESTARTS_MIN) return "restarts";
-    if (position.stuckSinceMs === undefined || nowMs - standstill.probedMs > PROBE_AGE_MS) return undefined;
-    if (nowMs - position.stuckSinceMs >= (standstill.retry === undefined ? STUCK_MS : RETRYING_MS)) return "stuck";
-    if (!standstill.isFollowing) return undefined;
-    if (standstill.isShort && position.lag === 1)
+    const forMs = nowMs - stall.sinceMs;
+    if (forMs >= RESTARTING_MS && listRestarts(stall, circumstances).length >= RESTARTS_MIN) return "restarts";
+    if (position.stuckSinceMs === undefined || nowMs - stall.probedMs > PROBE_AGE_MS) return undefined;
+    if (nowMs - position.stuckSinceMs >= (stall.retry === undefined ? STUCK_MS : RETRYING_MS)) return "stuck";
+    if (!stall.isFollowing) return undefined;
+    if (stall.isShort && position.lag === 1)
       return forMs >= (this.#shortCommits >= SHORT_COMMITS ? SHORT_MS : STUCK_MS) ? "commits-too-low" : undefined;
     return forMs >= Math.max(UNCOMMITTED_MS, 2 * this.#longestWaitMs) ? "not-committing" : undefined;
   }
 
   #describe(kind: Kind, position: Position, partitions: number, circumstances: Circumstances): GroupFindingFields {
     const { group, topic, nowMs } = circumstances;
-    const standstill = position.standstill!;
-    const { client, cause, retry, fetchOffset, sinceMs } = standstill;
+    const stall = position.stall!;
+    const { client, cause, retry, fetchOffset, sinceMs } = stall;
     const clients = client === undefined ? [] : [client];
     const found = { group, clients, topic, partition: position.partition.place[1], offset: position.next!, forMs: nowMs - sinceMs };
     switch (kind) {
       case "restarts": {
-        const restarts = listRestarts(standstill, circumstances);
+        const restarts = listRestarts(stall, circumstances);
         const { clientId, host } = restarts.at(-1)!.member;
         return { kind: "rebalancing", ...found, clients: [{ clientId, host }], partitions, restarts: restarts.length };
       }
@@ -120,7 +120,7 @@ export class Progress {
 }
 
 /** Members that came while the record waited, and went without a commit. A redeployment only replaces those that were there before. */
-function listRestarts({ sinceMs }: Standstill, { group, topic, history, nowMs }: Circumstances): readonly Departure[] {
+function listRestarts({ sinceMs }: Stall, { group, topic, history, nowMs }: Circumstances): readonly Departure[] {
   const restarts: Departure[] = [];
   for (const each of history.listDepartures(group)) {
     if ((each.cause !== "left" && each.cause !== "session-timeout") || !each.topics.includes(topic)) continue;

@@ -32,7 +32,7 @@ export function findRetry(fetchers: readonly Fetcher[], committed: number): Fetc
   return fetchers.find(isRetry)?.rewind;
 }
 
-export class Standstill {
+export class Stall {
   readonly sinceMs: number;
   /** When the fetches were last asked for. */
   probedMs = Number.NEGATIVE_INFINITY;
