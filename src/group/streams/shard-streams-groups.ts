@@ -41,7 +41,7 @@ export interface DescribedStreamsGroup {
 
 /** One member at a time is asked for the description of the topology, and has this long to send it. */
 const DESCRIPTION_WAIT_MS = 30_000;
-/** Leaves an int32 room to count on. */
+/** The epoch of the endpoints is an int32. After a load it begins below 2^30, so it can still rise a billion times. */
 const LOADED_ENDPOINTS_EPOCHS = 2 ** 30;
 
 export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
