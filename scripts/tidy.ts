@@ -9,9 +9,6 @@ import { blankComments, type Finding, lineOf, readSourceFiles, report, type Sour
 /** A file is split before it has more lines of code. Comments and empty lines are free, and generated codecs are not counted. */
 const fileLineLimit = 600;
 
-/** Longer on purpose -> why. */
-export const longFiles: Readonly<Record<string, string>> = {};
-
 const isGenerated = (path: string): boolean => path.startsWith("src/protocol/messages/") || path.includes("/fixtures/");
 const isCode = (path: string): boolean => /\.(?:tsx?|css|mjs|rs|go|java|py)$/.test(path);
 const isText = (path: string): boolean =>
@@ -69,15 +66,10 @@ function countCodeLines(text: string): number {
   return text.split("\n").filter((line) => !/^\s*(?:$|\/\/|\/\*|\*(?:$|[ /]))/.test(line)).length;
 }
 
-function checkCode(file: SourceFile, exceptions: Readonly<Record<string, string>>): Finding[] {
+function checkCode(file: SourceFile): Finding[] {
   const findings: Finding[] = [];
   const lines = countCodeLines(file.text);
-  if (lines > fileLineLimit && exceptions[file.path] === undefined) {
-    findings.push({
-      path: file.path,
-      message: `${lines} lines of code; split it by ${fileLineLimit} or name the reason in scripts/tidy.ts`,
-    });
-  }
+  if (lines > fileLineLimit) findings.push({ path: file.path, message: `${lines} lines of code; split it by ${fileLineLimit}` });
   // A unit test mirrors a source file, whose header says what both are about.
   if (file.path.startsWith("test/unit/") && file.path.endsWith(".test.ts")) return findings;
   const start = file.text
@@ -90,12 +82,12 @@ function checkCode(file: SourceFile, exceptions: Readonly<Record<string, string>
   return findings;
 }
 
-export function checkTidy(files: readonly SourceFile[], exceptions = longFiles): Finding[] {
+export function checkTidy(files: readonly SourceFile[]): Finding[] {
   const findings: Finding[] = [];
   const paths = new Set(files.map((file) => file.path));
   for (const file of files) {
     if (isGenerated(file.path)) continue;
-    if (isCode(file.path)) findings.push(...checkCode(file, exceptions));
+    if (isCode(file.path)) findings.push(...checkCode(file));
     if (/\.test\.tsx?$/.test(file.path)) findings.push(...checkTitles(file));
     findings.push(...checkTopicNames(file));
     file.text.split("\n").forEach((text, index) => {

@@ -3,17 +3,15 @@ import { expect, test } from "bun:test";
 import { checkTidy } from "../../../scripts/tidy.ts";
 
 const readme = { path: "src/base/README.md", text: "# base\n" };
-const messages = (files: { path: string; text: string }[], exceptions = {}) =>
-  checkTidy(files, exceptions).map((finding) => finding.message);
+const messages = (files: { path: string; text: string }[]) => checkTidy(files).map((finding) => finding.message);
 
 test("a clean module gives nothing", () => {
   expect(messages([readme, { path: "src/base/a.ts", text: "/** Header. */\nexport const a = 1;\n" }])).toEqual([]);
 });
 
-test("a file that is too long is found, unless its reason is named", () => {
+test("a file that is too long is found", () => {
   const long = { path: "src/base/a.ts", text: `/** Header. */\n${"x();\n".repeat(601)}` };
-  expect(messages([readme, long])).toEqual(["601 lines of code; split it by 600 or name the reason in scripts/tidy.ts"]);
-  expect(messages([readme, long], { "src/base/a.ts": "a table" })).toEqual([]);
+  expect(messages([readme, long])).toEqual(["601 lines of code; split it by 600"]);
 });
 
 test("comments and empty lines never make a file too long", () => {
