@@ -10,6 +10,8 @@ import { repositoryRoot } from "./tools.ts";
 export const cacheHome = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
 /** Where test/support/kafka-peer/setup.sh puts Kafka's jars. */
 export const kafkaPeerHome = process.env.KAFKA_PEER_HOME ?? join(cacheHome, "kafka-peer");
+/** Where test/support/s3/start-s3.sh puts the servers that it builds. */
+export const s3ServersHome = process.env.S3_SERVER_CACHE ?? join(cacheHome, "s3-servers");
 const pythonHome = join(repositoryRoot, "build", "venv");
 export const python = join(pythonHome, "bin", "python");
 const schemathesisHome = join(repositoryRoot, "build", "schemathesis");
@@ -45,8 +47,8 @@ function listPackages(home: string): readonly string[] {
 }
 
 /** Whether the version that s3/start-s3.sh pins is built. */
-export function isS3ServerBuilt(kind: string, cache: string): boolean {
+export function isS3ServerBuilt(kind: string, home = s3ServersHome): boolean {
   const script = readFileSync(join(import.meta.dir, "s3", "start-s3.sh"), "utf8");
   const pinned = new RegExp(`${kind.toUpperCase()}_VERSION=(\\S+)`).exec(script)?.[1];
-  return existsSync(join(cache, `${kind}-${pinned}`));
+  return existsSync(join(home, `${kind}-${pinned}`));
 }

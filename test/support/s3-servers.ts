@@ -1,6 +1,6 @@
 /** Real S3 servers and the fault proxy, started for a test and stopped with it. */
 import { join } from "node:path";
-import { cacheHome, isS3ServerBuilt } from "./installed-tools.ts";
+import { isS3ServerBuilt, s3ServersHome } from "./installed-tools.ts";
 import { getFreePorts } from "./ports.ts";
 import { TemporaryFolder } from "./temporary.ts";
 
@@ -29,10 +29,9 @@ export interface FaultProxy extends AsyncDisposable {
 
 /** Why the server cannot run here; undefined when it can (the first use may build it, which takes minutes). */
 export function whyNoS3Server(kind: S3ServerKind): string | undefined {
-  const cache = process.env.S3_SERVER_CACHE ?? join(cacheHome, "s3-servers");
   if (Bun.which("bash") === null || Bun.which("curl") === null || Bun.which("openssl") === null) return "bash, curl and openssl are needed";
-  if (isS3ServerBuilt(kind, cache) || Bun.which("go") !== null) return undefined;
-  return `${cache} lacks the pinned version of ${kind}, and there is no go to build it`;
+  if (isS3ServerBuilt(kind) || Bun.which("go") !== null) return undefined;
+  return `${s3ServersHome} lacks the pinned version of ${kind}, and there is no go to build it`;
 }
 
 /** `options`: of `s3/start-s3.sh`. */

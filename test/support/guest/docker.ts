@@ -6,15 +6,14 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { DOCKER_FOLDER, MAKE_BASE_TREE } from "../../chaos/deployment/image.ts";
-import { cacheHome, isS3ServerBuilt } from "../installed-tools.ts";
+import { isS3ServerBuilt, s3ServersHome } from "../installed-tools.ts";
 import { TemporaryFolder } from "../temporary.ts";
 import { mustRunTool, repositoryRoot } from "../tools.ts";
 import { weirExecutable } from "../weir-process.ts";
 import { Guest } from "./guest.ts";
 
 const COMPOSE = join(repositoryRoot, "build/compose/bin/docker-compose");
-const S3_SERVERS = process.env.S3_SERVER_CACHE ?? join(cacheHome, "s3-servers");
-export const hasDockerPrograms = existsSync(COMPOSE) && isS3ServerBuilt("versitygw", S3_SERVERS);
+export const hasDockerPrograms = existsSync(COMPOSE) && isS3ServerBuilt("versitygw");
 export const dockerProgramsMissing = "needs build/compose and versitygw (see .ci/install)";
 
 export async function createDockerGuest(): Promise<Guest> {
@@ -25,7 +24,7 @@ export async function createDockerGuest(): Promise<Guest> {
     "srv/Dockerfile": join(DOCKER_FOLDER, "Dockerfile"),
     "srv/packaging/docker": DOCKER_FOLDER,
     "usr/local/lib/docker/cli-plugins/docker-compose": COMPOSE,
-    "opt/s3/versitygw": join(S3_SERVERS, `versitygw-${s3Version}`),
+    "opt/s3/versitygw": join(s3ServersHome, `versitygw-${s3Version}`),
   };
   const links = Object.entries(files).map(([name, source]) => `mkdir -p $(dirname ${name}) && ln -s '${source}' ${name}`);
   const pack = `tar --create --dereference --file files.tar ${Object.keys(files).join(" ")}`;
