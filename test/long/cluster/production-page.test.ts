@@ -19,7 +19,8 @@ import type { Machine } from "../../chaos/hosts/machine.ts";
 import { addScp, bootInstalledMachine, prepareEmptyMachine, whyNoEmptyMachine } from "../../conformance/docs/empty-machine.ts";
 import { Terminal } from "../../conformance/docs/terminal.ts";
 import { findBroken } from "../../conformance/docs/tour.ts";
-import { hasTool, mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
+import { readPage } from "../../support/manual.ts";
+import { hasTool, mustRunTool, testIf } from "../../support/tools.ts";
 
 const POWER_OFF = "systemctl poweroff --force --force";
 const POWER_ON = "Start the third machine again";
@@ -27,7 +28,6 @@ const NEW_POINT = "systemctl start weir-backup";
 /** The page says a minute. A busy machine gets longer. */
 const REPEAT_TIMEOUT_MS = 240_000;
 
-const readPage = (name: string): string => readFileSync(join(repositoryRoot, "docs", name), "utf8");
 const toPageAddress = (index: number): string => `10.0.${index + 1}.10`;
 
 interface Step {

@@ -11,7 +11,7 @@
  * | a link to the set-up of docs/aws.md | `setUp`, with the settings of that page |
  */
 import { expect } from "bun:test";
-import { appendFileSync, copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { appendFileSync, copyFileSync, existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { BUCKET_ENVIRONMENT } from "../../chaos/hosts/bucket.ts";
 import type { Host } from "../../chaos/hosts/host.ts";
@@ -21,6 +21,7 @@ import { bootInstalledMachine, prepareEmptyMachine, whyNoEmptyMachine } from "..
 import { findBroken } from "../../conformance/docs/tour.ts";
 import { LineProgram } from "../../support/line-program.ts";
 import { canUseLoopDevices, LoopDevice, noLoopDevices } from "../../support/loop-device.ts";
+import { readPage } from "../../support/manual.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { repositoryRoot, testIf } from "../../support/tools.ts";
 
@@ -35,8 +36,6 @@ const BLOCK_TIMEOUT_MS = 180_000;
 /** The page tells the reader to repeat `weir cluster`, until the cluster has got there. */
 const REPEAT_TIMEOUT_MS = 60_000;
 const OUTPUT_FOLDER = join(repositoryRoot, "build", "chaos", "trial-page");
-
-const readPage = (name: string): string => readFileSync(join(repositoryRoot, "docs", name), "utf8");
 
 const listReplacements = ({ bucket }: Hosts): readonly (readonly [string | RegExp, string])[] => [
   ["s3://BUCKET/PREFIX?region=us-east-1", bucket.urlOf(CLUSTER_PREFIX)],

@@ -4,7 +4,8 @@ import { afterAll, expect } from "bun:test";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { createDockerGuest, dockerProgramsMissing, hasDockerPrograms } from "../../support/guest/docker.ts";
 import { GUEST_TEST_TIMEOUT_MS, type Guest, guestMissing, hasGuest } from "../../support/guest/guest.ts";
-import { findBlock, PATIENT, readPage } from "../../support/guest/pages.ts";
+import { findBlock, PATIENT } from "../../support/guest/pages.ts";
+import { readPage } from "../../support/manual.ts";
 import { testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 

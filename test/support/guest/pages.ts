@@ -1,15 +1,8 @@
 /** What the tests with a guest type: the blocks of the manual's pages, and kcat. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { repositoryRoot } from "../tools.ts";
+import { readPage } from "../manual.ts";
 
 /** With these options, kcat outlasts the pauses of an emulated machine. */
 export const PATIENT = "-E -m 300 -X socket.timeout.ms=300000 -X api.version.request.timeout.ms=300000";
-
-/** `name` is relative to docs/. */
-export function readPage(name: string): string {
-  return readFileSync(join(repositoryRoot, "docs", name), "utf8");
-}
 
 export function listBlocks(page: string): { readonly kind: string; readonly text: string }[] {
   return [...readPage(page).matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(([, kind = "", text = ""]) => ({ kind, text }));

@@ -1,6 +1,4 @@
 import { describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { renderCostModel } from "../../../scripts/cost-model.ts";
 import { listComparisons, RATES } from "../../../scripts/lib/cost-chart.ts";
 import {
@@ -19,9 +17,8 @@ import {
   type Usage,
   WAL_KINDS,
 } from "../../../scripts/lib/monthly-cost.ts";
-import { repositoryRoot } from "../../support/tools.ts";
+import { readPage } from "../../support/manual.ts";
 
-const readPage = (name: string): string => readFileSync(join(repositoryRoot, "docs", name), "utf8");
 const about = (stats: Record<string, number>): object =>
   Object.fromEntries(Object.entries(stats).map(([name, value]) => [name, expect.closeTo(value, 3)]));
 

@@ -15,9 +15,9 @@ import {
   renderChart,
   type Values,
 } from "../../../chaos/deployment/helm.ts";
-import { repositoryRoot, runTool, testIf } from "../../../support/tools.ts";
+import { readPage } from "../../../support/manual.ts";
+import { runTool, testIf } from "../../../support/tools.ts";
 
-const readPage = (name: string): string => readFileSync(join(repositoryRoot, "docs", name), "utf8");
 const toWholeMb = (bytes: number): number => Math.floor(bytes / 1e6);
 
 describe("the template", () => {

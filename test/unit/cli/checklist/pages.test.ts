@@ -6,8 +6,9 @@ import { OLDEST_POINT_MS } from "../../../../src/cli/checklist/backup-checks.ts"
 import { LEAST_OPEN_FILES } from "../../../../src/cli/checklist/broker-checks.ts";
 import { judgeChecklist } from "../../../../src/cli/checklist/checklist-command.ts";
 import { LEAST_CERTIFICATE_DAYS } from "../../../../src/cli/checklist/security-checks.ts";
+import { readPage } from "../../../support/manual.ts";
 import { repositoryRoot } from "../../../support/tools.ts";
-import { makeBackup, makeCluster, readPage } from "./ready-cluster.ts";
+import { makeBackup, makeCluster } from "./ready-cluster.ts";
 
 const [checklist, path] = [readPage("checklist.md"), readPage("production.md")];
 

@@ -1,13 +1,9 @@
 /** The facts of a cluster that passes the checklist, with the settings of docs/production.md. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import type { BackupFacts, BrokerFacts, ClusterFacts, NewestPoint } from "../../../../src/cli/checklist/facts.ts";
 import { SETTINGS } from "../../../../src/config/settings.ts";
 import { parseObjectStore } from "../../../../src/config/storage-urls.ts";
 import type { BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
-import { repositoryRoot } from "../../../support/tools.ts";
-
-export const readPage = (name: string): string => readFileSync(join(repositoryRoot, "docs", name), "utf8");
+import { readPage } from "../../../support/manual.ts";
 
 const [, properties = ""] = /weir\.properties <<END\n(.*?)\nEND/s.exec(readPage("production.md")) ?? [];
 const ofPage = properties
