@@ -145,6 +145,11 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return firstUnstableOffset < highWatermark ? Math.max(firstUnstableOffset, this.#logStartOffset) : highWatermark;
   }
 
+  /** The offset at which a consumer with this isolation level must stop. */
+  getVisibleEnd(isReadCommitted: boolean): number {
+    return isReadCommitted ? this.lastStableOffset : this.highWatermark;
+  }
+
   /**
    * The last stable offset as far as uploaded markers decide it. Log compaction stays below it: a transaction whose marker is lost with a
    * WAL can be aborted, and then the records that it has superseded are needed again.

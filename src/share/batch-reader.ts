@@ -47,7 +47,7 @@ export class BatchReader {
   }
 
   get endOffset(): number {
-    return this.#isReadCommitted ? this.#log.lastStableOffset : this.#log.highWatermark;
+    return this.#log.getVisibleEnd(this.#isReadCommitted);
   }
 
   setIsolation(isReadCommitted: boolean): void {

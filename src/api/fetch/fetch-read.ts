@@ -115,12 +115,8 @@ export function isInLastGap({ errorCode, slice, replica, target, fromOffset, see
 export function isOutdated(read: FetchRead, isReadCommitted: boolean): boolean {
   return read.reads.some(({ log, errorCode, seenEnd }) => {
     if (log === undefined || errorCode !== ErrorCodes.NONE) return false;
-    return !log.isServing || visibleEnd(log, isReadCommitted) !== seenEnd;
+    return !log.isServing || log.getVisibleEnd(isReadCommitted) !== seenEnd;
   });
-}
-
-function visibleEnd(log: PartitionLog, isReadCommitted: boolean): number {
-  return isReadCommitted ? log.lastStableOffset : log.highWatermark;
 }
 
 /** Never rejects: a partition that cannot be read has an error code, the others their records. It returns a promise only if it must wait. */
@@ -342,7 +338,7 @@ function isReadable(one: TargetRead): one is TargetRead & { log: PartitionLog } 
 /** Leader epoch, divergence, offset range. False when there is nothing to read. */
 function checkPosition(one: TargetRead & { log: PartitionLog }, isReadCommitted: boolean): boolean {
   const { log, target } = one;
-  one.seenEnd = visibleEnd(log, isReadCommitted);
+  one.seenEnd = log.getVisibleEnd(isReadCommitted);
   if (!log.isServing) {
     fail(one, ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     return false;

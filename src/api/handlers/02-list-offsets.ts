@@ -107,7 +107,7 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
     const epochError = checkLeaderEpoch(partition.currentLeaderEpoch, log.leaderEpoch);
     if (epochError !== ErrorCodes.NONE) return describeError(partitionIndex, epochError);
     if (timestamp === LATEST) {
-      const end = getVisibleEnd(log, isReadCommitted);
+      const end = log.getVisibleEnd(isReadCommitted);
       return describe(partitionIndex, end, log.copy === undefined ? log.leaderEpoch : (log.epochOf(end) ?? -1));
     }
     const place = findPlace(log, timestamp);
@@ -138,16 +138,12 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
     if (timestamp === MAX_TIMESTAMP) {
       // As Kafka: the greatest of all; one that this reader may not see yet is not replaced by a lesser one. It may have come while the search went on.
       const found = await findMaxTimestamp(log, this.services.decompress);
-      return found !== undefined && found.offset < getVisibleEnd(log, isReadCommitted) ? found : undefined;
+      return found !== undefined && found.offset < log.getVisibleEnd(isReadCommitted) ? found : undefined;
     }
     // Beyond 2^53 ms no record can be.
     if (timestamp > BigInt(Number.MAX_SAFE_INTEGER)) return undefined;
-    return findByTimestamp(log, Number(timestamp), getVisibleEnd(log, isReadCommitted), this.services.decompress);
+    return findByTimestamp(log, Number(timestamp), log.getVisibleEnd(isReadCommitted), this.services.decompress);
   }
-}
-
-function getVisibleEnd(log: PartitionLog, isReadCommitted: boolean): number {
-  return isReadCommitted ? log.lastStableOffset : log.highWatermark;
 }
 
 /** The special timestamps that mean a place in the log whatever its records say; -1: there is no such place. */
