@@ -26,7 +26,7 @@ import {
   TRANSACTIONAL_BIT,
 } from "./record-batch.ts";
 import { ScratchWriter } from "./scratch-writer.ts";
-import type { Writer } from "./writer.ts";
+import { uvarintSize, type Writer } from "./writer.ts";
 
 export interface RecordHeader {
   readonly key: string;
@@ -220,9 +220,9 @@ function writeRecord(writer: Writer, record: RecordInput, baseTimestamp: bigint,
   }
 }
 
-/** A zigzag varint has seven bits in each byte. */
+/** A signed varint is the unsigned one of its zigzag form. */
 function varintSize(value: number): number {
-  return Math.ceil((32 - Math.clz32(((value << 1) ^ (value >> 31)) | 1)) / 7);
+  return uvarintSize(((value << 1) ^ (value >> 31)) >>> 0);
 }
 
 function varlongSize(value: bigint): number {

@@ -454,7 +454,7 @@ function recordsSize(value: Records): number {
   return value instanceof Uint8Array ? value.length : value.sizeBytes;
 }
 
-function uvarintSize(value: number): number {
+export function uvarintSize(value: number): number {
   if (value < 0x80) return 1;
   if (value < 0x4000) return 2;
   if (value < 0x20_0000) return 3;
