@@ -1,4 +1,5 @@
 /** Lists of a response whose entries are made only while it is encoded (`write-lists.ts`), so that they never exist all at once. */
+import { whenDone } from "../../base/work/steps.ts";
 
 /** A message whose lists of structs may be lazy. An array holds only plain entries, so the top level shows whether a message is lazy. */
 export type Lazy<Message> = {
@@ -77,8 +78,5 @@ export function editEntries<Entry>(list: Entry[] | LazyList<Entry> | RepeatedLis
   };
   if (list instanceof RepeatedList) return lazyList(list.entries, (entry) => apply({ ...entry }));
   if (Array.isArray(list)) return lazyList(list, apply);
-  return new LazyList(list.source, (element) => {
-    const made = list.make(element);
-    return made instanceof Promise ? made.then(apply) : apply(made);
-  });
+  return new LazyList(list.source, (element) => whenDone(list.make(element), apply));
 }
