@@ -9,6 +9,7 @@ import { HTTP_USER_LISTENER } from "../api/http-user-addresses.ts";
 import { AssertionFailure } from "../base/assert.ts";
 import { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
+import { forEachInTurns } from "../base/collections/in-turns.ts";
 import { hostOf } from "../base/ip-address.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
 import type { AcceptEvents, ConnectionEvents, Transport, TransportConnection, TransportListener } from "../base/transport.ts";
@@ -510,10 +511,7 @@ export class KafkaServer {
   async #checkDeadlines(nowMs: number): Promise<void> {
     this.#isCheckingDeadlines = true;
     const turns = new Turns(this.options.clock, "the deadlines of connections");
-    for (const connection of [...this.connections]) {
-      connection.checkDeadlines(nowMs);
-      if (turns.isOver) await turns.next();
-    }
+    await forEachInTurns(turns, [...this.connections], (connection) => connection.checkDeadlines(nowMs));
     this.#isCheckingDeadlines = false;
   }
 
