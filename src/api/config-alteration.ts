@@ -26,7 +26,7 @@ import { alterLoggers, type LoggerChange } from "./broker-loggers.ts";
 import type { RequestContext } from "./handler.ts";
 import { findConfigRefusal, mayAdoptSchemas, PERMISSIONS } from "./permissions.ts";
 import { retryConflicts } from "./retry-conflicts.ts";
-import { readOnIfUnconfigured } from "./served-log.ts";
+import { readOnIfUnknown } from "./served-log.ts";
 import type { ApiServices } from "./services.ts";
 import { findLetterTopicError } from "./tenants/letter-topic.ts";
 import { findPlacementRefusal } from "./tenants/placement.ts";
@@ -74,10 +74,10 @@ export async function alterConfigs(
   alterations: readonly Alteration[],
   isDryRun: boolean,
 ): Promise<AlterationAnswer[]> {
-  await readOnIfUnconfigured(
-    services.metadata,
-    alterations.map(({ resource }) => resource),
+  const topics = alterations.flatMap(({ resource }) =>
+    resource.resourceType === ConfigResourceType.TOPIC ? { name: resource.resourceName } : [],
   );
+  await readOnIfUnknown(services.metadata, topics);
   const keyOf = ({ resource }: Alteration): string => `${resource.resourceType} ${resource.resourceName}`;
   const repeated = findRepeated(alterations.map(keyOf));
   return Promise.all(

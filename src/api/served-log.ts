@@ -3,7 +3,6 @@ import { messageOf } from "../base/trouble.ts";
 import type { ClusterMetadata, ImageView, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../partition/partition-log.ts";
 import type { Unavailable } from "../partition/partition-registry.ts";
-import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { TopicProduceData } from "../protocol/messages/produce.ts";
 import { ZERO_UUID } from "../protocol/reader.ts";
@@ -28,19 +27,10 @@ export async function readOnIfUnknown(
   if (topics.some(isUnknown)) await metadata.readOn();
 }
 
-/** The same for those of these resources that are topics. */
-export function readOnIfUnconfigured(
-  metadata: Pick<ClusterMetadata, "image" | "readOn">,
-  resources: readonly { readonly resourceType: number; readonly resourceName: string }[],
-): Promise<void> {
-  const topics = resources.filter(({ resourceType }) => resourceType === ConfigResourceType.TOPIC);
-  return readOnIfUnknown(
-    metadata,
-    topics.map(({ resourceName }) => ({ name: resourceName })),
-  );
-}
-
-/** The same for a request that may name all topics. `nameOf` returns undefined for an element that is no topic. */
+/**
+ * The same in turns, for a listing that may name all topics. It ends if the client leaves, which a request that changes something must not.
+ * `nameOf` returns undefined for an element that is no topic.
+ */
 export async function readOnIfAnyUnknown<Element>(
   { clock, metadata }: Pick<ApiServices, "clock" | "metadata">,
   context: RequestContext,
