@@ -56,7 +56,8 @@ interface Listing {
   readonly request: DescribeConfigsRequest;
   readonly context: RequestContext;
   readonly image: ImageView;
-  readonly defaults: TopicDefaults;
+  /** Made for the first topic. */
+  defaults?: TopicDefaults;
   readonly topicLists: TopicConfigLists<DescribeConfigsResourceResult>;
 }
 
@@ -66,17 +67,10 @@ export class DescribeConfigsHandler extends BaseHandler<Services, DescribeConfig
   readonly maxVersion = 4;
 
   async handle(request: DescribeConfigsRequest, context: RequestContext): Promise<Lazy<DescribeConfigsResponse>> {
-    const { config, metadata } = this.services;
     await readOnIfAnyUnknown(this.services, context, request.resources, ({ resourceType, resourceName }) =>
       resourceType === ConfigResourceType.TOPIC ? resourceName : undefined,
     );
-    const listing: Listing = {
-      request,
-      context,
-      image: metadata.image,
-      defaults: describeTopicDefaults(config),
-      topicLists: new TopicConfigLists(),
-    };
+    const listing: Listing = { request, context, image: this.services.metadata.image, topicLists: new TopicConfigLists() };
     return { ...newDescribeConfigsResponse(), results: lazyList(request.resources, (resource) => this.#describe(resource, listing)) };
   }
 
@@ -88,16 +82,16 @@ export class DescribeConfigsHandler extends BaseHandler<Services, DescribeConfig
     return { errorCode: ErrorCodes.NONE, errorMessage: "", resourceType, resourceName, configs };
   }
 
-  #describeTopic(
-    resource: DescribeConfigsResource,
-    { request, context, image, defaults, topicLists }: Listing,
-  ): Lazy<DescribeConfigsResult>["configs"] | ApiError {
+  #describeTopic(resource: DescribeConfigsResource, listing: Listing): Lazy<DescribeConfigsResult>["configs"] | ApiError {
+    const { request, context, image, topicLists } = listing;
     const refusal = findConfigRefusal(this.services, context, PERMISSIONS[32], resource);
     if (refusal !== undefined) return refusal;
     const nameError = findTopicNameError(resource.resourceName);
     if (nameError !== undefined) return { code: ErrorCodes.INVALID_TOPIC_EXCEPTION, message: nameError };
     const topic = image.getTopic(resource.resourceName);
     if (topic === undefined) return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: "" };
+    listing.defaults ??= describeTopicDefaults(this.services.config);
+    const { defaults } = listing;
     const own = this.#capMinIsr(topic, image);
     return topicLists.get(own, resource.configurationKeys, () => select(describeTopicConfigs(defaults, own), resource, request));
   }
