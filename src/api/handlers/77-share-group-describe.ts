@@ -50,10 +50,18 @@ export class ShareGroupDescribeHandler extends BaseHandler<Services, ShareGroupD
     if (groupId === "") return newDescribedGroup({ groupId, errorCode: ErrorCodes.INVALID_GROUP_ID });
     const found = await groups.ask(groupId, ({ share }) => share.describe(groupId));
     if (isRefusal(found)) return newDescribedGroup({ groupId, ...describeRefusal(found) });
-    const describing = collectSteps(found.members, (member) => this.#describeMember(member, image, context));
+    // Most members name the same topics, so the authorizer is asked once for each topic.
+    const verdicts = new Map<string, boolean>();
+    const isShown = (name: string): boolean =>
+      verdicts.getOrInsertComputed(name, () => isAllowed(this.services, context, topic, name, true));
+    const describing = collectSteps(found.members, (member) => this.#describeMember(member, image, isShown));
     const members = await runSplit(clock, context, describing);
     const assigned = members.values().flatMap(({ assignment }) => assignment.topicPartitions);
-    const mayDescribe = everyInSteps(assigned, ({ topicName }) => isAllowed(this.services, context, topic, topicName));
+    // The second check logs and counts the denial.
+    const mayDescribe = everyInSteps(
+      assigned,
+      ({ topicName }) => isShown(topicName) || isAllowed(this.services, context, topic, topicName),
+    );
     if (!(await runSplit(clock, context, mayDescribe))) {
       const errorMessage = "The group has described topic(s) that the client is not authorized to describe.";
       return newDescribedGroup({ groupId, errorCode: topic.refusal, errorMessage });
@@ -62,10 +70,14 @@ export class ShareGroupDescribeHandler extends BaseHandler<Services, ShareGroupD
     return newDescribedGroup({ groupId, groupState: state, groupEpoch, assignmentEpoch, assignorName: assignor, members });
   }
 
-  *#describeMember({ memberId, subscription, progress }: ShareMember, image: ImageView, context: RequestContext): Steps<Member> {
+  *#describeMember(
+    { memberId, subscription, progress }: ShareMember,
+    image: ImageView,
+    isShown: (topic: string) => boolean,
+  ): Steps<Member> {
     const subscribedTopicNames: string[] = [];
     yield* visitInSteps(subscription.topics, (name) => {
-      if (isAllowed(this.services, context, PERMISSIONS[77].topic, name, true)) subscribedTopicNames.push(name);
+      if (isShown(name)) subscribedTopicNames.push(name);
     });
     return {
       memberId,
