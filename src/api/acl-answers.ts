@@ -49,7 +49,10 @@ export interface AclEdit {
   readonly remove?: readonly Acl[];
 }
 
-/** `plan` says what is to change, given the ACLs of now; it is asked again when somebody else was quicker. Answers why nothing, or not all, was done. */
+/**
+ * `plan` says what is to change, given the ACLs of now. It is asked again when somebody else was quicker. Returns why nothing, or not all,
+ * was done. Call `readOn` first, or the plan may miss an ACL that another broker has just changed.
+ */
 export async function changeAcls(
   services: Services,
   { connection }: RequestContext,
@@ -58,7 +61,6 @@ export async function changeAcls(
   const { metadata, logger } = services;
   let changed = 0;
   let isDeletion = false;
-  await metadata.readOn();
   return retryConflicts(services, { subject: "ACLs", failedEvent: "acl.change-failed" }, async ({ deadlineMs, endMs }) => {
     // The changes expect the image that the plan has seen. So an acceptance conflicts with a revocation, and cannot undo it.
     const { image } = metadata;

@@ -32,7 +32,7 @@ export class CreateAclsHandler extends BaseHandler<Services, CreateAclsRequest, 
   async handle(request: CreateAclsRequest, context: RequestContext): Promise<CreateAclsResponse> {
     if (!this.services.authorizer.isEnabled) return this.refuse(request, NO_AUTHORIZER);
     const { metadata } = this.services;
-    // Another broker may have created the topic or the tenant a moment ago.
+    // Another broker may have created the topic or the tenant, or deleted the same ACL, a moment ago.
     await metadata.readOn();
     const scope = new AccessScope(this.services, context, PERMISSIONS[30]);
     const acls = request.creations.map((creation) => scope.toStored(toAcl(creation)));

@@ -34,6 +34,7 @@ export class DeleteAclsHandler extends BaseHandler<Services, DeleteAclsRequest, 
       const filter = toAclFilter(each);
       return { filter, error: findFilterError(filter), matching: new Map<string, Acl>() };
     });
+    await this.services.metadata.readOn();
     // It may be asked again, when others have changed ACLs meanwhile: what was deleted before is reported too.
     const failure = await changeAcls(this.services, context, async (present) => {
       // The deletion goes on if its client leaves meanwhile.
