@@ -13,7 +13,7 @@ export function encodeRecordKey<Key, Value>(definition: CoordinatorRecordDefinit
   const writer = scratch.take();
   writer.writeInt16(definition.type);
   definition.writeKey(writer, key);
-  return scratch.finish();
+  return scratch.finish(writer);
 }
 
 export function encodeRecordValue<Key, Value>(
@@ -24,7 +24,7 @@ export function encodeRecordValue<Key, Value>(
   const writer = scratch.take();
   writer.writeInt16(version);
   definition.writeValue(writer, value, version);
-  return scratch.finish();
+  return scratch.finish(writer);
 }
 
 /** The record type of a key, to find its definition by. DecodeError when there are not even two bytes. */

@@ -181,7 +181,7 @@ export function buildBatch(options: BatchOptions, crc32c: Crc32c): Uint8Array {
   writer.writeInt32(options.baseSequence ?? -1);
   writer.writeInt32(records.length);
   for (let index = 0; index < records.length; index++) writeRecord(writer, records[index]!, baseTimestamp, index);
-  let batch = scratch.finish();
+  let batch = scratch.finish(writer);
   if (codec !== undefined)
     batch = Buffer.concat([batch.subarray(0, BATCH_HEADER_BYTES), codec.compress(batch.subarray(BATCH_HEADER_BYTES))]);
   setInt32(batch, LENGTH_AT, batch.length - LENGTH_AT - 4);

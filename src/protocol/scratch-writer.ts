@@ -1,23 +1,32 @@
-/** One writer for many small values that are encoded one after the other. A new writer for each costs an ArrayBuffer and a DataView. */
+/** Keeps one writer for values that are encoded one after the other. A new writer for each costs an ArrayBuffer and a DataView. */
 import { Writer } from "./writer.ts";
 
-/** A value that has made the writer grow beyond this keeps its memory, and is not copied. */
-const KEPT_BYTES = 16 * 1024;
-
 export class ScratchWriter {
-  #writer = new Writer(1024);
+  readonly #keptBytes: number;
+  #spare: Writer | undefined;
 
-  /** The empty writer. It must not be used after `finish`, or after the next `take`. */
-  take(): Writer {
-    this.#writer.clear();
-    return this.#writer;
+  /** A writer that has grown beyond `keptBytes` is not kept. */
+  constructor(keptBytes = 16 * 1024) {
+    this.#keptBytes = keptBytes;
   }
 
-  /** The written bytes, which belong to the caller. */
-  finish(): Uint8Array {
-    const writer = this.#writer;
-    if (writer.capacityBytes <= KEPT_BYTES) return writer.cutFrom(0);
-    this.#writer = new Writer(1024);
-    return writer.toBytes();
+  /** An empty writer. It is a new one if the last has not come back. */
+  take(): Writer {
+    const writer = this.#spare ?? new Writer(1024);
+    this.#spare = undefined;
+    writer.clear();
+    return writer;
+  }
+
+  /** True: the writer will be reused, so its bytes must be copied before the next `take`. False: it stays with the caller. */
+  giveBack(writer: Writer): boolean {
+    if (writer.capacityBytes > this.#keptBytes) return false;
+    this.#spare = writer;
+    return true;
+  }
+
+  /** Gives the writer back, and returns its bytes, which belong to the caller. */
+  finish(writer: Writer): Uint8Array {
+    return this.giveBack(writer) ? writer.cutFrom(0) : writer.toBytes();
   }
 }

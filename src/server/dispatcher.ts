@@ -6,7 +6,7 @@
  */
 
 import type { ApiHandler, ConnectionView, RequestContext } from "../api/handler.ts";
-import { EncodedResponse, encodeResponse } from "../api/listings/encoded-response.ts";
+import { EncodedResponse, encodeResponse, KEPT_WRITER_BYTES } from "../api/listings/encoded-response.ts";
 import { LargeResponses } from "../api/listings/large-responses.ts";
 import { runSplit } from "../api/listings/split-work.ts";
 import type { Clock } from "../base/clock.ts";
@@ -19,7 +19,8 @@ import { READ_IN_STEPS_FROM_BYTES } from "../protocol/lists/read-lists.ts";
 import { ENTRIES_AT_ONCE } from "../protocol/lists/write-lists.ts";
 import { newSaslAuthenticateRequest, type SaslAuthenticateResponse, saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
 import { Reader } from "../protocol/reader.ts";
-import { type Output, Writer, type WrittenError } from "../protocol/writer.ts";
+import { ScratchWriter } from "../protocol/scratch-writer.ts";
+import type { Output, WrittenError } from "../protocol/writer.ts";
 import type { Who } from "../security/authorizer.ts";
 import { NO_MESSAGE } from "../security/sasl/exchange.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
@@ -27,8 +28,6 @@ import type { Counter, Histogram, Metrics } from "../telemetry/telemetry.ts";
 import { type RequestPrefix, readClientId, readRequestPrefix, tryReadClientId } from "./request-header.ts";
 
 const API_VERSIONS_KEY = 18;
-/** An answer that has made the writer grow beyond this keeps its memory, and is not copied. */
-const KEPT_WRITER_BYTES = 256 * 1024;
 export const LATENCY_BUCKETS_SECONDS = [0.0005, 0.001, 0.002, 0.003, 0.005, 0.0075, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
 export interface RoutedRequest {
@@ -72,8 +71,7 @@ export class Dispatcher {
   readonly #clock: Clock;
   readonly #metrics: Metrics;
   readonly #largeResponses = new LargeResponses();
-  /** Encodes one answer after another. */
-  #writer = new Writer();
+  readonly #scratch = new ScratchWriter(KEPT_WRITER_BYTES);
   /** Empty: the client is no member of a tenant. */
   findTenantPrefix: (who: Who) => string = () => "";
 
@@ -226,8 +224,7 @@ export class Dispatcher {
   /** The whole frame of the answer. Undefined: none is sent. A promise: the lists take several turns, and its result is to be passed here. */
   encode(request: RoutedRequest, response: unknown, context: RequestContext): Output | undefined | Promise<EncodedResponse> {
     const { api } = request.handler;
-    const writer = this.#writer;
-    writer.clear();
+    const writer = this.#scratch.take();
     writer.namePrefix = request.namePrefix;
     writer.reserveFrameLength();
     if (request.isBare === true) {
@@ -246,13 +243,12 @@ export class Dispatcher {
         request.errors = writer.errors;
       }
     }
+    const isReused = this.#scratch.giveBack(writer);
     if (writer.deferred !== undefined) {
       const encoded = encodeResponse(this.#clock, api, response as object, context);
       return encoded instanceof Promise ? encoded : this.encode(request, encoded, context);
     }
-    if (writer.capacityBytes <= KEPT_WRITER_BYTES) return writer.finishCopy();
-    this.#writer = new Writer();
-    return writer.finish();
+    return isReused ? writer.finishCopy() : writer.finish();
   }
 
   /** `openCount`: the connection's requests without a sent response, with this one. */

@@ -7,7 +7,7 @@ import type { AnyApiDefinition, ApiDefinition } from "../../protocol/api-definit
 import { isLazy } from "../../protocol/lists/lazy-list.ts";
 import { ENTRIES_AT_ONCE, type WrittenMessage, writeLists } from "../../protocol/lists/write-lists.ts";
 import { Reader } from "../../protocol/reader.ts";
-import { Writer } from "../../protocol/writer.ts";
+import { ScratchWriter } from "../../protocol/scratch-writer.ts";
 import type { RequestContext } from "../handler.ts";
 import { readSplit, runSplit } from "./split-work.ts";
 
@@ -26,9 +26,9 @@ export class EncodedResponse implements WrittenMessage {
   }
 }
 
-/** A new writer costs more than a small response does. */
-let spareWriter: Writer | undefined;
-const MAX_SPARE_BYTES = 256 * 1024;
+/** A writer of responses is reused up to this size. */
+export const KEPT_WRITER_BYTES = 256 * 1024;
+const scratch = new ScratchWriter(KEPT_WRITER_BYTES);
 
 /** Not for responses with records. */
 export function encodeResponse(
@@ -38,8 +38,7 @@ export function encodeResponse(
   context: RequestContext,
 ): EncodedResponse | Promise<EncodedResponse> {
   if (response instanceof EncodedResponse) return response;
-  const writer = spareWriter ?? new Writer();
-  spareWriter = undefined;
+  const writer = scratch.take();
   const writeTop = (top: object): void => {
     writer.clear();
     writer.namePrefix = context.connection.namePrefix ?? "";
@@ -54,7 +53,7 @@ export function encodeResponse(
       written.pieces[0]!.set(writer.cutFrom(0).subarray(0, writer.deferred?.[0]?.at));
     }
     writer.clear();
-    if (writer.capacityBytes <= MAX_SPARE_BYTES) spareWriter = writer;
+    scratch.giveBack(writer);
     return new EncodedResponse(written);
   };
   writeTop(response);
