@@ -28,10 +28,9 @@ import { awaitWalDevice, openNativeWalDevice } from "../../storage/wal/native-wa
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
 import { checkChecksum } from "./doctor-checksum.ts";
 import { checkBucketKey } from "./doctor-encryption.ts";
-import { findRunningHttpListener } from "./doctor-http-port.ts";
 import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 import { openScratchFile } from "./doctor-scratch.ts";
-import { askForVolume, measureVolume } from "./doctor-volume.ts";
+import { measureVolume } from "./doctor-volume.ts";
 
 const FLUSHES = 200;
 const SCRATCH_BLOCK = 3;
@@ -85,13 +84,8 @@ export async function checkDevice(
     return idle(...(await measureOpen(place, wal.path, scratch, config, world)));
   } catch (error) {
     if (error instanceof Trouble && error.code === "wal-device-busy") {
-      return {
-        rows: [
-          ok("device", `${place} is in use by a running broker; see weir_wal_write_seconds in /metrics for its latency`),
-          await askForVolume(await findRunningHttpListener(config, world), world.askWeb),
-        ],
-        isRunning: true,
-      };
+      const detail = `${place} is in use by a running broker; see weir_wal_write_seconds in /metrics for its latency`;
+      return { rows: [ok("device", detail)], isRunning: true };
     }
     return idle(failedBy("device", error, "check the path and the permissions of this user"));
   }

@@ -43,6 +43,7 @@ import { checkTables } from "./doctor-tables.ts";
 import { checkTlsListeners } from "./doctor-tls.ts";
 import { checkTokenKeys } from "./doctor-tokens.ts";
 import { becomeOwnerOfData, enterService, pinPath } from "./doctor-user.ts";
+import { askForVolume } from "./doctor-volume.ts";
 import { checkZones } from "./doctor-zones.ts";
 
 const LONGEST_RUN_MS = 10 * 60_000;
@@ -120,9 +121,11 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl }: StoreFind
   const nodeId = runningNodeId ?? (config.isSet("node.id") || config.isSet("broker.id") ? config.nodeId : undefined);
   const hasDevice = getWalKind(config.wal).path !== undefined;
   const isRunning = hasDevice ? device.isRunning : runningNodeId !== undefined;
-  const isDeviceUsable = device.rows.every(({ verdict }) => verdict !== "failed");
+  const httpListener = isRunning ? await findRunningHttpListener(config, world) : undefined;
+  const deviceRows = [...device.rows, ...(device.isRunning ? [await askForVolume(httpListener, world.askWeb)] : [])];
+  const isDeviceUsable = deviceRows.every(({ verdict }) => verdict !== "failed");
   const ofDevice = [
-    ...device.rows,
+    ...deviceRows,
     ...(isDeviceUsable ? await checkHolderDevice(config, world, addon, isRunning) : []),
     ...(await checkFileSystem(config, world)),
   ];
@@ -133,7 +136,7 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl }: StoreFind
     ...(await checkTlsListeners(reached, world, isRunning)),
     ...(await checkTokenKeys(config, world)),
     ...(await checkKerberos(reached, world)),
-    ...checkConsole(config, isRunning ? (await findRunningHttpListener(config, world))?.port : undefined),
+    ...checkConsole(config, httpListener?.port),
     ...(await checkSingleSignOn(config, world)),
     ...(await checkConnect(config, world)),
     ...(spansMachines(config, image, world) ? await checkAdvertisedHosts(reached, world.routes) : []),
