@@ -1,4 +1,6 @@
 /** Opens the HTTP listener of a broker that may take another port than the default (`config/http-fallback.ts`). */
+
+import { AssertionFailure } from "../../base/assert.ts";
 import type { AcceptEvents, Transport } from "../../base/transport.ts";
 import { codeOf } from "../../base/trouble.ts";
 import { FALLBACK_HTTP_PORTS } from "../../config/http-fallback.ts";
@@ -15,32 +17,39 @@ export const NOBODY: AcceptEvents = {
   resumed: () => {},
 };
 
-/** `open` throws Trouble "http-port-in-use". Its other errors pass. */
+export const FIXED_PORT_REMEDY = "set http.listener for a fixed port";
+
 export function openOnFreePort(
   wanted: number,
   open: (port: number) => HttpServer | undefined,
   { transport, logger }: Pick<World, "transport" | "logger">,
 ): HttpServer | undefined {
-  let failure: unknown;
   for (const port of [wanted, ...FALLBACK_HTTP_PORTS]) {
-    if (port !== 0 && isTakenForIpv6(transport, port)) continue;
-    try {
-      const server = open(port);
-      if (server === undefined || port === wanted) return server;
-      const url = `http://${server.host}:${server.port}`;
-      const message = `port ${wanted} is in use, so the console is at ${url}/ and the schema registry at ${url}/registry`;
-      logger.warn("console.port-changed", message, { port: server.port, remedy: "set http.listener for a fixed port" });
-      return server;
-    } catch (error) {
-      if (codeOf(error) !== "http-port-in-use") throw error;
-      failure = error;
-    }
+    const server = openUnlessTaken(transport, port, () => open(port));
+    if (server === "taken") continue;
+    if (server === undefined || port === wanted) return server;
+    const url = `http://${server.host}:${server.port}`;
+    const message = `port ${wanted} is in use, so the console is at ${url}/ and the schema registry at ${url}/registry`;
+    logger.warn("console.port-changed", message, { port: server.port, remedy: FIXED_PORT_REMEDY });
+    return server;
   }
-  throw failure;
+  throw new AssertionFailure("the last fallback is port 0, which is never taken");
+}
+
+/** Decides for the broker and for `weir doctor` whether a port must be given up. Any other error of `open` passes, as does each for port 0. */
+export function openUnlessTaken<Opened>(transport: Transport, port: number, open: () => Opened): Opened | "taken" {
+  if (port === 0) return open();
+  if (isTakenForIpv6(transport, port)) return "taken";
+  try {
+    return open();
+  } catch (error) {
+    if (codeOf(error) === "http-port-in-use" || codeOf(error) === "listen-port-in-use") return "taken";
+    throw error;
+  }
 }
 
 /** A program that listens only for IPv6 leaves 127.0.0.1 free, but it gets the requests for `localhost`. */
-export function isTakenForIpv6(transport: Transport, port: number): boolean {
+function isTakenForIpv6(transport: Transport, port: number): boolean {
   try {
     transport.listen({ host: "::1", port, backlog: 1 }, NOBODY).close();
     return false;

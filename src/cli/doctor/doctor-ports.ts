@@ -1,7 +1,6 @@
 /** `weir doctor`: whether a broker that does not run yet could listen on its ports. */
 import type { Transport, TransportListener } from "../../base/transport.ts";
-import { codeOf } from "../../base/trouble.ts";
-import { isTakenForIpv6, NOBODY } from "../../broker/start/choose-http-port.ts";
+import { FIXED_PORT_REMEDY, NOBODY, openUnlessTaken } from "../../broker/start/choose-http-port.ts";
 import type { Config } from "../../config/config.ts";
 import { mayChooseHttpPort } from "../../config/http-fallback.ts";
 import { listHttpListeners } from "../../config/security/http-listeners.ts";
@@ -14,12 +13,13 @@ export function checkPorts(config: Config, transport: Transport): readonly Check
   const opened: TransportListener[] = [];
   const failures = places.flatMap((place) => {
     const mayChange = place.setting === "http.listener" && mayChooseHttpPort(config);
-    if (mayChange && isTakenForIpv6(transport, place.port)) return [warnOfChange(place.port)];
+    const open = (): TransportListener => transport.listen({ ...place, backlog: 1 }, NOBODY);
     try {
-      opened.push(transport.listen({ ...place, backlog: 1 }, NOBODY));
+      const listener = mayChange ? openUnlessTaken(transport, place.port, open) : open();
+      if (listener === "taken") return [warnOfChange(place.port)];
+      opened.push(listener);
       return [];
     } catch (error) {
-      if (mayChange && codeOf(error) === "listen-port-in-use") return [warnOfChange(place.port)];
       return [failedBy("ports", error, "set another port")];
     }
   });
@@ -30,7 +30,7 @@ export function checkPorts(config: Config, transport: Transport): readonly Check
 }
 
 function warnOfChange(port: number): Check {
-  return warning("ports", `port ${port} is in use, so the console will take another port`, "set http.listener for a fixed port");
+  return warning("ports", `port ${port} is in use, so the console will take another port`, FIXED_PORT_REMEDY);
 }
 
 function listPlaces(config: Config) {
