@@ -21,7 +21,7 @@ import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
 import { RACERS, raceCreates } from "../../objectstore/race-probe.ts";
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
-import { readDeviceContent, refuseOtherContent } from "../../storage/wal/content/device-content.ts";
+import { readDeviceContent, refuseUnlessNewOrWal } from "../../storage/wal/content/device-content.ts";
 import { countFlushes, describeQueue, readDeviceQueue } from "../../storage/wal/device-queue.ts";
 import { readHeader } from "../../storage/wal/header-store.ts";
 import { awaitWalDevice, openNativeWalDevice } from "../../storage/wal/native-wal-device.ts";
@@ -97,7 +97,7 @@ async function judgeContent(place: string, device: WalDevice, kind: "file" | "bl
   const read: WalDevice["read"] = (offset, length) => inTime(device.read(offset, length), world, "a read");
   const content = await readDeviceContent({ capacityBytes, read }, kind, world.crc32c);
   try {
-    if (content.kind !== "unknown" || kind === "file") refuseOtherContent(place, content);
+    refuseUnlessNewOrWal(place, content, kind === "file");
     if (content.kind === "wal") await readHeader({ description, read }, world.crc32c);
     return content.kind;
   } catch (error) {

@@ -12,7 +12,7 @@ import {
   eraseSignatures,
   NOT_BLANK,
   readDeviceContent,
-  refuseOtherContent,
+  refuseUnlessNewOrWal,
 } from "../../storage/wal/content/device-content.ts";
 import { readHeader } from "../../storage/wal/header-store.ts";
 import { formatWal } from "../../storage/wal/open-wal.ts";
@@ -89,8 +89,7 @@ async function format(args: WalCommandArguments, inspection: DeviceInspection, w
   if (args.ifBlank === true) {
     const found = await examine(args.device, inspection, world);
     if (found.header !== undefined) return done(args, { device: args.device, formatted: false, ...headerFields(found.header) }, 0);
-    // A new volume may read as random bytes, but a new file never does.
-    if (found.content.kind !== "unknown" || inspection.kind === "file") refuseOtherContent(args.device, found.content);
+    refuseUnlessNewOrWal(args.device, found.content, inspection.kind === "file");
   }
   if (args.force !== true) await refuseUsed(args.device, inspection, world, "formats");
   const device = world.openDevice(args.device, { readOnly: false });

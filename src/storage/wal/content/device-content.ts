@@ -68,6 +68,11 @@ export function refuseOtherContent(place: string, content: DeviceContent): void 
   throw mistake(NOT_BLANK, `${place} is not blank: it holds ${content.kind === "foreign" ? content.name : "data"}`, remedy);
 }
 
+/** As `refuseOtherContent`, but a block device may hold unknown data. A new volume may read as random bytes, and a new file never does. */
+export function refuseUnlessNewOrWal(place: string, content: DeviceContent, isFile: boolean): void {
+  if (content.kind !== "unknown" || isFile) refuseOtherContent(place, content);
+}
+
 /**
  * Checks a device that was just opened to be used as a WAL. Rejects with Trouble NOT_BLANK. `willFormat`: it is a file that the caller
  * formats if it has no header. Any other caller rejects a device without a header itself.
