@@ -13,6 +13,7 @@ import type { HiddenTopic, ImageView, TopicRetention } from "../../metadata/clus
 import { getRetention, toLimits } from "../../metadata/undelete/topic-retention.ts";
 import { getUndeleteMs } from "../../metadata/undelete/undelete-time.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { explainMissingTopic } from "../../protocol/topics/deleted-topics.ts";
 import type { ApiError } from "../answers.ts";
 import type { ApiServices } from "../services.ts";
 import type { TopicRequest } from "./topic-creation.ts";
@@ -62,8 +63,8 @@ export async function planUndelete(
   const [source] = listNewestFirst(metadata.image, ({ name, topicId }) => name === sourceName && (sourceId ?? topicId) === topicId);
   if (source === undefined) {
     const missing = `There is no deleted topic ${sourceName}${sourceId === undefined ? "" : ` with id ${sourceId}`}.`;
-    const hints = [findUndeleteLimit(services), "`weir topic list --deleted` shows what is kept."];
-    const why = findUndeleteBlocker(services) ?? hints.filter((hint) => hint !== undefined).join(" ");
+    const advice = "`weir topic list --deleted` shows what is kept.";
+    const why = explainMissingTopic(findUndeleteBlocker(services), findUndeleteLimit(services), advice);
     return { code: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, message: `${missing} ${why}` };
   }
   const wanted = { ...request, configs: request.configs.filter(({ name }) => !UNDELETE_SETTINGS.has(name)) };

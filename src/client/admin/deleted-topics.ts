@@ -2,7 +2,7 @@
 
 import { nonRetryable, Trouble } from "../../base/trouble.ts";
 import { FORK_INHERITED, UNDELETE_ID, UNDELETE_PAST_RETENTION, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
-import { DELETED_TOPICS_CALL, type DeletedTopic, type DeletedTopics } from "../../protocol/topics/deleted-topics.ts";
+import { DELETED_TOPICS_CALL, type DeletedTopic, type DeletedTopics, explainMissingTopic } from "../../protocol/topics/deleted-topics.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
 import { task } from "../plain-errors.ts";
@@ -51,8 +51,7 @@ export async function findDeleted(client: KafkaClient, { name, topicId }: Delete
     if (!(error instanceof Trouble) || error.code === "topic-authorization-failed") throw error;
   });
   const what = topicId === undefined ? name : `${name} with id ${topicId}`;
-  const hints = [limit, "`weir topic list --deleted` shows what can be undeleted"];
-  const remedy = obstacle?.replace(/\.$/, "") ?? hints.filter((hint) => hint !== undefined).join(" ");
+  const remedy = explainMissingTopic(obstacle, limit, "`weir topic list --deleted` shows what can be undeleted").replace(/\.$/, "");
   throw nonRetryable("unknown-topic-or-partition", `there is no deleted topic ${what}`, remedy);
 }
 

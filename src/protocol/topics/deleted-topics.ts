@@ -27,6 +27,11 @@ export interface DeletedTopics {
   readonly topics: readonly DeletedTopic[];
 }
 
+/** Why a deleted topic is not among those that are kept. `advice` says where to look, and is left out if no topic is kept at all. */
+export function explainMissingTopic(obstacle: string | null | undefined, limit: string | undefined, advice: string): string {
+  return obstacle ?? (limit === undefined ? advice : `${limit} ${advice}`);
+}
+
 export const DELETED_TOPICS_CALL = ownCall(10_120, EMPTY, json<DeletedTopics>());
 
 /**
