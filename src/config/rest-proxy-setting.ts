@@ -15,8 +15,3 @@ export const REST_PROXY_SETTING = {
   ),
   updateMode: "cluster-wide",
 } as const;
-
-/** For lists that leave out defaults. They show this value also where it is the cluster's default. */
-export function isUnusualProxyMode({ name, value }: { readonly name: string; readonly value: string | null }): boolean {
-  return name === REST_PROXY_MODE && value !== REST_PROXY_SETTING.default;
-}

@@ -2,12 +2,11 @@
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { ignoreTrouble, invalidValue, usage } from "../../base/trouble.ts";
 import { tryInTime } from "../../client/admin/ask-brokers.ts";
-import { type ConfigResource, changeConfigs, readConfigs, type SettingChanges } from "../../client/admin/configs.ts";
+import { type ConfigResource, changeConfigs, isNonDefault, readConfigs, type SettingChanges } from "../../client/admin/configs.ts";
 import { findLossOfDefaults, findRecordLoss, type RecordLoss } from "../../client/admin/record-loss.ts";
 import { findUnitDoubt, toKafkaValue } from "../../client/admin/setting-values.ts";
 import { findRetentionLoss } from "../../client/admin/table-loss.ts";
 import { findZoneWarning } from "../../client/admin/topic-zones.ts";
-import { isUnusualProxyMode } from "../../config/rest-proxy-setting.ts";
 import { SETTINGS } from "../../config/settings.ts";
 import { findMistypedKey } from "../../config/sources/nearest-key.ts";
 import { TOPIC_SETTINGS } from "../../config/topic-settings.ts";
@@ -48,7 +47,7 @@ export async function describeConfig(session: BrokerSession, kind: string, name:
   const { client, output, print } = session;
   const resource = findResource(kind, name);
   const all = await client.retrying(() => readConfigs(client, resource));
-  const configs = all.filter((each) => showAll || each.source !== "default" || isUnusualProxyMode(each));
+  const configs = all.filter((each) => showAll || isNonDefault(each));
   const rows = configs.map((each) => [each.name, each.isSensitive ? "(hidden)" : each.value, each.source]);
   await print(output === "json" ? renderJson({ kind, name, configs }) : renderTable(["key", "value", "source"], rows));
 }

@@ -1,5 +1,6 @@
 /** Reads and changes the settings of a topic, a broker or a group. Each function tries once, and rejects with a Trouble. */
 
+import { REST_PROXY_MODE, REST_PROXY_SETTING } from "../../config/rest-proxy-setting.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { describeConfigsApi, newDescribeConfigsRequest, newDescribeConfigsResource } from "../../protocol/messages/describe-configs.ts";
 import {
@@ -25,6 +26,11 @@ const SOURCES: Readonly<Record<number, string>> = {
   8: "group",
 };
 export const nameSource = (configSource: number): string => SOURCES[configSource] ?? `source ${configSource}`;
+
+/** For lists that leave out defaults. They still show a mode of the REST Proxy that is only this cluster's default, and not the release's. */
+export function isNonDefault({ name, value, source }: Pick<DescribedConfig, "name" | "value" | "source">): boolean {
+  return source !== "default" || (name === REST_PROXY_MODE && value !== REST_PROXY_SETTING.default);
+}
 
 const Operation = { SET: 0, DELETE: 1 } as const;
 

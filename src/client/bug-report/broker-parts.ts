@@ -1,10 +1,9 @@
 /** The parts of a bug report that each broker gives about itself. The command connects to its address, also if Metadata omits it. */
-import { isUnusualProxyMode } from "../../config/rest-proxy-setting.ts";
 import { findBrokerSetting, HIDDEN, showBrokerValue } from "../../config/sources/harmless-values.ts";
 import { REPORT_CALL, type ReportPart, type ReportParts, type SettingFields } from "../../protocol/bug-report-call.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { unsupported } from "../admin/brokers.ts";
-import { describeConfigs, nameSource } from "../admin/configs.ts";
+import { describeConfigs, isNonDefault, nameSource } from "../admin/configs.ts";
 import type { ClientConnection, Place } from "../client-connection.ts";
 import { expectSuccess } from "../client-troubles.ts";
 import { askBroker } from "../own-calls.ts";
@@ -44,7 +43,7 @@ async function readSetSettings(connection: ClientConnection, id: number): Promis
   expectSuccess(answer, "the settings cannot be read");
   return answer!.configs.flatMap(({ name, value, configSource }) => {
     const [setting, source] = [findBrokerSetting(name), nameSource(configSource)];
-    if (setting === undefined || (source === "default" && !isUnusualProxyMode({ name, value }))) return [];
+    if (setting === undefined || !isNonDefault({ name, value, source })) return [];
     return [{ name, value: value === null ? HIDDEN : showBrokerValue(setting, value), source }];
   });
 }
