@@ -95,18 +95,18 @@ async function listDemands(client: KafkaClient, topic: string): Promise<RecordPa
 
 /** After the deletion of `topics`. If time runs out, it returns what it has found. */
 export async function findKeptSubjects(client: KafkaClient, topics: readonly string[]): Promise<string[]> {
-  const warnings: string[] = [];
-  const subjects = topics.flatMap((topic) => RECORD_PARTS.map((part) => `${topic}-${part}`));
+  const kept: string[] = [];
+  let isOver = false;
   await tryWarn(client, async (registry) => {
-    for (let subject = subjects.shift(); subject !== undefined; subject = subjects.shift())
-      if (await exists(registry, subject))
-        warnings.push(
-          `the subject ${subject} stays with its settings, and applies to the next topic of that name; see \`weir schema delete\``,
-        );
+    for (const subject of topics.flatMap((topic) => RECORD_PARTS.map((part) => `${topic}-${part}`)))
+      if (!isOver && (await exists(registry, subject))) kept.push(subject);
     return [];
   });
-  subjects.length = 0;
-  return [...warnings];
+  // After a timeout the search is still running, and must send no further request.
+  isOver = true;
+  return kept.map(
+    (subject) => `the subject ${subject} stays with its settings, and applies to the next topic of that name; see \`weir schema delete\``,
+  );
 }
 
 /** After the creation of a tenant. An earlier tenant of that name, or a context, may have left settings. */
