@@ -30,8 +30,9 @@ interface Fault {
   readonly toMs: number;
 }
 
-async function readTopics(cluster: Cluster) {
-  using connection = await KafkaConnection.open(Number(cluster.bootstrap.split(/[:,]/)[1]));
+async function readTopics(cluster: Cluster, broker = cluster.brokers[0]!) {
+  const address = cluster.bootstrap.split(",")[cluster.brokers.indexOf(broker)]!;
+  using connection = await KafkaConnection.open(Number(address.split(":")[1]));
   return await readMetadata(connection, null);
 }
 
@@ -66,7 +67,9 @@ async function causeFaults(cluster: Cluster, topics: readonly string[]): Promise
     await Bun.sleep(FREEZE_MS);
     broker.signal("SIGCONT");
     // Weir's brokers on one machine may have ended their silent neighbour by now. A service manager would start it again.
-    await Bun.sleep(CALM_MS);
+    // They end only a process that is stopped, so one that responds stays.
+    const isDecided = async (): Promise<boolean> => broker.hasExited || (await readTopics(cluster, broker)).brokers.length > 0;
+    await waitUntil("the frozen broker has ended or responds", isDecided, { everyMs: 250 });
     if (broker.hasExited) await broker.start();
   });
   await cause("kill", async () => {
