@@ -28,9 +28,11 @@ RUN node_modules/.bin/bun scripts/build-addon.ts $(cat /target-option) && rm -rf
 # This includes .git, if there is one, so that `weir version` names the commit.
 COPY . .
 RUN node_modules/.bin/bun scripts/build.ts $(cat /target-option)
+RUN node_modules/.bin/bun scripts/write-licenses.ts $(cat /target-option)
 
 FROM debian:12-slim AS files
 COPY --from=build /source/dist/weir /tree/weir
+COPY --from=build /source/dist/THIRD-PARTY-LICENSES.txt /tree/usr/share/doc/weir/
 # Both Dockerfiles are equal from here on, which a test checks. `tr` is for a checkout with the line ends of Windows.
 COPY packaging/docker/make-tree packaging/docker/entrypoint packaging/docker/testcontainers-run /packaging/
 RUN tr -d '\r' < /packaging/make-tree > /make-tree && bash /make-tree

@@ -29,21 +29,12 @@ import {
 import { dirname, join, relative, resolve } from "node:path";
 import { glibcLimit } from "./check-glibc.ts";
 import { writeAr } from "./lib/ar.ts";
+import { architectures, host } from "./lib/architectures.ts";
 import { COMMIT_FILE, readCommit } from "./lib/commit.ts";
 import { collectDependencies, renderDependencies, renderLicenses } from "./lib/licenses.ts";
 import { placePages, relinkPage } from "./lib/package-pages.ts";
 import { localBinary, mustRun, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
 
-interface Architecture {
-  readonly triple: string;
-  readonly debian: string;
-}
-
-const architectures: Readonly<Record<string, Architecture>> = {
-  "linux-x64": { triple: "x86_64-unknown-linux-gnu", debian: "amd64" },
-  "linux-arm64": { triple: "aarch64-unknown-linux-gnu", debian: "arm64" },
-};
-const host = `linux-${process.arch}`;
 const usage = `usage: npm run package [-- --target ${Object.keys(architectures).join("|")}|all] [--out DIR] [--level 1..9]`;
 
 interface Options {

@@ -5,7 +5,7 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { writePages } from "./lib/bundle-pages.ts";
 import { localBinary, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
-import { ensureAddon, ensureExecutable } from "./lib/steps.ts";
+import { ensureAddon, ensureExecutable, ensureLicenses } from "./lib/steps.ts";
 import { needsExecutable } from "./lib/test-arguments.ts";
 
 /** Runs a program in the foreground and passes signals on, so that SIGTERM drains the broker. Answers its exit code. */
@@ -40,6 +40,7 @@ const tasks: Readonly<Record<string, (args: readonly string[]) => number | Promi
     const target = args[0] === "--target" ? args[1] : undefined;
     if (args.length > 0 && target === undefined) throw new ScriptFailure("usage: npm run build [-- --target linux-x64|linux-arm64]");
     await ensureExecutable(target);
+    ensureLicenses(target);
     console.error("weir: dist/weir is up to date");
     return 0;
   },

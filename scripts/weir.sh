@@ -17,7 +17,7 @@ build() {
   trap 'rm -rf "$work"' EXIT
   trap 'exit 130' INT TERM HUP
   mkdir "$work/native"
-  cp -R "$package/package.json" "$package/bun.lock" "$package/bunfig.toml" "$package/tsconfig.json" "$package/scripts" "$package/src" "$work"
+  cp -R "$package/LICENSE" "$package/package.json" "$package/bun.lock" "$package/bunfig.toml" "$package/tsconfig.json" "$package/scripts" "$package/src" "$work"
   cp -R "$package/native/Cargo.toml" "$package/native/Cargo.lock" "$package/native/build.rs" "$package/native/src" "$package/native/parquet" "$work/native"
   node "$work/scripts/bootstrap.mjs" build
   mkdir -p "$home/dist"

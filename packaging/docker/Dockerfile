@@ -5,6 +5,7 @@
 # See docs/installation.md#in-a-container.
 FROM debian:12-slim AS files
 COPY dist/weir /tree/weir
+COPY dist/THIRD-PARTY-LICENSES.txt /tree/usr/share/doc/weir/
 # Both Dockerfiles are equal from here on, which a test checks. `tr` is for a checkout with the line ends of Windows.
 COPY packaging/docker/make-tree packaging/docker/entrypoint packaging/docker/testcontainers-run /packaging/
 RUN tr -d '\r' < /packaging/make-tree > /make-tree && bash /make-tree

@@ -6,6 +6,9 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { repositoryRoot, ScriptFailure, tryCapture } from "./process.ts";
 
+/** Where `write-licenses.ts` puts them. */
+export const LICENSES_FILE = "dist/THIRD-PARTY-LICENSES.txt";
+
 export interface Dependency {
   readonly name: string;
   readonly version: string;

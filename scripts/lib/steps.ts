@@ -1,10 +1,11 @@
 /**
- * The build steps that tasks share: the native addon and the executable. Each is skipped when its inputs have not
+ * The build steps that tasks share: the native addon, the executable and its licences. Each is skipped when its inputs have not
  * changed since it last succeeded (`stamp.ts`).
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { readCommit } from "./commit.ts";
+import { LICENSES_FILE } from "./licenses.ts";
 import { localBinary, mustRun, repositoryRoot, ScriptFailure, tryCapture } from "./process.ts";
 import { hashInputs, isCurrent, type Step, writeStamp } from "./stamp.ts";
 
@@ -69,6 +70,22 @@ export async function ensureExecutable(target?: string): Promise<void> {
       console.error("weir: building dist/weir");
       const targetArgs = target === undefined ? [] : ["--target", target];
       mustRun(localBinary("bun"), ["scripts/build.ts", ...targetArgs], { purpose: "building dist/weir" });
+    },
+  );
+}
+
+/** The licences of what is inside dist/weir for `target` (undefined: this machine). */
+export function ensureLicenses(target?: string): void {
+  ensure(
+    {
+      inputs: ["bun.lock", "native/Cargo.lock", "LICENSE", "scripts/lib/licenses.ts"],
+      facts: [target ?? "host", tryCapture("rustc", ["--version"]) ?? ""],
+      outputs: [LICENSES_FILE],
+      stamp: "build/stamps/licenses",
+    },
+    () => {
+      const targetArgs = target === undefined ? [] : ["--target", target];
+      mustRun(localBinary("bun"), ["scripts/write-licenses.ts", ...targetArgs], { purpose: "collecting the licences" });
     },
   );
 }

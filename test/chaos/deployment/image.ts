@@ -4,11 +4,15 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { LICENSES_FILE } from "../../../scripts/lib/licenses.ts";
+import { ensureLicenses } from "../../../scripts/lib/steps.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { hasTool, mustRunTool, repositoryRoot } from "../../support/tools.ts";
 import { whyNoHosts } from "../hosts/hosts.ts";
 
 export const DOCKER_FOLDER = join(repositoryRoot, "packaging", "docker");
+/** Relative to the root of an image. */
+export const IMAGE_LICENSES = "usr/share/doc/weir/THIRD-PARTY-LICENSES.txt";
 const CACHE = join(repositoryRoot, "build", "image");
 
 /** Fills the folder `$base` with the stand-in for `debian:12-slim`. It runs in a checkout, on Debian 12. */
@@ -51,9 +55,11 @@ export function whyNoImage(): string | undefined {
 }
 
 export async function buildImage(): Promise<Image> {
+  ensureLicenses();
   const inputs = [
     import.meta.path,
     join(repositoryRoot, "dist", "weir"),
+    join(repositoryRoot, LICENSES_FILE),
     ...readdirSync(DOCKER_FOLDER).map((name) => join(DOCKER_FOLDER, name)),
   ];
   const stamp = inputs.reduce((seed, path) => Bun.hash.wyhash(readFileSync(path), seed), 0n).toString(16);

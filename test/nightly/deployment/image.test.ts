@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { version } from "../../../package.json";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { type ContainerOptions, createContainer } from "../../chaos/deployment/container.ts";
-import { buildImage, whyNoImage } from "../../chaos/deployment/image.ts";
+import { buildImage, IMAGE_LICENSES, whyNoImage } from "../../chaos/deployment/image.ts";
 import { publishNames } from "../../chaos/deployment/names.ts";
 import type { Host } from "../../chaos/hosts/host.ts";
 import { Hosts } from "../../chaos/hosts/hosts.ts";
@@ -46,6 +46,12 @@ async function waitForLog(host: Host, pattern: RegExp): Promise<void> {
 }
 
 describe("the image", () => {
+  testIf(whyNot === undefined, whyNot ?? "")("has the licences of the executable's packages and crates, for every user to read", () => {
+    const path = `${image.root}/${IMAGE_LICENSES}`;
+    expect(readFileSync(path, "utf8")).toMatch(/\(crates\.io\): .*\(npm\): .*^Bun \S+ \(runtime\)/ms);
+    expect(statSync(path).mode & 0o777).toBe(0o644);
+  });
+
   testOnHosts("serves a record as its own user, drains at SIGTERM, and keeps the record in its volume", async (hosts) => {
     const host = await hosts.add();
     const environment = { WEIR_WAL: "file:wal?size=64MiB", WEIR_HTTP_LISTENER: ":8080", "KAFKA_WITH-DASH": "kept" };

@@ -1,8 +1,8 @@
-// Watches: Dockerfile .dockerignore packaging/docker/make-tree scripts/bootstrap.mjs scripts/build-addon.ts scripts/build.ts test/support/source-image.ts
+// Watches: Dockerfile .dockerignore packaging/docker/make-tree scripts/bootstrap.mjs scripts/build-addon.ts scripts/build.ts scripts/write-licenses.ts test/support/source-image.ts
 /** `docker build .` in a fresh clone, with buildah in place of Docker. It builds the last commit, without uncommitted changes. */
 import { expect } from "bun:test";
 import { createContainer } from "../../chaos/deployment/container.ts";
-import { whyNoImage } from "../../chaos/deployment/image.ts";
+import { IMAGE_LICENSES, whyNoImage } from "../../chaos/deployment/image.ts";
 import { Hosts } from "../../chaos/hosts/hosts.ts";
 import { buildImageFromSource } from "../../support/source-image.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
@@ -17,6 +17,7 @@ testIf(whyNot === undefined, whyNot ?? "")(
     using folder = new TemporaryFolder("source-image");
     const commit = (await mustRunTool(["git", "rev-parse", "HEAD"])).slice(0, 8);
     const image = await buildImageFromSource(folder.path, BUILD_TIMEOUT_MS);
+    expect(await Bun.file(`${image.root}/${IMAGE_LICENSES}`).text()).toContain("(crates.io): ");
 
     await using hosts = await Hosts.create({ wal: "s3", bucketLatencyMs: 0 });
     const host = await hosts.add();

@@ -5,6 +5,8 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { LICENSES_FILE } from "../../../scripts/lib/licenses.ts";
+import { ensureLicenses } from "../../../scripts/lib/steps.ts";
 import { DOCKER_FOLDER, MAKE_BASE_TREE } from "../../chaos/deployment/image.ts";
 import { isS3ServerBuilt, s3ServersHome } from "../installed-tools.ts";
 import { TemporaryFolder } from "../temporary.ts";
@@ -18,9 +20,11 @@ export const dockerProgramsMissing = "needs build/compose and versitygw (see .ci
 
 export async function createDockerGuest(): Promise<Guest> {
   const [, s3Image, s3Version] = /image: (\S+:(\S+))/.exec(readFileSync(join(DOCKER_FOLDER, "docker-compose.yaml"), "utf8")) ?? [];
+  ensureLicenses();
   using folder = new TemporaryFolder("docker-files");
   const files = {
     "srv/dist/weir": weirExecutable,
+    [`srv/${LICENSES_FILE}`]: join(repositoryRoot, LICENSES_FILE),
     "srv/Dockerfile": join(DOCKER_FOLDER, "Dockerfile"),
     "srv/packaging/docker": DOCKER_FOLDER,
     "usr/local/lib/docker/cli-plugins/docker-compose": COMPOSE,

@@ -11,7 +11,7 @@ const [FROM_SOURCE, FROM_EXECUTABLE] = [read("Dockerfile"), read("packaging/dock
 test("the Dockerfiles differ only in where the executable comes from", () => {
   const readLayout = (text: string): string => text.slice(text.search(/^FROM \S+ AS files$/m));
   expect(readLayout(FROM_EXECUTABLE)).toContain("ENTRYPOINT");
-  expect(readLayout(FROM_SOURCE).replace("--from=build /source/dist/weir", "dist/weir")).toBe(readLayout(FROM_EXECUTABLE));
+  expect(readLayout(FROM_SOURCE).replaceAll("--from=build /source/dist/", "dist/")).toBe(readLayout(FROM_EXECUTABLE));
 });
 
 test("the compilers have exact versions and run on the builder's architecture, and Rust is the one of CI", () => {
@@ -21,7 +21,7 @@ test("the compilers have exact versions and run on the builder's architecture, a
 });
 
 test.each([
-  [".dockerignore", FROM_SOURCE, [...BUILT_FROM, ".git"]],
+  [".dockerignore", FROM_SOURCE, [...BUILT_FROM, ".git", "LICENSE"]],
   [".dockerignore", FROM_EXECUTABLE, []],
   ["packaging/docker/Dockerfile.dockerignore", FROM_EXECUTABLE, []],
 ])("%s admits all that the build reads (%#)", (path, dockerfile, more) => {

@@ -16,7 +16,7 @@ const TIMEOUT_MS = 300_000;
 const FAKE_BUILD = `import { appendFileSync, chmodSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 const root = dirname(import.meta.dirname);
-for (const input of ["package.json", "bun.lock", "tsconfig.json", "src/main.ts", "scripts/task.ts", "native/Cargo.toml", "native/Cargo.lock", "native/src/lib.rs", "native/parquet/src/lib.rs"]) {
+for (const input of ["LICENSE", "package.json", "bun.lock", "tsconfig.json", "src/main.ts", "scripts/task.ts", "native/Cargo.toml", "native/Cargo.lock", "native/src/lib.rs", "native/parquet/src/lib.rs"]) {
   if (!existsSync(join(root, input))) throw new Error(input + " is missing");
 }
 console.log("building");
