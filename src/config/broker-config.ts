@@ -68,11 +68,13 @@ export class BrokerConfig implements Config {
 
   /** What file, environment and overrides have set. It holds secrets. */
   readonly values: ReadonlyMap<string, SetValue>;
+  private readonly sources: ReadonlyMap<string, string>;
   private readonly derived: Readonly<Record<string, number>>;
 
   /** `values` are normalised already. Throws Trouble "config-bad-value" for values that do not go together. */
   constructor(values: ReadonlyMap<string, SetValue>, memoryLimitBytes: number, hostName: string, cores = 1) {
     this.values = new Map(values);
+    this.sources = new Map([...values].map(([name, { source }]) => [name, source]));
     const workers = deriveWorkerCount(cores, memoryLimitBytes, this.getNumber("table.worker.memory.bytes"));
     this.derived = { ...deriveMemoryDefaults(memoryLimitBytes), "table.workers": workers };
     this.nodeId = this.resolveNodeId();
@@ -283,7 +285,7 @@ export class BrokerConfig implements Config {
   }
 
   listSources(): ReadonlyMap<string, string> {
-    return new Map([...this.values].map(([name, { source }]) => [name, source]));
+    return this.sources;
   }
 
   /** "default", or the file's line, the environment variable or the option that set it. */

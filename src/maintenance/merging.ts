@@ -13,6 +13,7 @@
 import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
 import { Turns } from "../base/turns.ts";
+import { getReplacedObjectRetentionMs } from "../config/memory-mode.ts";
 import { allows, formatUpgradeCommand, NEWEST_FORMAT } from "../metadata/cluster-format.ts";
 import { CROWDED, isCrowded } from "../metadata/crowding.ts";
 import type { Ownership } from "../partition/ownership.ts";
@@ -60,7 +61,7 @@ function findTierLimits(rules: TopicRules): RangeLimits {
 
 /** A replaced object stays for a while. If retention deletes the records about as soon, a compressed copy only adds bytes. */
 export function isWorthCompressing({ isDeleted, retentionMs }: TopicRules, config: MergingOptions["config"]): boolean {
-  return !isDeleted || retentionMs < 0 || retentionMs > 2 * config.getNumber("replaced.object.retention.ms");
+  return !isDeleted || retentionMs < 0 || retentionMs > 2 * getReplacedObjectRetentionMs(config);
 }
 
 export class Merging {
@@ -250,7 +251,7 @@ export class Merging {
     if (topic === undefined) return [];
     const { isDeleted, retentionMs } = topicRules.get(topic);
     // A replaced object stays for a while. If retention deletes the records about as soon, a copy only adds bytes.
-    const soonMs = clock.earliestWallMs() + 2 * config.getNumber("replaced.object.retention.ms");
+    const soonMs = clock.earliestWallMs() + 2 * getReplacedObjectRetentionMs(config);
     const isKeptLong = ({ maxTimestampMs }: CommittedRange): boolean =>
       !isDeleted || retentionMs < 0 || maxTimestampMs + retentionMs > soonMs;
     const isInput = (range: CommittedRange): boolean =>

@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { mayChooseHttpPort } from "../../../src/config/http-fallback.ts";
 import { type ConfigInput, loadConfig, overrideConfig } from "../../../src/config/load-config.ts";
 import { isMemoryMode, MEMORY_DEFAULTS } from "../../../src/config/memory-mode.ts";
+import { isWorthCompressing } from "../../../src/maintenance/merging.ts";
+import type { TopicRules } from "../../../src/partition/topic-rules.ts";
 
 const MACHINE = { memoryLimitBytes: 8 * 1024 ** 3, hostName: "host.example" };
 const DELAY = "group.initial.rebalance.delay.ms";
@@ -63,4 +65,10 @@ test.each<[string, boolean, Partial<ConfigInput>]>([
   ["several brokers", false, { overrides: ["brokers=2"] }],
 ])("a broker with %s may take another HTTP port: %p", (_name, expected, input) => {
   expect(mayChooseHttpPort(load(input).config)).toBe(expected);
+});
+
+test("merging knows that --memory frees a replaced object at once, so a copy of short-lived records saves memory", () => {
+  const rules = { isDeleted: true, retentionMs: 3_600_000 } as TopicRules;
+  const inputs = [{}, { inMemory: true }, { inMemory: true, overrides: ["replaced.object.retention.ms=3600000"] }];
+  expect(inputs.map((input) => isWorthCompressing(rules, load(input).config))).toEqual([false, true, false]);
 });
