@@ -12,6 +12,7 @@
  */
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
+import { type LoopTime, RELAPSE, wasLoopBusy } from "../../flow/saturation.ts";
 import type { Processor } from "../../machine/processor.ts";
 import type { VolumePulse } from "../../peer/peer-call.ts";
 import type { HangWatch } from "../../storage/wal/hang-watch.ts";
@@ -38,10 +39,6 @@ const SAMPLES = { window: 40, slow: 30, quick: 5 };
 /** No kind of volume needs so long for a write when it is healthy. */
 const SLOW_FOR_ANY_MS = 100;
 const ALLOWED_RATE_SHARE = 0.5;
-/** A busy event loop sees the end of a write late. */
-const BUSY_SHARE = 0.9;
-/** A volume that is slow only under load recovers when its replicas have left. It must not get them back every minute. */
-const RELAPSE = { withinMs: 3_600_000, firstPauseMs: 300_000, maxPauseMs: 3_600_000 };
 
 export function declareSlowVolumeMetric(metrics: Metrics, isSlow: () => boolean): void {
   const help = "1 while the volume of this broker's WAL is much slower than those of the other brokers.";
@@ -53,7 +50,7 @@ export class VolumeWatch {
   readonly #times = new WriteTimes(MEDIAN_OF_A_PERIOD);
   readonly #delays = new WriteTimes(MEDIAN_OF_A_PERIOD);
   #onDelay: ((delayMs: number) => void) | undefined;
-  #last: { readonly atMs: number; readonly busyMs: number };
+  #last: LoopTime;
   /** The median of the last sample that had writes. */
   #writeMs: number | undefined;
   /** Whether each sample was slow, the newest last. */
@@ -111,7 +108,8 @@ export class VolumeWatch {
   sample(): void {
     const { listOthers, probe, processor, clock } = this.#options;
     const now = { atMs: clock.monotonicMs(), busyMs: processor.readBusyMs() };
-    const isBusy = now.busyMs - this.#last.busyMs >= BUSY_SHARE * (now.atMs - this.#last.atMs);
+    // A busy event loop sees the end of a write late.
+    const isBusy = wasLoopBusy(this.#last, now);
     this.#last = now;
     const [writeMs, delayMs] = [this.#times.endPeriod(), this.#delays.endPeriod()];
     this.#writeMs = writeMs ?? this.#writeMs;
