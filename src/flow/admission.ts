@@ -69,9 +69,14 @@ export class Admission {
     return this.#bottleneck.waitedMs;
   }
 
-  /** True: work that nobody waits for should pause, so that no sender has to. */
-  get isBehind(): boolean {
+  /**
+   * For appends that nobody waits for, such as a link's backfill. They pause so that no sender has to. On a full network senders always
+   * wait, so only the pace of background work applies there.
+   */
+  get mustBackgroundWait(): boolean {
     const { wal, bandwidth } = this.#options;
+    if (bandwidth.backgroundPace.pauseMs > 0) return true;
+    if (bandwidth.isFull) return false;
     return this.#line.size > 0 || 4 * wal.pendingBytes >= bandwidth.wal.bytes || this.#bottleneck.areUploadsBehind;
   }
 

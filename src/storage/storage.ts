@@ -39,7 +39,7 @@ export interface Storage {
    * Trouble "batch-too-large".
    */
   reserve(bytes: number, batches: number, signal?: AbortSignal, sender?: object): Promise<Reservation>;
-  readonly admission: Pick<Admission, "isBehind" | "throttle" | "silentMs" | "waitedMs"> & {
+  readonly admission: Pick<Admission, "mustBackgroundWait" | "throttle" | "silentMs" | "waitedMs"> & {
     readonly catchUp: Pick<CatchUpShare, "findLimit" | "noteResponse">;
   };
 

@@ -365,9 +365,8 @@ export class Fetcher {
 
   /** Backfill leaves half of the WAL and nearly all of a full network to producers, and all uploads to a drain. */
   get #mustYield(): boolean {
-    const { wal, storage, bandwidth } = this.#options;
-    if (this.#budget.isDraining || 2 * wal.usedBlocks >= wal.capacityBlocks) return true;
-    return bandwidth.backgroundPace.pauseMs > 0 || (!bandwidth.isFull && storage.admission.isBehind);
+    const { wal, storage } = this.#options;
+    return this.#budget.isDraining || 2 * wal.usedBlocks >= wal.capacityBlocks || storage.admission.mustBackgroundWait;
   }
 }
 

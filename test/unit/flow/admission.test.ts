@@ -210,3 +210,14 @@ test.each([
   for (let count = 0; count < 14; count++) await deliver(wal.pendingBytes / 1_000, isSideLast);
   expect([admission.waitedMs, bandwidth.wasFull, logger.events]).toEqual([{ network: 0, volume: 0 }, false, []]);
 });
+
+test("background appends wait before senders have to, and on a full network only for their pace", () => {
+  const { bandwidth, admission, send } = makeAdmission();
+  expect(admission.mustBackgroundWait).toBe(false);
+  void send("a", LARGE / 2);
+  expect(admission.mustBackgroundWait).toBe(true);
+  bandwidth.noteFull();
+  expect(admission.mustBackgroundWait).toBe(false);
+  bandwidth.backgroundPace.spend(LARGE);
+  expect(admission.mustBackgroundWait).toBe(true);
+});

@@ -163,7 +163,7 @@ export class FakeStorage implements Storage {
   state: StorageState = { kind: "serving" };
   readonly admission: Storage["admission"] = {
     catchUp: { findLimit: () => undefined, noteResponse: () => {} },
-    isBehind: false,
+    mustBackgroundWait: false,
     silentMs: Number.POSITIVE_INFINITY,
     throttle: () => 0,
     waitedMs: { network: 0, volume: 0 },
