@@ -17,7 +17,7 @@
 import type { Clock } from "../base/clock.ts";
 import type { Progress } from "../base/waits/progress.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
-import type { Bandwidth } from "./network/bandwidth.ts";
+import { type Bandwidth, FULL_FOR_MS } from "./network/bandwidth.ts";
 import { OwnDelay } from "./own-delay.ts";
 import type { StoragePort } from "./ports.ts";
 
@@ -41,8 +41,6 @@ const NEARLY_FULL = 7 / 8;
 const UPLOAD_SENDING = { afterMs: 1_000, pauseMs: 1_000, unwatchedMs: 12_000 };
 /** While uploads are behind, producers get this part of what uploads deliver. The rest shortens the backlog. */
 const PRODUCERS_SHARE = 3 / 4;
-/** A resource counts as full for so long after its last queue. */
-const FULL_FOR_MS = 3_000;
 const OWN_DELAY_SHARE = 1 / 2;
 
 export class Bottleneck {
@@ -52,6 +50,7 @@ export class Bottleneck {
   readonly ownDelay = new OwnDelay();
   readonly #options: BottleneckOptions;
   readonly #waitedSeconds: Readonly<Record<Resource, Counter>>;
+  /** The last queue itself. The time in `Bandwidth` is later while producers pause or give way, and has no queue of the volume. */
   #queued: { readonly resource: Resource; readonly atMs: number } = { resource: "network", atMs: Number.NEGATIVE_INFINITY };
   #wasSideSending = false;
   /** When the kernel has last shown a queue before the side. */

@@ -1,5 +1,6 @@
 /** Keeps background work at a rate of bytes. All who share a pacer keep to that rate together. */
 import type { Clock } from "../clock.ts";
+import { payUntilMs } from "./paid-until.ts";
 
 /** A large amount is paid in parts, so that those who share the pacer take turns. */
 const PART_BYTES = 1024 * 1024;
@@ -28,7 +29,7 @@ export class Pacer {
   async spend(bytes: number, creditMs = 0, signal?: AbortSignal): Promise<void> {
     const sinceMs = this.#clock.monotonicMs() - creditMs;
     for (let left = bytes; left > 0; left -= PART_BYTES) {
-      this.#paidMs = Math.max(this.#paidMs, sinceMs) + (1000 * Math.min(left, PART_BYTES)) / this.bytesPerSecond;
+      this.#paidMs = payUntilMs(this.#paidMs, (1000 * Math.min(left, PART_BYTES)) / this.bytesPerSecond, sinceMs);
       const waitMs = this.#paidMs - this.#clock.monotonicMs();
       if (waitMs > 0) await this.#clock.sleep(waitMs, signal);
     }

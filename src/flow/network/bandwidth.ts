@@ -1,11 +1,11 @@
 /**
  * How one process shares its network (docs/decisions/0043-the-network-is-a-resource.md). Each path to a bucket or a peer has a priority.
- * The network is *full* while the bytes of producers queue in it, which `bottleneck.ts` finds out.
+ * The network is *full* while the bytes of producers queue in it, which `../bottleneck.ts` finds out.
  *
  * | Priority     | Bytes in flight                                       | While the network is full                    |
  * |--------------|-------------------------------------------------------|----------------------------------------------|
  * | `metadata`   | never waits                                           |                                              |
- * | `wal`        | 0.4 s of delivery, kept by `admission.ts`     | no second copies                             |
+ * | `wal`        | 0.4 s of delivery, kept by `../admission.ts`          | no second copies                             |
  * | `parcels`    | 0.4 s                                                 | no second copies                             |
  * | `uploads`    | 4 s. Producers wait when more than that is waiting    | no more at once than the WAL has             |
  * | `reads`      | 1 s                                                   |                                              |
@@ -22,7 +22,8 @@ export const LINES = ["parcels", "uploads", "reads", "background"] as const;
 export type Priority = "metadata" | "wal" | (typeof LINES)[number];
 
 const MEBIBYTE = 1024 * 1024;
-const FULL_FOR_MS = 3_000;
+/** The network or the volume counts as full for so long after its last queue. */
+export const FULL_FOR_MS = 3_000;
 const LATELY_MS = 15_000;
 /** The pace slows background work down, and never stops it. */
 const BACKGROUND = { share: 1 / 64, longestPauseMs: 60_000 };
@@ -40,6 +41,7 @@ export class Bandwidth {
   /** For bytes of background work that reach this machine on another path than `background`. */
   readonly backgroundPace: Pace;
   readonly #clock: Clock;
+  /** It can lie ahead, because producers that were told to pause send nothing that could queue. */
   #fullMs = Number.NEGATIVE_INFINITY;
   #sideQueuedMs = Number.NEGATIVE_INFINITY;
   #lateMs = Number.NEGATIVE_INFINITY;

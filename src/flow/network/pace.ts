@@ -1,5 +1,6 @@
-/** A limit on the rate of bytes that is in force only at times. Unlike with `pacer.ts`, the caller asks how long it should pause. */
+/** A limit on the rate of bytes that is in force only at times. Unlike with `base/rates/pacer.ts`, the caller asks how long it should pause. */
 import type { Clock } from "../../base/clock.ts";
+import { payUntilMs } from "../../base/rates/paid-until.ts";
 
 /** A rate that was not used is kept for so long. */
 const SAVED_MS = 500;
@@ -34,6 +35,6 @@ export class Pace {
     const bytesPerMs = this.#getBytesPerMs();
     if (!Number.isFinite(bytesPerMs)) return;
     const nowMs = this.#clock.monotonicMs();
-    this.#paidMs = Math.min(nowMs + this.#longestPauseMs, Math.max(this.#paidMs, nowMs - SAVED_MS) + bytes / bytesPerMs);
+    this.#paidMs = payUntilMs(this.#paidMs, bytes / bytesPerMs, nowMs - SAVED_MS, nowMs + this.#longestPauseMs);
   }
 }

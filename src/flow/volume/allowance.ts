@@ -1,8 +1,8 @@
 /**
- * A rate limiter for device operations, with one limit for operations a second and one for bytes a second. It uses the generic cell rate
- * algorithm, so it needs no timer. For example, at 1,000 IOPS each operation moves a "paid until" time 1 ms ahead. The next operation waits
- * if that time is too far in the future. After a quiet time, a small burst passes without waiting.
+ * A rate limiter for device operations, with one limit for operations a second and one for bytes a second. After a quiet time, a small
+ * burst passes without waiting.
  */
+import { payUntilMs } from "../../base/rates/paid-until.ts";
 
 /** The largest request that EBS counts as one I/O operation. A larger request counts as several. */
 export const OPERATION_BYTES = 256 * 1024;
@@ -52,8 +52,8 @@ export class Allowance {
   charge(nowMs: number, bytes: number): void {
     const latestMs = nowMs + this.#longestWaitMs;
     const operationsMs = (countOperations(bytes) * 1000) / this.rates.operations;
-    this.#operationsPaidMs = Math.min(Math.max(this.#operationsPaidMs, nowMs) + operationsMs, latestMs + this.#operationsBurstMs);
-    this.#bytesPaidMs = Math.min(Math.max(this.#bytesPaidMs, nowMs) + (bytes * 1000) / this.rates.bytes, latestMs + BYTES_BURST_MS);
+    this.#operationsPaidMs = payUntilMs(this.#operationsPaidMs, operationsMs, nowMs, latestMs + this.#operationsBurstMs);
+    this.#bytesPaidMs = payUntilMs(this.#bytesPaidMs, (bytes * 1000) / this.rates.bytes, nowMs, latestMs + BYTES_BURST_MS);
   }
 
   get #operationsBurstMs(): number {

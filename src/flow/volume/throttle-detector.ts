@@ -59,23 +59,18 @@ export class ThrottleDetector {
 
   countWrite(bytes: number): void {
     this.#totals.writes += 1;
-    this.#totals.operations += countOperations(bytes);
-    this.#totals.bytes += bytes;
+    this.countRequest(bytes);
   }
 
-  /**
-   * Adds a write whose duration is not measured to the volume's totals of operations and bytes. The write is left out when the share of
-   * stalled writes is computed.
-   */
-  countUnwatchedWrite(bytes: number): void {
+  /** Call it directly for a write whose duration is not measured. That write is left out when the share of stalled writes is computed. */
+  countRequest(bytes: number): void {
     this.#totals.operations += countOperations(bytes);
     this.#totals.bytes += bytes;
   }
 
   countRead(bytes: number): void {
     this.#totals.readOperations += countOperations(bytes);
-    this.#totals.operations += countOperations(bytes);
-    this.#totals.bytes += bytes;
+    this.countRequest(bytes);
   }
 
   /**

@@ -66,7 +66,7 @@ const EXHAUSTED_REVIEWS = 4;
  * After this long without a write, the WAL counts as idle, and reads have no acknowledgement to delay. Reads then obey only the configured
  * limits of the volume, and not measured or assumed ones.
  */
-const QUIET_MS = 200;
+const IDLE_MS = 200;
 /** The longest time for which one read should occupy the volume. A read that would take longer is split if possible. */
 const READ_MS = 2;
 
@@ -127,7 +127,7 @@ export class VolumeBudget {
     this.#report = new VolumeReport({ clock, logger, metrics, operations: this.#operations, bytes: this.#bytes });
     this.#reads = new ReadQueue({
       clock,
-      getWaitMs: (nowMs) => (nowMs - this.#lastWriteMs < QUIET_MS ? this.#whole : this.#stated).getWaitMs(nowMs),
+      getWaitMs: (nowMs) => (this.#isIdle(nowMs) ? this.#stated : this.#whole).getWaitMs(nowMs),
       onAdmitted: (nowMs, bytes, waitedMs) => this.#countRead(nowMs, bytes, waitedMs),
     });
     this.#setRates();
@@ -204,14 +204,14 @@ export class VolumeBudget {
     if (this.#statedWrites.getWaitMs(nowMs) < COPY_DELAY_MS) this.#statedWrites.charge(nowMs, bytes);
     this.#charge(nowMs, bytes);
     this.#window.copyOperations += countOperations(bytes);
-    this.#throttles.countUnwatchedWrite(bytes);
+    this.#throttles.countRequest(bytes);
     this.#report.writes.count(bytes, 0);
   }
 
   /** Whether a single read of `bytes` is short enough not to delay the WAL's writes, and so acknowledgements, noticeably. */
   isShortRead(bytes: number): boolean {
-    const isQuiet = this.#bytes.known === undefined && this.#clock.monotonicMs() - this.#lastWriteMs >= QUIET_MS;
-    return isQuiet || bytes <= (this.#bytes.allowed * READ_MS) / 1000;
+    const isUnlimited = this.#bytes.known === undefined && this.#isIdle(this.#clock.monotonicMs());
+    return isUnlimited || bytes <= (this.#bytes.allowed * READ_MS) / 1000;
   }
 
   /** Resolves when the disk volume's rate limits allow a read of `bytes` to begin. */
@@ -223,6 +223,10 @@ export class VolumeBudget {
     this.#reads.close();
     this.#stalls.close();
     this.#report.close();
+  }
+
+  #isIdle(nowMs: number): boolean {
+    return nowMs - this.#lastWriteMs >= IDLE_MS;
   }
 
   #countRead(nowMs: number, bytes: number, waitedMs: number): void {
