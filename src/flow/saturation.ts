@@ -108,7 +108,7 @@ export class Saturation {
     return this.#ended.wasHiccup ? this.#options.clock.monotonicMs() - this.#ended.atMs : Number.POSITIVE_INFINITY;
   }
 
-  /** As of the last sample. Before that, only waits for the network and the volume count. */
+  /** The broker had run for a minute at the last sample. Until then only waits for the network and the volume count. */
   get isWarm(): boolean {
     return this.#last.atMs >= this.#warmFromMs;
   }
