@@ -1,9 +1,9 @@
 /** What a command says while its request waits for the object store. The conditions come from the parts of a broker that make them. */
 import { expect, test } from "bun:test";
-import { Bandwidth } from "../../../../src/base/network/bandwidth.ts";
 import { watchStoreWaits } from "../../../../src/cli/remote/store-waits.ts";
 import { StallWatch } from "../../../../src/cluster/fitness/stall-watch.ts";
 import { StoreWork } from "../../../../src/cluster/fitness/store-work.ts";
+import { Bandwidth } from "../../../../src/flow/network/bandwidth.ts";
 import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";
 import { WatchedStore } from "../../../../src/objectstore/store-watch.ts";
 import { type StoreTroubleCode, storeTrouble } from "../../../../src/objectstore/troubles.ts";
