@@ -106,13 +106,28 @@ export interface ListenOptions {
   readonly tls?: TlsSettings | undefined;
 }
 
+/** Why a TLS handshake has failed. */
+export interface HandshakeFailure {
+  readonly reason: string;
+  /** Only for failures that have a remedy. */
+  readonly fault?: HandshakeFault;
+}
+
+export type HandshakeFault =
+  | "speaks-plaintext"
+  | "speaks-http"
+  | "distrusts-broker"
+  | "no-certificate"
+  | "untrusted-certificate"
+  | "expired-certificate";
+
 export interface AcceptEvents {
   accept(connection: TransportConnection): ConnectionEvents;
   /** New connections wait in the backlog, because this process runs out of something: `reason` says of what. */
   paused(reason: string): void;
   resumed(): void;
   /** The TLS handshake of an accepted connection has failed. Its `ended` follows. `isOwnFault`: the broker was too busy for it. */
-  refused?(remoteAddress: string, reason: string, isOwnFault?: boolean): void;
+  refused?(remoteAddress: string, failure: HandshakeFailure, isOwnFault?: boolean): void;
 }
 
 export interface TransportListener {

@@ -131,7 +131,7 @@ export function enableHttpLogins(
     startLogin: () => new PlainExchange({ store: credentials, hasher, listed: new Map() }),
     startTokenLogins: () =>
       takingTokens.flatMap(({ name }) => mechanisms.get("OAUTHBEARER")?.({ listener: name, host: "", isTls: true }) ?? []),
-    findObjection: (principal) => findLoginObjection(metadata.image, authorizer.isEnabled, principal),
+    findObjection: (principal) => findLoginObjection(metadata.image, authorizer.isEnabled, principal)?.reason,
     getUsersToken: () => CREDENTIALS.getToken(metadata.image),
   });
 }

@@ -6,6 +6,7 @@
  * pauses before that: the kernel gives the lowest free number, hence a new socket's number tells how many descriptors are open. While
  * paused, a duplicate keeps the listening socket, and the kernel goes on filling its backlog; a resumed listener adopts the duplicate.
  */
+
 import { readFileSync } from "node:fs";
 import type { Socket, TCPSocketListener } from "bun";
 import type { Clock, TimerHandle } from "../base/clock.ts";
@@ -18,6 +19,7 @@ import type {
   AcceptEvents,
   ClientTls,
   ConnectionEvents,
+  HandshakeFailure,
   ListenOptions,
   TlsSettings,
   Transport,
@@ -268,7 +270,7 @@ class BunListener implements TransportListener {
     if (connection.isTerminated) return;
     const isCrowded = this.#pace?.hasAcceptedAll === true;
     const reason = `no TLS handshake within ${HANDSHAKE_MS} ms${isCrowded ? ", because too many clients connected at once" : ""}`;
-    const timer = this.#transport.clock.schedule(HANDSHAKE_MS, () => this.#refuse(socket, reason, isCrowded));
+    const timer = this.#transport.clock.schedule(HANDSHAKE_MS, () => this.#refuse(socket, { reason }, isCrowded));
     socket.data = { events, loginChunksLeft: this.#pace === undefined ? 0 : LOGIN_CHUNKS, handshake: { connection, timer } };
   }
 
@@ -293,11 +295,11 @@ class BunListener implements TransportListener {
       state.events.secured?.();
     });
 
-  #refuse(socket: ServerSocket, reason: string, isOwnFault = false): void {
+  #refuse(socket: ServerSocket, failure: HandshakeFailure, isOwnFault = false): void {
     const handshake = socket.data?.handshake;
     if (handshake === undefined) return;
     handshake.timer.cancel();
-    this.#events.refused?.(handshake.connection.remoteAddress, reason, isOwnFault);
+    this.#events.refused?.(handshake.connection.remoteAddress, failure, isOwnFault);
     socket.terminate();
   }
 

@@ -147,9 +147,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
             // Weir's commands are told the cause. Other clients are only disconnected, because they give up after a failed authentication.
             findObjection: (principal) => (this.usesStoredNames ? shared.findCrowding?.(principal, listenerName) : undefined),
             setGroups: (groups) => (this.groups = groups),
-            failed: (reason, user, advice) => {
+            failed: ({ reason, fault, user, advice }) => {
               this.endAttempt?.();
-              this.activity.noteFailedLogin(reason, user, advice?.remedy);
+              this.activity.noteFailedLogin({ reason, fault, remedy: advice?.remedy }, user);
               logins.failures.note({ remote: this.remoteAddress, listener: listenerName, reason, user, ...advice });
             },
           });
@@ -204,7 +204,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
       return;
     }
     failures.remember(this.remoteAddress, this.listenerName);
-    const message = objection ?? `no rule of ssl.principal.mapping.rules matches the client's certificate: ${subject}`;
+    const message = objection?.reason ?? `no rule of ssl.principal.mapping.rules matches the client's certificate: ${subject}`;
     this.shared.logClosed(this, { reason: "tls", message, clientId: null });
     this.transport.terminate();
   }
@@ -325,13 +325,11 @@ export class Connection implements ConnectionEvents, ConnectionView {
       case "more":
         this.dropChunk();
         return true;
-      case "bad":
-        this.endBecause({
-          reason: "frame-size",
-          message: describeFrameSize(step.sizeBytes, this.cutter.maxFrameBytes),
-          clientId: null,
-        });
+      case "bad": {
+        const { reason: message, fault } = describeFrameSize(step.sizeBytes, this.cutter.maxFrameBytes);
+        this.endBecause({ reason: "frame-size", message, fault, clientId: null });
         return false;
+      }
       case "claim":
         if (this.throttle.mayBegin(this.principal, step.bytes, chunk, this.cutter.position))
           return this.claim(step.bytes, this.beginGathering);
@@ -538,8 +536,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   private findRefusal({ handler, clientId }: RoutedRequest): Rejection | undefined {
-    const message = this.login?.findRefusal(handler.api.key);
-    return message === undefined ? undefined : { kind: "rejected", reason: "login", message, clientId, api: handler.api.name };
+    const refusal = this.login?.findRefusal(handler.api.key);
+    return refusal && { kind: "rejected", reason: "login", message: refusal.reason, fault: refusal.fault, clientId, api: handler.api.name };
   }
 
   /** From here on the connection is like any other. */

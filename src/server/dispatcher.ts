@@ -5,6 +5,7 @@
  * in version 0, so that a newer client can retry with an older version (KIP-511).
  */
 
+import type { ConnectionFault } from "../api/applications/connection-reasons.ts";
 import type { ApiHandler, ConnectionView, RequestContext } from "../api/handler.ts";
 import { EncodedResponse, encodeResponse, KEPT_WRITER_BYTES } from "../api/listings/encoded-response.ts";
 import { LargeResponses } from "../api/listings/large-responses.ts";
@@ -57,6 +58,7 @@ export interface Rejection {
   readonly kind: "rejected";
   readonly reason: "unserved" | "malformed" | "login";
   readonly message: string;
+  readonly fault?: ConnectionFault | undefined;
   readonly clientId: string | null;
   readonly api?: string;
 }

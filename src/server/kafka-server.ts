@@ -12,14 +12,21 @@ import type { Clock } from "../base/clock.ts";
 import { forEachInTurns } from "../base/collections/in-turns.ts";
 import { hostOf } from "../base/ip-address.ts";
 import { PeriodicTasks } from "../base/periodic.ts";
-import type { AcceptEvents, ConnectionEvents, Transport, TransportConnection, TransportListener } from "../base/transport.ts";
+import type {
+  AcceptEvents,
+  ConnectionEvents,
+  HandshakeFailure,
+  Transport,
+  TransportConnection,
+  TransportListener,
+} from "../base/transport.ts";
 import { stackOf, Trouble } from "../base/trouble.ts";
 import { Turns } from "../base/turns.ts";
 import type { LastingCondition } from "../base/waits/lasting-condition.ts";
 import type { AcceptLimits } from "../config/accept-limits.ts";
 import type { ListenerConfig } from "../config/config.ts";
 import { parsePrincipalRules } from "../security/principal-mapping.ts";
-import type { Mechanisms } from "../security/sasl/exchange.ts";
+import type { LoginRefusal, Mechanisms } from "../security/sasl/exchange.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 import { AcceptControl } from "./accept-control.ts";
 import { BanFilter } from "./bans/ban-filter.ts";
@@ -95,7 +102,7 @@ export class KafkaServer {
   /** How clients may log in, where listeners ask for it. Set before `startServing`. */
   mechanisms: Mechanisms = new Map();
   /** Why a principal may not log in. Set before `startServing`. */
-  findObjection: (principal: string) => string | undefined = () => undefined;
+  findObjection: (principal: string) => LoginRefusal | undefined = () => undefined;
   readonly tenantConnections = new TenantConnections<Connection>((listener) =>
     this.accepting.findFullLimit(listener, this.pausedListeners.has(`descriptors ${listener}`)),
   );
@@ -401,7 +408,7 @@ export class KafkaServer {
           isGuarded && this.failures.isBanned(socket.remoteAddress, name) ? this.ban(name, socket) : this.accept(name, socket, identity),
         paused: (reason) => this.noteAccepting(`descriptors ${name}`, name, reason),
         resumed: () => this.noteAccepting(`descriptors ${name}`, name, undefined),
-        refused: (remote, reason, isOwnFault) => this.refusedByTls(name, remote, reason, isOwnFault),
+        refused: (remote, failure, isOwnFault) => this.refusedByTls(name, remote, failure, isOwnFault),
       },
     );
     this.listeners.set(name, opened);
@@ -418,7 +425,12 @@ export class KafkaServer {
       this.closes.get("per-address")?.add(1);
       const message = "a connection was rejected: the client's address already has max.connections.per.ip connections";
       this.options.logger.warn("connection.refused", message, { remote: socket.remoteAddress, listener: listenerName });
-      this.applications.noteRefused("CONNECTION_CLOSED", message, listenerName, socket.remoteAddress);
+      this.applications.noteRefused(
+        "CONNECTION_CLOSED",
+        { reason: message, fault: "address-connections" },
+        listenerName,
+        socket.remoteAddress,
+      );
       return refuse(socket);
     }
     const connection = new Connection(this.nextConnectionId++, listenerName, socket, this.shared, identity);
@@ -433,8 +445,9 @@ export class KafkaServer {
     // A login can finish after its connection has ended.
     const excess = this.connections.has(connection) ? this.tenantConnections.admit(connection) : undefined;
     if (excess === undefined) return;
-    this.logClosed(excess.closed, { reason: "tenant-limit", message: excess.message, clientId: excess.closed.clientId });
-    excess.closed.terminate();
+    const { closed, reason: message, fault } = excess;
+    this.logClosed(closed, { reason: "tenant-limit", message, fault, clientId: closed.clientId });
+    closed.terminate();
   }
 
   private ban(listener: string, socket: TransportConnection): ConnectionEvents {
@@ -449,17 +462,21 @@ export class KafkaServer {
     this.closes.get("quota")?.add(1);
     const message = "a client's address opens more connections than its quota connection_creation_rate allows";
     logger.warn("connection.throttled", message, { remote: socket.remoteAddress, listener });
-    this.applications.noteRefused("CONNECTION_CLOSED", message, listener, socket.remoteAddress);
+    this.applications.noteRefused("CONNECTION_CLOSED", { reason: message, fault: "connection-rate" }, listener, socket.remoteAddress);
     socket.pause();
     const timer = clock.schedule(Math.min(delayMs, MAX_REFUSAL_DELAY_MS), () => socket.terminate());
     return { data: () => {}, drained: () => {}, ended: () => timer.cancel() };
   }
 
-  private refusedByTls(listener: string, remote: string, reason: string, isOwnFault = false): void {
+  private refusedByTls(listener: string, remote: string, failure: HandshakeFailure, isOwnFault = false): void {
     this.closes.get("tls")?.add(1);
     if (!isOwnFault) this.failures.remember(remote, listener);
-    this.applications.noteRefused("TLS_HANDSHAKE_FAILED", reason, listener, remote);
-    this.options.logger.warn("connection.tls-refused", "the TLS handshake with a client has failed", { reason, remote, listener });
+    this.applications.noteRefused("TLS_HANDSHAKE_FAILED", failure, listener, remote);
+    this.options.logger.warn("connection.tls-refused", "the TLS handshake with a client has failed", {
+      reason: failure.reason,
+      remote,
+      listener,
+    });
   }
 
   private holdListener(name: string, reason: string | undefined, isBrief: boolean): void {
@@ -522,9 +539,9 @@ export class KafkaServer {
     if (this.connections.size === 0) this.onEmpty?.();
   }
 
-  private logClosed(connection: Connection, { reason, message, clientId, api }: CloseCause): void {
+  private logClosed(connection: Connection, { reason, message, fault, clientId, api }: CloseCause): void {
     this.closes.get(reason)?.add(1);
-    if (connection.login?.isFailureTold !== true) connection.activity.noteClosedByBroker(message);
+    if (connection.login?.isFailureTold !== true) connection.activity.noteClosedByBroker({ reason: message, fault });
     if (connection.login?.isDone === false) {
       const failure = { remote: connection.remoteAddress, listener: connection.listenerName, reason, message };
       if (!connection.login.isFailureTold) this.failures.note(failure);

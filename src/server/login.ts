@@ -7,7 +7,7 @@
  */
 import type { LoginAnswer, LoginPort } from "../api/handler.ts";
 import type { Clock } from "../base/clock.ts";
-import type { LoginAdvice, LoginPlace, Mechanisms, SaslExchange, SaslStep } from "../security/sasl/exchange.ts";
+import type { LoginAdvice, LoginPlace, LoginRefusal, Mechanisms, SaslExchange, SaslStep } from "../security/sasl/exchange.ts";
 import type { LoginFailures } from "./login-failures.ts";
 import type { MemoryGate } from "./memory-gate.ts";
 
@@ -29,7 +29,7 @@ export interface LoginRules {
   readonly failures: LoginFailures;
   readonly mechanisms: Mechanisms;
   /** Why a client that has proved who it is may not log in. Also for certificates. */
-  findObjection?(principal: string): string | undefined;
+  findObjection?(principal: string): LoginRefusal | undefined;
 }
 
 /** What a listener asks for. */
@@ -40,14 +40,19 @@ export interface ListenerLogin {
   readonly maxSessionMs: Readonly<Record<string, number>>;
 }
 
+interface FailedLogin extends LoginRefusal {
+  readonly user?: string | undefined;
+  readonly advice?: LoginAdvice;
+}
+
 export interface LoginEvents {
   /** The first login of the connection. */
   done(principal: string): void;
   /** Before the first login: why this connection is rejected, although its user may log in. */
-  findObjection?(principal: string): string | undefined;
+  findObjection?(principal: string): LoginRefusal | undefined;
   /** With each login, before `done`. A new token may have other groups. */
   setGroups(groups: readonly string[] | undefined): void;
-  failed(reason: string, user: string | undefined, advice?: LoginAdvice): void;
+  failed(failure: FailedLogin): void;
 }
 
 interface Session {
@@ -122,11 +127,11 @@ export class Login implements LoginPort {
   }
 
   /** Why a request is refused now, for the log. */
-  findRefusal(apiKey: number): string | undefined {
+  findRefusal(apiKey: number): LoginRefusal | undefined {
     if (ANSWERED_TO_STRANGERS.has(apiKey)) return undefined;
-    if (this.#session === undefined) return "the client sent a request before it had authenticated";
+    if (this.#session === undefined) return { reason: "the client sent a request before it had authenticated", fault: "not-authenticated" };
     return this.#rules.clock.monotonicMs() > this.#session.endsMs
-      ? "the client sent a request after its SASL session had expired"
+      ? { reason: "the client sent a request after its SASL session had expired" }
       : undefined;
   }
 
@@ -135,7 +140,7 @@ export class Login implements LoginPort {
     if (this.#session !== undefined && !this.#tryBeginReauthentication(this.#session)) return "illegal";
     const factory = this.mechanisms.includes(mechanism) ? this.#rules.mechanisms.get(mechanism) : undefined;
     if (factory === undefined) {
-      this.#end("the client requests a SASL mechanism that is not enabled on this listener");
+      this.#end({ reason: "the client requests a SASL mechanism that is not enabled on this listener", fault: "mechanism-disabled" });
       return "unsupported";
     }
     this.#exchange = factory(this.#place);
@@ -156,7 +161,7 @@ export class Login implements LoginPort {
     const step = await this.#exchange.step(message);
     if (step.kind === "continue") return step;
     if (step.kind === "refused") {
-      this.#reportFailure(step.reason, step.user);
+      this.#reportFailure(step);
       return { kind: "continue", message: step.message };
     }
     this.#exchange = undefined;
@@ -166,10 +171,11 @@ export class Login implements LoginPort {
       const answer = `Cannot change principals during re-authentication from ${from}: ${to}`;
       return this.#fail({ kind: "failed", reason: "the client re-authenticates as another user", answer });
     }
-    const reason =
+    const objection =
       this.#rules.findObjection?.(step.principal) ?? (former === undefined ? this.#events.findObjection?.(step.principal) : undefined);
-    if (reason === undefined) return this.#begin(mechanism, step);
-    return this.#fail({ kind: "failed", reason, user: step.principal.slice("User:".length), answer: `Authentication failed: ${reason}` });
+    if (objection === undefined) return this.#begin(mechanism, step);
+    const user = step.principal.slice("User:".length);
+    return this.#fail({ kind: "failed", ...objection, user, answer: `Authentication failed: ${objection.reason}` });
   }
 
   /** False: the session has no end, or was renewed a moment ago. The handshake is refused then, and the session goes on. */
@@ -194,25 +200,25 @@ export class Login implements LoginPort {
     return { kind: "done", message, sessionMs: sessionMs === Number.POSITIVE_INFINITY ? 0 : Math.max(1, Math.floor(sessionMs)) };
   }
 
-  async #fail({ reason, user, advice, answer, message }: SaslStep & { readonly kind: "failed" }): Promise<LoginAnswer> {
-    this.#end(reason, user, advice);
+  async #fail({ answer, message, ...failure }: SaslStep & { readonly kind: "failed" }): Promise<LoginAnswer> {
+    this.#end(failure);
     await this.#rules.clock.sleep(this.#rules.failureDelayMs);
     return { kind: "failed", answer, ...(message === undefined ? {} : { message }) };
   }
 
   #endIllegally(): "illegal" {
-    this.#end("the SASL requests came in the wrong order");
+    this.#end({ reason: "the SASL requests came in the wrong order" });
     return "illegal";
   }
 
-  #end(reason: string, user?: string, advice?: LoginAdvice): void {
+  #end(failure: FailedLogin): void {
     this.#hasFailed = true;
-    this.#reportFailure(reason, user, advice);
+    this.#reportFailure(failure);
   }
 
   /** Once, and at once: the client may leave, or go on as if it had logged in, instead of answering. */
-  #reportFailure(reason: string, user: string | undefined, advice?: LoginAdvice): void {
-    if (!this.#isTold) this.#events.failed(reason, user, advice);
+  #reportFailure(failure: FailedLogin): void {
+    if (!this.#isTold) this.#events.failed(failure);
     this.#isTold = true;
   }
 }

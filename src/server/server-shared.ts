@@ -1,7 +1,10 @@
 /** The state that all Kafka connections of a broker share. */
+
 import type { Applications } from "../api/applications/applications.ts";
+import type { ConnectionFault } from "../api/applications/connection-reasons.ts";
 import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
+import type { LoginRefusal } from "../security/sasl/exchange.ts";
 import type { TenantQuotas } from "../security/tenants/tenant-quotas.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
@@ -47,6 +50,7 @@ export type CloseReason = (typeof CLOSE_REASONS)[number];
 export interface CloseCause {
   readonly reason: CloseReason;
   readonly message: string;
+  readonly fault?: ConnectionFault | undefined;
   /** Null when no request has named it. */
   readonly clientId: string | null;
   /** Name, or else number, of the API that was asked for. */
@@ -85,7 +89,7 @@ export interface ServerShared<Connection> {
   /** The connection's principal is known. This may close it, or another one, for the limits of tenants. */
   admit?(connection: Connection): void;
   /** Why `admit` would close a connection of this principal. */
-  findCrowding?(principal: string, listener: string): string | undefined;
+  findCrowding?(principal: string, listener: string): LoginRefusal | undefined;
   /** One log line and the metric. */
   logClosed(connection: Connection, cause: CloseCause): void;
   /** Logs, or ends the process when the error is a bug. */

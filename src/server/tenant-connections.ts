@@ -5,7 +5,9 @@
  * `max.connections=1000`, its 999 connections stay, and the next one is closed. If another client takes that last place, the tenant's
  * connection that has been idle for longest is closed. So a place is always free for others.
  */
+
 import type { Tenant } from "../metadata/maps/tenants.ts";
+import type { LoginRefusal } from "../security/sasl/exchange.ts";
 
 interface Counted {
   readonly principal: string;
@@ -31,21 +33,24 @@ export class TenantConnections<Connection extends Counted> {
   }
 
   /** Why the principal cannot have another connection now. */
-  findRefusal(principal: string, listener: string): string | undefined {
+  findRefusal(principal: string, listener: string): LoginRefusal | undefined {
     const tenant = this.findTenant(principal);
     if (tenant === undefined) return undefined;
     const { name, limits } = tenant;
     if ((this.#byTenant.get(name)?.size ?? 0) >= (limits.connections ?? Number.POSITIVE_INFINITY))
-      return `the tenant ${name} has reached its limit of ${limits.connections} connections on this broker`;
+      return {
+        reason: `the tenant ${name} has reached its limit of ${limits.connections} connections on this broker`,
+        fault: "tenant-connections",
+      };
     const full = this.#findFull(listener);
     return full !== undefined && this.#holdsMost(name, full, 1) ? describeCrowding(name) : undefined;
   }
 
   /** For each connection whose principal is known. Returns the connection to close, which may be this one. */
-  admit(connection: Connection): { readonly closed: Connection; readonly message: string } | undefined {
+  admit(connection: Connection): (LoginRefusal & { readonly closed: Connection }) | undefined {
     const { principal, listenerName } = connection;
-    const message = this.findRefusal(principal, listenerName);
-    if (message !== undefined) return { closed: connection, message };
+    const refusal = this.findRefusal(principal, listenerName);
+    if (refusal !== undefined) return { closed: connection, ...refusal };
     const own = this.findTenant(principal)?.name;
     if (own !== undefined) {
       this.#byTenant.getOrInsertComputed(own, () => new Set()).add(connection);
@@ -56,7 +61,7 @@ export class TenantConnections<Connection extends Counted> {
     if (full === undefined || largest === undefined) return undefined;
     const closed = this.#list(largest, full).reduce((idlest, each) => (each.lastActiveMs < idlest.lastActiveMs ? each : idlest));
     this.forget(closed);
-    return { closed, message: describeCrowding(largest) };
+    return { closed, ...describeCrowding(largest) };
   }
 
   forget(connection: Connection): void {
@@ -78,6 +83,9 @@ export class TenantConnections<Connection extends Counted> {
   }
 }
 
-function describeCrowding(tenant: string): string {
-  return `the tenant ${tenant} has more than half of the connections of this broker, which is full`;
+function describeCrowding(tenant: string): LoginRefusal {
+  return {
+    reason: `the tenant ${tenant} has more than half of the connections of this broker, which is full`,
+    fault: "tenant-connections",
+  };
 }

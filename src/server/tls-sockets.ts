@@ -5,7 +5,9 @@
  * limit of its own. An invalid certificate of a client is reported as an error of a handshake that went well. After `end()` the data of a
  * rejected client would still arrive, after `terminate()` it does not. A paused socket does not shake hands.
  */
+
 import { SocketConnection } from "../base/socket-connection.ts";
+import type { HandshakeFailure } from "../base/transport.ts";
 import { codeOf, messageOf } from "../base/trouble.ts";
 
 export const HANDSHAKE_MS = 10_000;
@@ -39,34 +41,45 @@ export class TlsConnection extends SocketConnection {
   }
 }
 
-const CERTIFICATE_REASONS: Readonly<Record<string, string>> = {
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: "no trusted authority has signed the client's certificate",
-  UNABLE_TO_GET_ISSUER_CERT: "no trusted authority has signed the client's certificate",
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: "no trusted authority has signed the client's certificate",
-  SELF_SIGNED_CERT_IN_CHAIN: "no trusted authority has signed the client's certificate",
-  DEPTH_ZERO_SELF_SIGNED_CERT: "no trusted authority has signed the client's certificate",
+const UNTRUSTED: HandshakeFailure = { reason: "no trusted authority has signed the client's certificate", fault: "untrusted-certificate" };
+
+const CERTIFICATE_FAILURES: Readonly<Record<string, HandshakeFailure>> = {
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
+  UNABLE_TO_GET_ISSUER_CERT: UNTRUSTED,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNTRUSTED,
+  SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
+  DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
   // A certificate authority of the same name as a trusted one, such as its successor.
-  CERT_SIGNATURE_FAILURE: "no trusted authority has signed the client's certificate",
-  CERT_HAS_EXPIRED: "the client's certificate has expired",
-  CERT_NOT_YET_VALID: "the client's certificate is not valid yet",
-  CERT_REVOKED: "the client's certificate is revoked",
+  CERT_SIGNATURE_FAILURE: UNTRUSTED,
+  CERT_HAS_EXPIRED: { reason: "the client's certificate has expired", fault: "expired-certificate" },
+  CERT_NOT_YET_VALID: { reason: "the client's certificate is not valid yet" },
+  CERT_REVOKED: { reason: "the client's certificate is revoked" },
 };
 
-const PROTOCOL_REASONS: readonly (readonly [pattern: RegExp, reason: string])[] = [
-  [/WRONG_VERSION_NUMBER/, "the client does not speak TLS, and this listener does"],
-  [/HTTP_REQUEST/, "the client speaks HTTP without TLS, and this is a TLS listener for Kafka clients"],
-  [/PEER_DID_NOT_RETURN_A_CERTIFICATE/, "the client has no certificate, and ssl.client.auth=required"],
-  [/UNSUPPORTED_PROTOCOL/, "the client's TLS version is not in ssl.enabled.protocols"],
-  [/NO_SHARED_CIPHER|WRONG_CURVE/, "the client has none of the listener's cipher suites"],
-  [/ALERT_(UNKNOWN_CA|CERTIFICATE_UNKNOWN|BAD_CERTIFICATE)/, "the client does not accept this broker's certificate"],
+const PROTOCOL_FAILURES: readonly (readonly [pattern: RegExp, failure: HandshakeFailure])[] = [
+  [/WRONG_VERSION_NUMBER/, { reason: "the client does not speak TLS, and this listener does", fault: "speaks-plaintext" }],
+  [/HTTP_REQUEST/, { reason: "the client speaks HTTP without TLS, and this is a TLS listener for Kafka clients", fault: "speaks-http" }],
+  [/PEER_DID_NOT_RETURN_A_CERTIFICATE/, { reason: "the client has no certificate, and ssl.client.auth=required", fault: "no-certificate" }],
+  [/UNSUPPORTED_PROTOCOL/, { reason: "the client's TLS version is not in ssl.enabled.protocols" }],
+  [/NO_SHARED_CIPHER|WRONG_CURVE/, { reason: "the client has none of the listener's cipher suites" }],
+  [
+    /ALERT_(UNKNOWN_CA|CERTIFICATE_UNKNOWN|BAD_CERTIFICATE)/,
+    { reason: "the client does not accept this broker's certificate", fault: "distrusts-broker" },
+  ],
   // In TLS 1.3 some clients send their last words unencrypted.
-  [/BAD_PACKET_LENGTH/, "the client has ended the handshake, probably because it does not accept this broker's certificate"],
-  [/ALERT_CERTIFICATE_EXPIRED/, "for the client, this broker's certificate has expired"],
+  [
+    /BAD_PACKET_LENGTH/,
+    {
+      reason: "the client has ended the handshake, probably because it does not accept this broker's certificate",
+      fault: "distrusts-broker",
+    },
+  ],
+  [/ALERT_CERTIFICATE_EXPIRED/, { reason: "for the client, this broker's certificate has expired" }],
 ];
 
-export function describeFailure(error: unknown): string {
+export function describeFailure(error: unknown): HandshakeFailure {
   const code = codeOf(error) ?? "";
   const text = messageOf(error);
-  const known = CERTIFICATE_REASONS[code] ?? PROTOCOL_REASONS.find(([pattern]) => pattern.test(text))?.[1];
-  return known ?? `the TLS handshake failed: ${code === "" || text.includes(code) ? text : `${code}: ${text}`}`;
+  const known = CERTIFICATE_FAILURES[code] ?? PROTOCOL_FAILURES.find(([pattern]) => pattern.test(text))?.[1];
+  return known ?? { reason: `the TLS handshake failed: ${code === "" || text.includes(code) ? text : `${code}: ${text}`}` };
 }

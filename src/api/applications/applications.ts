@@ -31,7 +31,7 @@ import type { ForcedAbort } from "../../transaction/forced-aborts.ts";
 import type { ClientZones } from "../../zones/client-zones.ts";
 import { findEndpoint } from "../answers.ts";
 import { Application, cutText, type ErrorKey, REMEMBERED_MS } from "./application.ts";
-import { explainConnectionFailure } from "./connection-reasons.ts";
+import { type ConnectionFailure, explainConnectionFailure } from "./connection-reasons.ts";
 import { type ErrorKind, getErrorKind } from "./error-kinds.ts";
 import type { Explanation } from "./explanation.ts";
 import { FetchPositions } from "./fetch-positions.ts";
@@ -152,12 +152,12 @@ export class Applications {
   }
 
   /** A connection was turned away before it could say who it is. */
-  noteRefused(error: "TLS_HANDSHAKE_FAILED" | "CONNECTION_CLOSED", reason: string, listener: string, remote: string): void {
+  noteRefused(error: "TLS_HANDSHAKE_FAILED" | "CONNECTION_CLOSED", failure: ConnectionFailure, listener: string, remote: string): void {
     this.countConnection();
     const [host, nowMs] = [hostOf(remote), this.options.clock.monotonicMs()];
     const application = this.join(null, null, host, nowMs);
     application.remember(application.listeners, listener);
-    this.noteError(application, toConnectionError(error), 1, nowMs, () => explainConnectionFailure(reason, listener));
+    this.noteError(application, toConnectionError(error), 1, nowMs, () => explainConnectionFailure(failure, listener));
     this.leave(application, host);
   }
 

@@ -28,7 +28,7 @@ import { AclResource, type Denial } from "../../security/authorizer.ts";
 import type { Throttling } from "../../security/quotas.ts";
 import { type Application, cutText, type TopicUse } from "./application.ts";
 import { type Applications, getErrorName, toConnectionError } from "./applications.ts";
-import { explainConnectionFailure, explainThrottling } from "./connection-reasons.ts";
+import { type ConnectionFailure, explainConnectionFailure, explainThrottling } from "./connection-reasons.ts";
 import { getErrorKind } from "./error-kinds.ts";
 import { explainError } from "./error-reasons.ts";
 import { type FoundError, findErrorSubjects } from "./error-subjects.ts";
@@ -196,16 +196,16 @@ export class ClientActivity {
   }
 
   /** `user`: the name that was tried, if that user exists. Any other name may be a password in the wrong field. */
-  noteFailedLogin(reason: string, user: string | undefined, remedy: string | undefined): void {
+  noteFailedLogin(failure: ConnectionFailure, user: string | undefined): void {
     const principal = this.#client.login?.isDone === true ? this.#client.principal : user === undefined ? null : `User:${user}`;
-    this.#noteFailure(principal, "SASL_AUTHENTICATION_FAILED", reason, remedy);
+    this.#noteFailure(principal, "SASL_AUTHENTICATION_FAILED", failure);
   }
 
   /** The broker closes the connection because of something that the client did. */
-  noteClosedByBroker(reason: string): void {
+  noteClosedByBroker(failure: ConnectionFailure): void {
     const { principal, login, clientId } = this.#client;
     const isKnown = login === undefined ? clientId !== null : login.isDone;
-    this.#noteFailure(isKnown ? principal : null, "CONNECTION_CLOSED", reason, undefined);
+    this.#noteFailure(isKnown ? principal : null, "CONNECTION_CLOSED", failure);
   }
 
   end(): void {
@@ -266,12 +266,12 @@ export class ClientActivity {
     application.remember(application.zones, this.#applications.options.zones?.find({ clientId, connection: client }, rack));
   }
 
-  #noteFailure(principal: string | null, error: string, reason: string, remedy: string | undefined): void {
+  #noteFailure(principal: string | null, error: string, failure: ConnectionFailure): void {
     const { clientId, host, listenerName } = this.#client;
     const nowMs = this.#now();
     const application = this.#applications.join(principal, clientId, host, nowMs);
     this.#describeClient(application);
-    const explain = (): Explanation => explainConnectionFailure(reason, listenerName, remedy);
+    const explain = (): Explanation => explainConnectionFailure(failure, listenerName);
     this.#applications.noteError(application, toConnectionError(error), 1, nowMs, explain);
     this.#applications.leave(application, host);
   }

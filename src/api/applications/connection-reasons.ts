@@ -1,41 +1,45 @@
 /** Says what to change when a connection fails outside a request, or when a client is throttled. */
+
 import { renderBytes } from "../../base/text/render-bytes.ts";
+import type { HandshakeFault } from "../../base/transport.ts";
 import type { Throttling } from "../../security/quotas.ts";
+import type { LoginFault } from "../../security/sasl/exchange.ts";
 import type { Explanation } from "./explanation.ts";
 
-/** By the beginning of the reason that `server/` or `security/sasl/` has given, which is also in the log. */
-const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
-  [
-    /^wrong password/,
-    "Correct the password in the client. If it is lost, `weir user set-password` replaces it for all applications of this user.",
-  ],
-  [/^unknown user/, "Correct the user name in the client, or create the user with `weir user create`."],
-  [/^the client requests a SASL mechanism/, "Set the client's `sasl.mechanism` to one of `sasl.enabled.mechanisms`."],
-  [
-    /^the client sent a request before it had authenticated/,
-    "Set the client's `security.protocol` to SASL_SSL or SASL_PLAINTEXT, and give it credentials.",
-  ],
-  [
-    /^the client does not speak TLS/,
-    "Set the client's `security.protocol` to that of the listener, SSL or SASL_SSL. Or use the port of a listener without TLS.",
-  ],
-  [/^the client speaks TLS/, "Set the client's `security.protocol` to PLAINTEXT or SASL_PLAINTEXT, or use the port of a TLS listener."],
-  [/^the client speaks HTTP/, "Use the port of `http.listener` for HTTP."],
-  [
-    /does not accept this broker's certificate/,
-    "Give the client the certificate of the broker's authority, and a host name that the broker's certificate has.",
-  ],
-  [/^the client has no certificate/, "Give the client a certificate and its key."],
-  [/^no trusted authority/, "Give the client another certificate, or add its authority to the listener's trust store."],
-  [/^the client's certificate has expired/, "Renew the client's certificate."],
-  [/^a request of \d+ bytes is too large/, "Lower the producer's `max.request.size`, or raise `socket.request.max.bytes`."],
-  [/max\.connections\.per\.ip/, "Share clients within the application, or raise `max.connections.per.ip`."],
-  [/^the tenant .* connections /, "Share clients within the application, or ask an operator for more connections."],
-  [/connection_creation_rate/, "Keep connections open, or raise the quota."],
-];
+export type ConnectionFault = HandshakeFault | LoginFault | "speaks-tls" | "request-too-large" | "address-connections" | "connection-rate";
 
-export function explainConnectionFailure(reason: string, listener: string, remedy?: string): Explanation {
-  return { reason: `${reason} (listener ${listener})`, remedy: remedy ?? REMEDIES.find(([pattern]) => pattern.test(reason))?.[1] };
+export interface ConnectionFailure {
+  /** It is also in the log. */
+  readonly reason: string;
+  readonly fault?: ConnectionFault | undefined;
+  /** That of a SASL mechanism, which knows more than a fault says. */
+  readonly remedy?: string | undefined;
+}
+
+const REMEDIES: Readonly<Record<ConnectionFault, string | undefined>> = {
+  "wrong-password":
+    "Correct the password in the client. If it is lost, `weir user set-password` replaces it for all applications of this user.",
+  "unknown-user": "Correct the user name in the client, or create the user with `weir user create`.",
+  "mechanism-disabled": "Set the client's `sasl.mechanism` to one of `sasl.enabled.mechanisms`.",
+  "not-authenticated": "Set the client's `security.protocol` to SASL_SSL or SASL_PLAINTEXT, and give it credentials.",
+  "speaks-plaintext":
+    "Set the client's `security.protocol` to that of the listener, SSL or SASL_SSL. Or use the port of a listener without TLS.",
+  "speaks-tls": "Set the client's `security.protocol` to PLAINTEXT or SASL_PLAINTEXT, or use the port of a TLS listener.",
+  "speaks-http": "Use the port of `http.listener` for HTTP.",
+  "distrusts-broker": "Give the client the certificate of the broker's authority, and a host name that the broker's certificate has.",
+  "no-certificate": "Give the client a certificate and its key.",
+  "untrusted-certificate": "Give the client another certificate, or add its authority to the listener's trust store.",
+  "expired-certificate": "Renew the client's certificate.",
+  "request-too-large": "Lower the producer's `max.request.size`, or raise `socket.request.max.bytes`.",
+  "address-connections": "Share clients within the application, or raise `max.connections.per.ip`.",
+  "tenant-connections": "Share clients within the application, or ask an operator for more connections.",
+  "connection-rate": "Keep connections open, or raise the quota.",
+  // Its reason has the remedy.
+  "tenant-closed": undefined,
+};
+
+export function explainConnectionFailure({ reason, fault, remedy }: ConnectionFailure, listener: string): Explanation {
+  return { reason: `${reason} (listener ${listener})`, remedy: remedy ?? (fault && REMEDIES[fault]) };
 }
 
 const QUOTAS: Readonly<Record<Throttling["quota"], { readonly name: string; show(rate: number): string }>> = {

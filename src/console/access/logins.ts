@@ -106,7 +106,7 @@ export class Logins {
 
   /** Why a member of a tenant may not log in. Its sessions do not count either. */
   findObjection(principal: string): string | undefined {
-    return findLoginObjection(this.#services.metadata.image, this.#services.authorizer.isEnabled, principal);
+    return findLoginObjection(this.#services.metadata.image, this.#services.authorizer.isEnabled, principal)?.reason;
   }
 
   async #identify(request: Request, caller: HttpCaller): Promise<Login> {

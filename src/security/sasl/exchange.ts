@@ -7,6 +7,25 @@ export interface LoginAdvice {
   readonly detail?: string;
 }
 
+/** The failures of a login that have a remedy of their own. */
+export type LoginFault =
+  | "wrong-password"
+  | "unknown-user"
+  | "mechanism-disabled"
+  | "not-authenticated"
+  | "tenant-closed"
+  | "tenant-connections";
+
+/** Why a login, or a request before it, is rejected. */
+export interface LoginRefusal {
+  /** For the log: one of few texts. */
+  readonly reason: string;
+  readonly fault?: LoginFault | undefined;
+}
+
+export const WRONG_PASSWORD: LoginRefusal = { reason: "wrong password", fault: "wrong-password" };
+export const UNKNOWN_USER: LoginRefusal = { reason: "unknown user", fault: "unknown-user" };
+
 /** As the last message: after SaslHandshake 0 nothing is sent for it, where an empty message would be sent as its length. */
 export const NO_MESSAGE = new Uint8Array(0);
 
@@ -28,17 +47,15 @@ export type SaslStep =
       /** False once the user or the token is gone: the connection ends. */
       readonly isValid: () => boolean;
     }
-  | {
+  | (LoginRefusal & {
       readonly kind: "failed";
-      /** For the log: one of few texts. */
-      readonly reason: string;
       /** For the log. Only a name that exists: people type passwords where names belong. */
       readonly user?: string;
       readonly advice?: LoginAdvice;
       /** What the client receives, in Kafka's words. */
       readonly answer: string;
       readonly message?: Uint8Array;
-    };
+    });
 
 export interface SaslExchange {
   readonly mechanism: string;

@@ -15,7 +15,7 @@ import { escapeControls, keepTrouble, mayBeLate, mistake, type Trouble } from ".
 import { type KerberosConfig, NAME_RULES } from "../../config/security/kerberos-settings.ts";
 import { type KerberosNames, parseKerberosRules } from "../kerberos-names.ts";
 import { NO_MESSAGE, type SaslExchange, type SaslStep } from "./exchange.ts";
-import { explainRefusal, type KerberosCause, NO_KEY_VERSION, NO_KEYTAB_REASON, WRONG_KEY } from "./kerberos-causes.ts";
+import { explainRefusal, KEYTAB_REASONS, type KerberosCause, NO_KEY_VERSION, NO_KEYTAB_REASON, WRONG_KEY } from "./kerberos-causes.ts";
 import { tryClearKeyVersion } from "./key-version.ts";
 
 export const NO_SECURITY_LAYER = 1;
@@ -53,7 +53,7 @@ export async function openKerberosService(gssapi: Gssapi, listener: string, conf
     const trouble = keepTrouble(error);
     if (trouble.code !== "kerberos-failed") throw trouble;
     const { reason, remedy } = explainRefusal(trouble);
-    if (!reason.startsWith("the keytab")) throw refuse(trouble.message, "check keyTab and principal");
+    if (!KEYTAB_REASONS.has(reason)) throw refuse(trouble.message, "check keyTab and principal");
     const refusal = refuse(`${reason} (${trouble.message})`, remedy);
     throw reason === NO_KEYTAB_REASON ? mayBeLate(refusal) : refusal;
   }

@@ -21,6 +21,9 @@ const UNREADABLE_KEYTAB =
   /^(Key table file|Keytab \S+ is nonexistent|Permission denied|No such file|Is a directory|Unsupported key table|Bad format in keytab)/;
 
 export const NO_KEYTAB_REASON = "the keytab cannot be read";
+const NO_KEY = "the keytab has no key of the broker's principal";
+/** The reasons that name what is wrong with the keytab itself. */
+export const KEYTAB_REASONS: ReadonlySet<string> = new Set([NO_KEYTAB_REASON, NO_KEY, NO_KEY_VERSION]);
 
 const OF_SERVER: Causes = [
   [
@@ -29,7 +32,7 @@ const OF_SERVER: Causes = [
     "check that the broker's user may create and write the file of KRB5RCACHENAME",
   ],
   [UNREADABLE_KEYTAB, NO_KEYTAB_REASON, "check that keyTab names a keytab, and that the broker's user may read it"],
-  [/^No key table entry/, "the keytab has no key of the broker's principal", "compare principal with the output of klist -k KEYTAB"],
+  [/^No key table entry/, NO_KEY, "compare principal with the output of klist -k KEYTAB"],
   [
     /^(Cannot find key for .*\(request ticket server|Server principal .* does not match|Cannot decrypt ticket for (\S+) using keytab key for (?!\2( |$)))/s,
     "the ticket is for another service principal",

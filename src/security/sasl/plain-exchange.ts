@@ -2,10 +2,12 @@
  * PLAIN (RFC 4616): name and password in one message, against the same users as SCRAM, and against those that Kafka's `plain.sasl.jaas.config` of the listener
  * lists. The latter cannot be deleted while the broker runs.
  */
+
 import { tryDecodeUtf8 } from "../../base/text/text-file.ts";
 import type { CredentialStore } from "../credential-store.ts";
 import { isSameSecret, makeCredential, SCRAM_MECHANISMS, type ScramMechanism } from "../scram.ts";
 import type { SaslExchange, SaslStep } from "./exchange.ts";
+import { UNKNOWN_USER, WRONG_PASSWORD } from "./exchange.ts";
 import type { PasswordHasher } from "./password-hasher.ts";
 
 /** An unknown user costs as much time as this one's password would. */
@@ -45,8 +47,8 @@ export class PlainExchange implements SaslExchange {
       return { kind: "done", message: new Uint8Array(0), principal: `User:${user}`, isValid };
     }
     const isKnown = listedPassword !== undefined || store.has(user);
-    const failure = fail(isKnown ? "wrong password" : "unknown user", "Authentication failed: Invalid username or password");
-    return isKnown ? { ...failure, user } : failure;
+    const failure = { kind: "failed", answer: "Authentication failed: Invalid username or password" } as const;
+    return isKnown ? { ...failure, ...WRONG_PASSWORD, user } : { ...failure, ...UNKNOWN_USER };
   }
 
   async #isStoredPassword(user: string, password: string): Promise<boolean> {

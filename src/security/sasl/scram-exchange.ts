@@ -5,11 +5,13 @@
  * Beyond Kafka: a token is accepted without the extension too, because librdkafka and many others cannot send it. The header `y` is accepted, the client's part of the
  * nonce is compared too, and a name that does not exist is asked for a proof too.
  */
+
 import { tryDecodeUtf8 } from "../../base/text/text-file.ts";
 import type { CredentialStore } from "../credential-store.ts";
 import { hash, isSameSecret, makeCredential, randomText, type ScramCredential, type ScramMechanism, sign, xor } from "../scram.ts";
 import type { TokenStore } from "../token-store.ts";
 import type { SaslExchange, SaslStep } from "./exchange.ts";
+import { type LoginRefusal, UNKNOWN_USER, WRONG_PASSWORD } from "./exchange.ts";
 import type { PasswordHasher } from "./password-hasher.ts";
 
 /** gs2 header, authorization id, the bare message, name, nonce, extensions. */
@@ -117,11 +119,11 @@ export class ScramExchange implements SaslExchange {
     if (!sentNonce.endsWith(nonce)) return this.#fail("the nonce belongs to another authentication");
     if (Buffer.from(binding, "base64").toString() !== header) return this.#fail("the last SCRAM message is malformed");
     const signed = `${firstMessages},${withoutProof}`;
-    if (account === undefined) return this.#fail("unknown user");
+    if (account === undefined) return this.#refuse(UNKNOWN_USER);
     const { principal, groups, isValid, expiresAtMs } = account;
     const credential = typeof account.credential === "function" ? await account.credential(challenge) : account.credential;
-    if (!this.#isProof(credential, signed, Buffer.from(proof, "base64"))) return { ...this.#fail("wrong password"), user: name };
-    if (!isValid()) return this.#fail(expiresAtMs === undefined ? "unknown user" : "the delegation token has expired");
+    if (!this.#isProof(credential, signed, Buffer.from(proof, "base64"))) return { ...this.#refuse(WRONG_PASSWORD), user: name };
+    if (!isValid()) return expiresAtMs === undefined ? this.#refuse(UNKNOWN_USER) : this.#fail("the delegation token has expired");
     const signature = Buffer.from(sign(this.mechanism, credential.serverKey, signed)).toString("base64");
     const ofToken = expiresAtMs === undefined ? {} : { expiresAtMs, groups, isByToken: true };
     return { kind: "done", message: Buffer.from(`v=${signature}`), principal, isValid, ...ofToken };
@@ -132,9 +134,13 @@ export class ScramExchange implements SaslExchange {
     return proof.length === signature.length && isSameSecret(hash(this.mechanism, xor(proof, signature)), storedKey);
   }
 
-  #fail(reason: string, answer?: string): SaslStep & { readonly kind: "failed" } {
+  #fail(reason: string, answer?: string): SaslStep {
+    return this.#refuse({ reason }, answer);
+  }
+
+  #refuse(refusal: LoginRefusal, answer?: string): SaslStep & { readonly kind: "failed" } {
     const usual = `Authentication failed during authentication due to invalid credentials with SASL mechanism ${this.mechanism}`;
-    return { kind: "failed", reason, answer: answer ?? usual };
+    return { kind: "failed", ...refusal, answer: answer ?? usual };
   }
 }
 

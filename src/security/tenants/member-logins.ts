@@ -1,13 +1,16 @@
 /** Decides which users of tenants may not authenticate, by whatever mechanism. */
+
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
 import { findTenantOfMember } from "../../metadata/maps/tenants.ts";
+import type { LoginRefusal } from "../sasl/exchange.ts";
 
 /** Why the principal may not log in, for the log and for the client. Undefined: it may. */
-export function findLoginObjection(image: ConfigSource, hasAuthorizer: boolean, principal: string): string | undefined {
+export function findLoginObjection(image: ConfigSource, hasAuthorizer: boolean, principal: string): LoginRefusal | undefined {
   const tenant = findTenantOfMember(image, principal);
   if (tenant === undefined) return undefined;
-  if (tenant.isDeleted === true) return `the tenant ${tenant.name} was deleted; ask an operator for another user`;
-  if (tenant.isClosed) return `the tenant ${tenant.name} is closed; an operator can reopen it`;
+  if (tenant.isDeleted === true)
+    return { reason: `the tenant ${tenant.name} was deleted; ask an operator for another user`, fault: "tenant-closed" };
+  if (tenant.isClosed) return { reason: `the tenant ${tenant.name} is closed; an operator can reopen it`, fault: "tenant-closed" };
   // Only the authorizer keeps a member inside its tenant.
-  return hasAuthorizer ? undefined : "this broker serves no members of tenants, because it has no authorizer.class.name";
+  return hasAuthorizer ? undefined : { reason: "this broker serves no members of tenants, because it has no authorizer.class.name" };
 }

@@ -56,8 +56,8 @@ test.each(["SCRAM-SHA-256", "SCRAM-SHA-512"] as const)("%s: our client logs in w
     return end;
   };
   expect(await logIn(name, "pässword")).toMatchObject({ kind: "done", principal: `User:${name}` });
-  expect(await logIn(name, "password")).toMatchObject({ kind: "failed", reason: "wrong password", user: name });
-  expect(await logIn("nobody", "pässword")).toMatchObject({ kind: "failed", reason: "unknown user" });
+  expect(await logIn(name, "password")).toMatchObject({ kind: "failed", reason: "wrong password", fault: "wrong-password", user: name });
+  expect(await logIn("nobody", "pässword")).toMatchObject({ kind: "failed", reason: "unknown user", fault: "unknown-user" });
 });
 
 test("a recorded login cannot be repeated, and a header cannot be changed", async () => {

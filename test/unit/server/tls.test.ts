@@ -128,7 +128,7 @@ const REQUESTED = { "ssl.client.auth": "requested" };
 describe("clients are known by their certificates", () => {
   test("a principal that may not log in is closed, and others are served", async () => {
     using served = serve("objection", { ...REQUIRED, "ssl.principal.mapping.rules": "RULE:^CN=([^,]*).*$/$1/" });
-    served.server.findObjection = (principal) => (principal === "User:alice" ? "the tenant is closed" : undefined);
+    served.server.findObjection = (principal) => (principal === "User:alice" ? { reason: "the tenant is closed" } : undefined);
     const logIn = (own: Identity) => ask(served.port, { identity: own });
     expect([await logIn(alice), await logIn(authority.issue("bob"))]).toEqual(["closed", "User:bob"]);
   });

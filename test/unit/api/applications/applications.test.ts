@@ -14,6 +14,7 @@ import { heartbeatApi, newHeartbeatRequest, newHeartbeatResponse } from "../../.
 import { newPartitionProduceResponse } from "../../../../src/protocol/messages/produce.ts";
 import { saslAuthenticateApi } from "../../../../src/protocol/messages/sasl-authenticate.ts";
 import { newSaslHandshakeRequest, newSaslHandshakeResponse, saslHandshakeApi } from "../../../../src/protocol/messages/sasl-handshake.ts";
+import { WRONG_PASSWORD } from "../../../../src/security/sasl/exchange.ts";
 import { Rig, SMALL_BATCH } from "./rig.ts";
 
 const { NONE, MESSAGE_TOO_LARGE, NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION, REQUEST_TIMED_OUT } = ErrorCodes;
@@ -79,8 +80,9 @@ describe("errors", () => {
     const rig = new Rig();
     const client = rig.connect("shop", { principal: "User:ANONYMOUS", login: { isDone: false } }).produce();
     expect(rig.applications.report().applications).toEqual([]);
-    client.activity.noteFailedLogin("wrong password", "bob", undefined);
+    client.activity.noteFailedLogin({ ...WRONG_PASSWORD, reason: "in other words" }, "bob");
     expect(rig.find("shop")).toMatchObject({ principal: "User:bob", connections: 0, errors: [{ error: "SASL_AUTHENTICATION_FAILED" }] });
+    expect(rig.find("shop").errors[0]!.remedy).toContain("weir user set-password");
   });
 
   test("the last bare SASL token of a login makes no application without a client id", () => {
@@ -95,7 +97,7 @@ describe("errors", () => {
   test("failed handshakes are listed by address", () => {
     const rig = new Rig();
     for (const remote of ["10.0.0.1:1", "10.0.0.1:2", "10.0.0.2:1"])
-      rig.applications.noteRefused("TLS_HANDSHAKE_FAILED", "no", "SSL", remote);
+      rig.applications.noteRefused("TLS_HANDSHAKE_FAILED", { reason: "no" }, "SSL", remote);
     expect(rig.applications.report().applications).toMatchObject([
       { principal: null, clientId: null, addresses: ["10.0.0.1"], errors: [{ count: 2 }] },
       { addresses: ["10.0.0.2"], errors: [{ count: 1 }] },
@@ -227,6 +229,6 @@ test("empty fetches, heartbeats and logins count as requests without records, an
   client.answer(heartbeatApi, newHeartbeatRequest(), newHeartbeatResponse());
   rig.connect("new", { login: { isDone: false } }).answer(saslHandshakeApi, newSaslHandshakeRequest(), newSaslHandshakeResponse());
   expect(rig.applications.requestsWithoutRecords).toBe(11);
-  rig.applications.noteRefused("TLS_HANDSHAKE_FAILED", "too late", "OUTSIDE", "10.0.0.2:5000");
+  rig.applications.noteRefused("TLS_HANDSHAKE_FAILED", { reason: "too late" }, "OUTSIDE", "10.0.0.2:5000");
   expect(rig.applications.requestsWithoutRecords).toBe(15);
 });

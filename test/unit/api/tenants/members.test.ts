@@ -98,7 +98,10 @@ test("the users of a deleted tenant stay locked out until its name is released",
   expect(await remove("shop", false, "User:shop.alice")).toBe("denied");
   expect(await remove("shop")).toBe("");
   expect(await ask({ verb: "list" })).toBe("bank");
-  expect(findLoginObjection(api.metadata.image, true, "User:shop.alice")).toContain("was deleted");
+  expect(findLoginObjection(api.metadata.image, true, "User:shop.alice")).toEqual({
+    reason: expect.stringContaining("was deleted"),
+    fault: "tenant-closed",
+  });
   expect(await set("shop", { isClosed: false })).toBe("tenant-unknown");
   expect(await create()).toBe("tenant-name-reserved");
   expect(await remove("shop", true)).toBe("");
