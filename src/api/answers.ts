@@ -3,17 +3,30 @@
 import { Trouble } from "../base/trouble.ts";
 import { MIN_DEADLINE_MS } from "../config/limits.ts";
 import type { BrokerView, ImageView } from "../metadata/cluster-metadata.ts";
+import { ERROR_CAUSE, type ErrorCause, OWN_CLIENT_SOFTWARE } from "../protocol/causes/error-causes.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
+import type { UnknownTaggedField } from "../protocol/field-types.ts";
 import { HTTP_USER_LISTENER, toHttpUserAddress } from "./http-user-addresses.ts";
 
 export interface ApiError {
   readonly code: number;
   readonly message: string | null;
+  readonly cause?: ErrorCause;
 }
 
 /** The error fields of a response. Undefined: success. */
 export function errorFieldsOf(error: ApiError | undefined) {
   return { errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null };
+}
+
+/** The field with an error's cause. Other clients than Weir's own get Kafka's response, and so do versions without tagged fields. */
+export function causeFieldOf(
+  cause: ErrorCause | undefined,
+  api: { readonly flexibleFrom: number },
+  { apiVersion, connection }: { readonly apiVersion: number; readonly connection: { readonly clientSoftwareName: string } },
+): { readonly unknownTaggedFields?: UnknownTaggedField[] } {
+  const isRead = connection.clientSoftwareName === OWN_CLIENT_SOFTWARE && apiVersion >= api.flexibleFrom;
+  return cause !== undefined && isRead ? { unknownTaggedFields: ERROR_CAUSE.write(cause) } : {};
 }
 
 /** The controller could not be reached in time: the change may or may not be made. */

@@ -3,6 +3,7 @@
 import type { Signal } from "../base/waits/plain-signal.ts";
 import type { Reader } from "../flow/catch-up-share.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
+import type { ErrorCause } from "../protocol/causes/error-causes.ts";
 import type { Who } from "../security/authorizer.ts";
 import type { Quotas } from "../security/quotas.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
@@ -15,7 +16,7 @@ export type LoginAnswer =
   | { readonly kind: "continue"; readonly message: Uint8Array }
   /** `sessionMs`: the client must log in again within this time; 0: never. */
   | { readonly kind: "done"; readonly message: Uint8Array; readonly sessionMs: number }
-  | { readonly kind: "failed"; readonly answer: string; readonly message?: Uint8Array }
+  | { readonly kind: "failed"; readonly answer: string; readonly cause?: ErrorCause; readonly message?: Uint8Array }
   | { readonly kind: "illegal" };
 
 /** The login of a connection by SASL. */

@@ -15,6 +15,7 @@ import { withDeadline } from "../base/waits/deadline.ts";
 import { runSteps, type Steps, whenDone } from "../base/work/steps.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { viewOf } from "../protocol/big-endian.ts";
+import { OWN_CLIENT_SOFTWARE } from "../protocol/causes/error-causes.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { READ_IN_STEPS_FROM_BYTES } from "../protocol/lists/read-lists.ts";
 import { writeInSteps } from "../protocol/lists/write-lists.ts";
@@ -301,7 +302,7 @@ export class ClientConnection {
   async #negotiate(): Promise<ApiVersionsResponse> {
     const { softwareVersion, usesShortNames = false } = this.#options;
     for (const version of API_VERSIONS_TRIES) {
-      const message = newApiVersionsRequest({ clientSoftwareName: "weir", clientSoftwareVersion: softwareVersion });
+      const message = newApiVersionsRequest({ clientSoftwareName: OWN_CLIENT_SOFTWARE, clientSoftwareVersion: softwareVersion });
       if (!usesShortNames && version >= apiVersionsApi.flexibleFrom) message.unknownTaggedFields = STORED_NAMES.write(null);
       const correlationId = this.#nextCorrelationId();
       const frame = await whenDone(this.#encode(apiVersionsApi, version, message, correlationId), (sent) =>

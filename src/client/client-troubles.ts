@@ -1,10 +1,25 @@
 /** Turns Kafka error codes and connection failures into Troubles: a one-line message, Kafka's error name as the code, and a remedy. */
+
 import { isUntrustedCertificate } from "../base/tls-options.ts";
 import { Trouble } from "../base/trouble.ts";
+import { ERROR_CAUSE, type ErrorCause } from "../protocol/causes/error-causes.ts";
+import { tryReadOldCause } from "../protocol/causes/old-wordings.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
-import { explainRefusal, joinPlainly, type Need, PLAIN_ERRORS, rewordSentence, type Task } from "./plain-errors.ts";
+import type { Tagged } from "../protocol/own-tags.ts";
+import {
+  askFor,
+  explainRefusal,
+  joinPlainly,
+  type Need,
+  PLAIN_ERRORS,
+  rewordSentence,
+  type Task,
+  type WantedAccess,
+} from "./plain-errors.ts";
 
 const FEWER_CONNECTIONS = "stop clients of the tenant, or ask an operator for more connections. The console still works";
+
+type TroubleFacts = Pick<Trouble, "code" | "message" | "retryable">;
 
 /** A broker's answer. Its `remedy` may name commands and their options. */
 export class KafkaTrouble extends Trouble {
@@ -12,8 +27,10 @@ export class KafkaTrouble extends Trouble {
   readonly plainRemedy: string | undefined;
   /** The permissions that are known to be missing. */
   missing: readonly Need[] = [];
+  /** Set if the remedy is to ask an administrator. */
+  wanted: WantedAccess | undefined;
 
-  constructor(options: Pick<Trouble, "code" | "message" | "retryable">, plainRemedy: string | undefined, remedy = plainRemedy) {
+  constructor(options: TroubleFacts, plainRemedy: string | undefined, remedy = plainRemedy) {
     super({ ...options, ...(remedy === undefined ? {} : { remedy }) });
     this.plainRemedy = plainRemedy;
   }
@@ -23,7 +40,7 @@ export class KafkaTrouble extends Trouble {
  * `code`: Kafka's numeric error code, not NONE. `said`: the broker's own words, when it gave some. A topic that is not there is worth
  * another try only to who has just asked for its creation (`isAwaited`), though Kafka calls it retriable.
  */
-export function kafkaTrouble(code: number, subject: string | Task, said?: string | null, isAwaited = false): Trouble {
+export function kafkaTrouble(code: number, subject: string | Task, said?: string | null, isAwaited = false, cause?: ErrorCause): Trouble {
   const info = errorInfo(code);
   const name = info?.name ?? `error-${code}`;
   const facts = {
@@ -32,16 +49,21 @@ export function kafkaTrouble(code: number, subject: string | Task, said?: string
   };
   const [standard, sentence] = [info?.message ?? `error code ${code}`, said ?? ""].map((text) => text.replace(/\.$/, ""));
   const detail = sentence === standard ? undefined : rewordSentence(sentence!);
+  const area = cause?.kind === "tenant-rule" ? cause.kind : typeof subject === "string" ? undefined : subject.area;
   // A broker that explains its refusal knows better what is missing.
   const refusal = typeof subject === "string" || detail !== undefined ? undefined : explainRefusal(name, subject);
-  if (refusal !== undefined)
-    return Object.assign(new KafkaTrouble({ ...facts, message: refusal.message }, refusal.remedy), { missing: refusal.missing });
-  const { text = standard, remedy, commandRemedy } = (info && PLAIN_ERRORS[info.name]) ?? {};
+  if (refusal !== undefined) return denialTrouble({ ...facts, message: refusal.message }, { grant: refusal.grant, area }, refusal.missing);
+  const { text = standard, remedy, commandRemedy, grant } = (info && PLAIN_ERRORS[info.name]) ?? {};
   const message = joinPlainly(typeof subject === "string" ? subject : subject.failure, detail ?? text!);
-  // The password was right if the broker names the tenant as the cause.
-  if (code === ErrorCodes.SASL_AUTHENTICATION_FAILED && sentence?.startsWith("Authentication failed: the tenant ") === true)
-    return new KafkaTrouble({ ...facts, message }, sentence.includes(" connections ") ? FEWER_CONNECTIONS : undefined);
+  if (grant !== undefined) return denialTrouble({ ...facts, message }, { grant, area });
+  // The password was right if the tenant is the cause.
+  if (cause?.kind === "tenant-closed") return new KafkaTrouble({ ...facts, message }, undefined);
+  if (cause?.kind === "tenant-connections") return new KafkaTrouble({ ...facts, message }, FEWER_CONNECTIONS);
   return new KafkaTrouble({ ...facts, message }, remedy, commandRemedy);
+}
+
+export function denialTrouble(facts: TroubleFacts, wanted: WantedAccess, missing: readonly Need[] = []): KafkaTrouble {
+  return Object.assign(new KafkaTrouble(facts, askFor(wanted.grant)), { wanted, missing });
 }
 
 /** Throws unless `code` is NONE. */
@@ -49,12 +71,15 @@ export function expectNone(code: number, subject: string | Task, said?: string |
   if (code !== ErrorCodes.NONE) throw kafkaTrouble(code, subject, said, isAwaited);
 }
 
-/** As `expectNone`, for a response or one result in it. A result that is missing is an error too. */
+/** As `expectNone`, for a response or one result in it, with the cause that the broker has added. A result that is missing is an error too. */
 export function expectSuccess(
-  result: { readonly errorCode: number; readonly errorMessage?: string | null } | undefined,
+  result: (Tagged & { readonly errorCode: number; readonly errorMessage?: string | null }) | undefined,
   subject: string | Task,
 ): void {
-  expectNone(result?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, subject, result?.errorMessage);
+  if (result === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_SERVER_ERROR, subject);
+  const { errorCode, errorMessage } = result;
+  if (errorCode !== ErrorCodes.NONE)
+    throw kafkaTrouble(errorCode, subject, errorMessage, false, ERROR_CAUSE.read(result) ?? tryReadOldCause(errorMessage));
 }
 
 /** The way to a broker: refused, silent, closed, or not speaking Kafka. Another try may go through. */

@@ -1,14 +1,7 @@
 /** Replaces the remedies that a member of a tenant cannot follow, for the commands and the console. */
 import type { TenantReport } from "../protocol/tenants/tenant-call.ts";
-import type { Need } from "./plain-errors.ts";
-
-export interface MemberRefusal {
-  readonly code: string;
-  readonly message: string;
-  readonly remedy?: string | undefined;
-  /** The permissions that are missing, where they are known. */
-  readonly missing?: readonly Need[] | undefined;
-}
+import { KafkaTrouble } from "./client-troubles.ts";
+import { ANY_ACL, askFor, type WantedAccess } from "./plain-errors.ts";
 
 const TRY_AGAIN = "try again; if it lasts, tell an operator of the cluster";
 /** By code. The usual remedies of these need a broker's settings, its log or the cluster's health. */
@@ -26,28 +19,36 @@ const FOR_OPERATORS: Readonly<Record<string, string>> = {
 
 export const dependsOnMembership = (code: string): boolean => code.endsWith("-authorization-failed") || Object.hasOwn(FOR_OPERATORS, code);
 
+/** `code` and `remedy` are those that other users get for `error`. */
 export function findMemberRemedy(
   tenant: Pick<TenantReport, "name" | "admins">,
-  { code, message, remedy, missing = [] }: MemberRefusal,
+  { code, remedy }: { readonly code: string; readonly remedy: string | undefined },
+  error: unknown,
 ): string | undefined {
   if (!code.endsWith("-authorization-failed")) return Object.hasOwn(FOR_OPERATORS, code) ? FOR_OPERATORS[code] : remedy;
   const prefix = `${tenant.name}.`;
   const admins = tenant.admins.slice(0, 3).map((admin) => admin.replace(/^User:/, ""));
   const admin = admins.length === 0 ? "an operator of the cluster" : `an administrator of the tenant ${tenant.name} (${admins.join(", ")})`;
+  const missing = error instanceof KafkaTrouble ? error.missing : [];
   const [, , outside] = missing.find(([, , name]) => name !== undefined && !name.startsWith(prefix)) ?? [];
   if (outside !== undefined) {
     const ask = "For a name of others, ask its owner or an operator of the cluster";
     return `the names of your tenant begin with "${prefix}" here, as in ${prefix}${outside}. ${ask}`;
   }
-  if (remedy !== undefined && !remedy.startsWith("ask an administrator ")) return remedy;
-  // Kafka rejects a producer id in the name of the cluster, although a permission on a topic is missing.
-  if (code === "cluster-authorization-failed" && remedy?.includes(" on the topic") !== true) {
-    // The broker has named the rule.
-    if (message.includes("A tenant's administrator ")) return "choose such names, or ask an operator of the cluster";
-    if (/ (?:users?|ACLs?|permissions)\b/.test(message)) return `ask ${admin}. Only operators manage the users and ACLs outside the tenant`;
-    if (message.endsWith(" the costs")) return "`weir cluster cost --by tenant` shows those of your tenant";
+  const wanted = findWantedAccess(error);
+  if (remedy !== undefined && wanted === undefined) return remedy;
+  if (code === "cluster-authorization-failed" && wanted?.area !== "topic") {
+    if (wanted?.area === "tenant-rule") return "choose such names, or ask an operator of the cluster";
+    if (wanted?.area === "users-and-acls") return `ask ${admin}. Only operators manage the users and ACLs outside the tenant`;
+    if (wanted?.area === "costs") return "`weir cluster cost --by tenant` shows those of your tenant";
     return "ask an operator of the cluster to do it, because no ACL gives a member of a tenant a permission on the cluster";
   }
-  const ask = (remedy ?? "ask an administrator for an ACL that allows it").replace("an administrator", () => admin);
+  const ask = askFor(wanted?.grant ?? ANY_ACL, admin);
   return missing.length > 0 ? ask : `check that the name begins with "${prefix}", and then ${ask}`;
+}
+
+/** A trouble that only adds words to a denial has that denial as its cause. */
+function findWantedAccess(error: unknown): WantedAccess | undefined {
+  if (error instanceof KafkaTrouble) return error.wanted;
+  return error instanceof Error ? findWantedAccess(error.cause) : undefined;
 }

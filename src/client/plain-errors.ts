@@ -11,9 +11,25 @@ export interface PlainError {
   readonly remedy?: string;
   /** It names commands or their options, so it replaces `remedy` only on the command line. */
   readonly commandRemedy?: string;
+  /** Instead of a remedy, as in `WantedAccess`. */
+  readonly grant?: string;
 }
 
-const ASK_FOR_RIGHT = "ask an administrator for an ACL that allows it";
+/** What a user who was denied must ask an administrator for. */
+export interface WantedAccess {
+  /** It follows "ask for": "READ on topic orders". */
+  readonly grant: string;
+  /**
+   * What a denial in the name of the cluster is about, if a member of a tenant gets a remedy of its own for that.
+   * "topic": a permission on a topic is missing. "tenant-rule": as in `ErrorCause`.
+   */
+  readonly area?: "topic" | "users-and-acls" | "costs" | "tenant-rule" | undefined;
+}
+
+export const ANY_ACL = "an ACL that allows it";
+
+export const askFor = (grant: string, whom = "an administrator"): string => `ask ${whom} for ${grant}`;
+
 const TOO_LARGE = {
   text: "the records are larger than the topic allows",
   remedy: "raise max.message.bytes of the topic, up to the broker's limit, or send smaller records",
@@ -62,10 +78,10 @@ export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
   DELEGATION_TOKEN_AUTH_DISABLED: { remedy: "set delegation.token.secret.key on every broker" },
   DELEGATION_TOKEN_NOT_FOUND: { commandRemedy: "`weir token list` shows the tokens that you can see" },
   DELEGATION_TOKEN_REQUEST_NOT_ALLOWED: { remedy: "authenticate with a password or a certificate" },
-  TOPIC_AUTHORIZATION_FAILED: { text: "a permission on the topic is missing", remedy: ASK_FOR_RIGHT },
-  GROUP_AUTHORIZATION_FAILED: { text: "a permission on the group is missing", remedy: ASK_FOR_RIGHT },
-  CLUSTER_AUTHORIZATION_FAILED: { text: "a permission on the cluster is missing", remedy: ASK_FOR_RIGHT },
-  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: { text: "a permission on the transactional id is missing", remedy: ASK_FOR_RIGHT },
+  TOPIC_AUTHORIZATION_FAILED: { text: "a permission on the topic is missing", grant: ANY_ACL },
+  GROUP_AUTHORIZATION_FAILED: { text: "a permission on the group is missing", grant: ANY_ACL },
+  CLUSTER_AUTHORIZATION_FAILED: { text: "a permission on the cluster is missing", grant: ANY_ACL },
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: { text: "a permission on the transactional id is missing", grant: ANY_ACL },
 };
 
 /** Sentences of brokers that say no more than the error's name. */
@@ -130,9 +146,16 @@ export interface Task {
   /** It follows "you may not": "delete topic orders". */
   readonly action: string;
   readonly needs: readonly Need[];
+  readonly area?: WantedAccess["area"];
 }
 
 export const task = (failure: string, action: string, ...needs: Need[]): Task => ({ failure, action, needs });
+
+/** A task about users or ACLs. Inside a tenant, its administrators may do it too. */
+export const accessTask = (failure: string, action: string, operation: "ALTER" | "DESCRIBE"): Task => ({
+  ...task(failure, action, [operation, "cluster"]),
+  area: "users-and-acls",
+});
 
 export const reading = (topic: string, partition: number): Task =>
   task(`partition ${topic}-${partition}`, `read topic ${topic}`, ["READ", "topic", topic]);
@@ -141,14 +164,14 @@ export const reading = (topic: string, partition: number): Task =>
 export function explainRefusal(
   name: string,
   { action, needs }: Task,
-): { readonly message: string; readonly remedy: string; readonly missing: readonly Need[] } | undefined {
+): { readonly message: string; readonly grant: string; readonly missing: readonly Need[] } | undefined {
   const missing = needs.filter(([, kind]) => name === `${kind.toUpperCase()}_AUTHORIZATION_FAILED`);
   if (missing.length === 0) return undefined;
   const grants = missing.map(([operation, kind, name]) => `${operation} on ${name === undefined ? "the cluster" : `${kind} ${name}`}`);
   const role = ROLE_NAMES.findLast((role) => missing.every((need) => includes(role, need))) ?? "admin";
   return {
     message: `you may not ${action}`,
-    remedy: `ask an administrator for ${grants.join(" and ")}, which the role ${role} includes`,
+    grant: `${grants.join(" and ")}, which the role ${role} includes`,
     missing,
   };
 }

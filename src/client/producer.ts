@@ -17,7 +17,7 @@ import {
   produceApi,
 } from "../protocol/messages/produce.ts";
 import { type BatchOptions, buildBatch, type RecordInput } from "../protocol/records.ts";
-import { expectNone, expectSuccess, KafkaTrouble, kafkaTrouble } from "./client-troubles.ts";
+import { denialTrouble, expectNone, expectSuccess, kafkaTrouble } from "./client-troubles.ts";
 import type { KafkaClient } from "./kafka-client.ts";
 import { task } from "./plain-errors.ts";
 
@@ -132,8 +132,8 @@ export async function requestProducerId(client: KafkaClient): Promise<ProducerId
   const answer = await (await client.any()).request(initProducerIdApi, request, { max: 5 });
   // Kafka refuses this in the name of the cluster, but WRITE on any topic is enough.
   if (answer.errorCode === ErrorCodes.CLUSTER_AUTHORIZATION_FAILED) {
-    const remedy = "ask an administrator for WRITE on the topic, which the role producer includes";
-    throw new KafkaTrouble({ code: "cluster-authorization-failed", message: "you may not write to any topic", retryable: false }, remedy);
+    const facts = { code: "cluster-authorization-failed", message: "you may not write to any topic", retryable: false };
+    throw denialTrouble(facts, { grant: "WRITE on the topic, which the role producer includes", area: "topic" });
   }
   expectNone(answer.errorCode, "no producer id was assigned");
   return { producerId: answer.producerId, producerEpoch: answer.producerEpoch };

@@ -203,7 +203,9 @@ export class Login implements LoginPort {
   async #fail({ answer, message, ...failure }: SaslStep & { readonly kind: "failed" }): Promise<LoginAnswer> {
     this.#end(failure);
     await this.#rules.clock.sleep(this.#rules.failureDelayMs);
-    return { kind: "failed", answer, ...(message === undefined ? {} : { message }) };
+    const { fault } = failure;
+    const cause = fault === "tenant-closed" || fault === "tenant-connections" ? { cause: { kind: fault } } : {};
+    return { kind: "failed", answer, ...cause, ...(message === undefined ? {} : { message }) };
   }
 
   #endIllegally(): "illegal" {

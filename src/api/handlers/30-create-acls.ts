@@ -14,7 +14,7 @@ import { type Acl, PatternType, Permission } from "../../security/acl.ts";
 import { findAclHostError } from "../../security/acl-host.ts";
 import { AclResource, CLUSTER_NAME, nameOf, Operation } from "../../security/authorizer.ts";
 import { changeAcls, NO_AUTHORIZER } from "../acl-answers.ts";
-import { type ApiError, errorFieldsOf } from "../answers.ts";
+import { type ApiError, causeFieldOf, errorFieldsOf } from "../answers.ts";
 import { invalidRequest } from "../config-alteration.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
@@ -44,7 +44,8 @@ export class CreateAclsHandler extends BaseHandler<Services, CreateAclsRequest, 
       { acls: valid },
       async (full) => full ?? changeAcls(this.services, context, () => ({ add: scope.planAdditions(valid) })),
     );
-    return newCreateAclsResponse({ results: errors.map((error) => errorFieldsOf(error ?? failure)) });
+    const results = errors.map((error) => ({ ...errorFieldsOf(error ?? failure), ...causeFieldOf(error?.cause, this.api, context) }));
+    return newCreateAclsResponse({ results });
   }
 
   override refuse({ creations }: CreateAclsRequest, error: ApiError): CreateAclsResponse {

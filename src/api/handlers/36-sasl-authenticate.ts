@@ -4,6 +4,7 @@
  * Behaviour: one message of the mechanism that SaslHandshake has chosen. The last response of an authentication says when the client must
  * re-authenticate (KIP-368). Errors are in Kafka's words, because clients show them to people.
  */
+
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newSaslAuthenticateResponse,
@@ -11,6 +12,7 @@ import {
   type SaslAuthenticateResponse,
   saslAuthenticateApi,
 } from "../../protocol/messages/sasl-authenticate.ts";
+import { causeFieldOf } from "../answers.ts";
 import type { RequestContext, SerialHandler } from "../handler.ts";
 
 export class SaslAuthenticateHandler implements SerialHandler<SaslAuthenticateRequest, SaslAuthenticateResponse> {
@@ -19,8 +21,8 @@ export class SaslAuthenticateHandler implements SerialHandler<SaslAuthenticateRe
   readonly minVersion = 0;
   readonly maxVersion = 2;
 
-  async handle({ authBytes }: SaslAuthenticateRequest, { connection: { login } }: RequestContext): Promise<SaslAuthenticateResponse> {
-    const step = (await login?.answer(authBytes)) ?? { kind: "illegal" };
+  async handle({ authBytes }: SaslAuthenticateRequest, context: RequestContext): Promise<SaslAuthenticateResponse> {
+    const step = (await context.connection.login?.answer(authBytes)) ?? { kind: "illegal" };
     switch (step.kind) {
       case "continue":
         return newSaslAuthenticateResponse({ errorMessage: null, authBytes: step.message });
@@ -30,6 +32,7 @@ export class SaslAuthenticateHandler implements SerialHandler<SaslAuthenticateRe
         return newSaslAuthenticateResponse({
           errorCode: ErrorCodes.SASL_AUTHENTICATION_FAILED,
           errorMessage: step.answer,
+          ...causeFieldOf(step.cause, this.api, context),
           ...(step.message === undefined ? {} : { authBytes: step.message }),
         });
       case "illegal":

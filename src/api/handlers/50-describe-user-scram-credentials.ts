@@ -15,7 +15,7 @@ import {
   newDescribeUserScramCredentialsResult,
 } from "../../protocol/messages/describe-user-scram-credentials.ts";
 import { SCRAM_MECHANISMS, scramTypeOf } from "../../security/scram.ts";
-import { type ApiError, errorFieldsOf } from "../answers.ts";
+import { type ApiError, causeFieldOf, errorFieldsOf } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { runSplit, visitAll } from "../listings/split-work.ts";
 import { PERMISSIONS } from "../permissions.ts";
@@ -47,7 +47,12 @@ export class DescribeUserScramCredentialsHandler extends BaseHandler<
     else await visitAll(clock, context, users, ({ name }) => (named.has(name) ? repeated : named).add(name));
     const results = lazyList(isAll ? await runSplit(clock, context, sortInSteps([...named])) : named, (user) => {
       const refusal = scope.findUserRefusal(user);
-      if (refusal !== undefined) return newDescribeUserScramCredentialsResult({ user, ...errorFieldsOf(refusal) });
+      if (refusal !== undefined)
+        return newDescribeUserScramCredentialsResult({
+          user,
+          ...errorFieldsOf(refusal),
+          ...causeFieldOf(refusal.cause, this.api, context),
+        });
       if (repeated.has(user)) {
         const errorMessage = `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`;
         return newDescribeUserScramCredentialsResult({ user, errorCode: ErrorCodes.DUPLICATE_RESOURCE, errorMessage });

@@ -18,7 +18,7 @@ import {
 } from "../../protocol/messages/alter-user-scram-credentials.ts";
 import type { CredentialChange } from "../../security/credential-store.ts";
 import { findScramMechanism, MAX_ITERATIONS, MIN_ITERATIONS, makeCredential } from "../../security/scram.ts";
-import { type ApiError, errorFieldsOf, TIMED_OUT } from "../answers.ts";
+import { type ApiError, causeFieldOf, errorFieldsOf, TIMED_OUT } from "../answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { PERMISSIONS } from "../permissions.ts";
 import { awaitPropagation } from "../propagation.ts";
@@ -52,17 +52,18 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<
     return scope.withRoom({ users }, (full) =>
       this.#applyAll(
         planned.map((each) => (full === undefined || "code" in each || credentials.has(each.user) ? each : { user: each.user, ...full })),
+        context,
       ),
     );
   }
 
-  async #applyAll(planned: readonly Planned[]): Promise<AlterUserScramCredentialsResponse> {
+  async #applyAll(planned: readonly Planned[], context: RequestContext): Promise<AlterUserScramCredentialsResponse> {
     const repeated = findRepeated(planned.map(({ user }) => user));
     const unique = [...new Map(planned.map((each) => [each.user, each])).values()];
     const results = await Promise.all(
       unique.map(async (each) => {
         const error = repeated.has(each.user) ? firstError(planned, each.user) : "code" in each ? each : await this.#apply(each);
-        return { user: each.user, ...errorFieldsOf(error) };
+        return { user: each.user, ...errorFieldsOf(error), ...causeFieldOf(error?.cause, this.api, context) };
       }),
     );
     return newAlterUserScramCredentialsResponse({ results });

@@ -160,7 +160,7 @@ export class AccessScope {
     // The authorizer logs and counts the refusal.
     isAllowedOnCluster(this.#services, this.#context, this.#right);
     const prefixes = [...(this.#tenants ?? [])].map((tenant = "") => `'${toTenantPrefix(tenant)}'`).join(" or ");
-    return { code: this.#right.refusal, message: `A tenant's administrator ${rule} ${prefixes}.` };
+    return { code: this.#right.refusal, message: `A tenant's administrator ${rule} ${prefixes}.`, cause: { kind: "tenant-rule" } };
   }
 }
 

@@ -12,7 +12,6 @@ import { getSystemGssapi } from "../../broker/system-kerberos.ts";
 import { VERSION } from "../../broker/version.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
 import { findOwnTenant } from "../../client/admin/tenants/tenants.ts";
-import { KafkaTrouble } from "../../client/client-troubles.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../client/kafka-client.ts";
 import { dependsOnMembership, findMemberRemedy } from "../../client/member-remedies.ts";
 import type { HttpRegistry } from "../../client/registry/over-http.ts";
@@ -107,9 +106,7 @@ export async function adviseMember(client: KafkaClient, error: Trouble): Promise
   const ask = () => withDeadline(new SystemClock({ holdsProcess: true }), ASK_WITHIN_MS, findOwnTenant(client)).catch(ignoreTrouble);
   const tenant = await OWN_TENANTS.getOrInsertComputed(client, ask);
   const { code, message, retryable, exitCode } = error;
-  const remedy =
-    tenant &&
-    findMemberRemedy(tenant, { code, message, remedy: error.remedy, missing: error instanceof KafkaTrouble ? error.missing : [] });
+  const remedy = tenant && findMemberRemedy(tenant, error, error);
   return remedy === undefined ? error : new Trouble({ code, message, remedy, retryable, exitCode });
 }
 

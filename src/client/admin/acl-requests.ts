@@ -18,7 +18,7 @@ import { tryReadPrincipalTenant } from "../../security/tenants/tenant-acls.ts";
 import { expectNone, expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
-import { task } from "../plain-errors.ts";
+import { accessTask } from "../plain-errors.ts";
 import { startListing } from "../start-listing.ts";
 
 /** `onAdded` is also called if another ACL fails, and again after a retry. */
@@ -29,8 +29,8 @@ export async function createAcls(client: KafkaClient, acls: readonly Acl[], onAd
   await client.retrying(async () => {
     const { results } = await (await client.any()).request(createAclsApi, newCreateAclsRequest({ creations }));
     for (const [index, { errorCode }] of results.entries()) if (errorCode === ErrorCodes.NONE) onAdded?.(acls[index]!);
-    for (const [index, { errorCode, errorMessage }] of results.entries())
-      expectNone(errorCode, task(describe(acls[index]!), "grant permissions", ["ALTER", "cluster"]), errorMessage);
+    for (const [index, result] of results.entries())
+      expectSuccess(result, accessTask(describe(acls[index]!), "grant permissions", "ALTER"));
   });
 }
 
@@ -42,7 +42,7 @@ export async function findAcls(client: KafkaClient, filters: readonly AclFilter[
     const answer = await client.retrying(async () => {
       const request = newDescribeAclsRequest(toRequest(filter));
       const described = await (await client.any()).request(describeAclsApi, request);
-      expectSuccess(described, task("ACLs cannot be listed", "see roles and ACLs", ["DESCRIBE", "cluster"]));
+      expectSuccess(described, accessTask("ACLs cannot be listed", "see roles and ACLs", "DESCRIBE"));
       return described;
     });
     const turns = startListing(client.options);
@@ -67,7 +67,7 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
     const removed = matches.filter(({ errorCode }) => errorCode === ErrorCodes.NONE);
     const failure = removed.length === 0 ? "no ACL was removed" : `only ${removed.length} of the ACLs were removed`;
     for (const { errorCode, errorMessage } of [...filterResults, ...matches])
-      expectNone(errorCode, task(failure, "revoke permissions", ["ALTER", "cluster"]), errorMessage);
+      expectNone(errorCode, accessTask(failure, "revoke permissions", "ALTER"), errorMessage);
     return removed.map(({ permissionType, ...acl }): Acl => ({ ...acl, permission: permissionType }));
   });
 }

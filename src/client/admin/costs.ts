@@ -5,14 +5,17 @@ import { COSTS_CALL, type CostReportFields, GIGABYTE, perMonth } from "../../pro
 import type { OwnCall } from "../../protocol/own-tags.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import { askBroker } from "../own-calls.ts";
-import { task } from "../plain-errors.ts";
+import { type Task, task } from "../plain-errors.ts";
 import { type Spent, sumZoneBucketCosts } from "./zones/zone-bucket-costs.ts";
 import { sumZoneCosts } from "./zones/zone-costs.ts";
 
 /** One report of each broker. Tries once, and rejects with a Trouble. `what` names the report if a broker is too old for it. */
 export async function readFromAllBrokers<Report>(client: KafkaClient, call: OwnCall<null, Report>, what: string): Promise<Report[]> {
   const read = async (nodeId: number): Promise<Report> => {
-    const failure = task(`the costs of broker ${nodeId} cannot be read`, "see the costs", ["DESCRIBE", "cluster"]);
+    const failure: Task = {
+      ...task(`the costs of broker ${nodeId} cannot be read`, "see the costs", ["DESCRIBE", "cluster"]),
+      area: "costs",
+    };
     const report = await askBroker(await client.broker(nodeId), call, null, failure);
     if (report === undefined) throw mistake("usage", `broker ${nodeId} does not report ${what}`, "upgrade it to this release of Weir");
     return report;

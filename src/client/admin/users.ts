@@ -14,7 +14,7 @@ import type { PasswordHasher } from "../../security/sasl/password-hasher.ts";
 import { findScramMechanism, randomText, type ScramMechanism, scramTypeOf } from "../../security/scram.ts";
 import { expectNone, expectSuccess } from "../client-troubles.ts";
 import type { KafkaClient } from "../kafka-client.ts";
-import { task } from "../plain-errors.ts";
+import { accessTask } from "../plain-errors.ts";
 
 export interface ScramUser {
   readonly name: string;
@@ -26,7 +26,7 @@ export function readUsers(client: KafkaClient, name: string | null): Promise<rea
   return client.retrying(async () => {
     const request = newDescribeUserScramCredentialsRequest({ users: name === null ? null : [{ name }] });
     const { errorCode, errorMessage, results } = await (await client.any()).request(describeUserScramCredentialsApi, request);
-    expectNone(errorCode, task("users cannot be listed", "see the users", ["DESCRIBE", "cluster"]), errorMessage);
+    expectNone(errorCode, accessTask("users cannot be listed", "see the users", "DESCRIBE"), errorMessage);
     return results.flatMap(({ user, credentialInfos, ...result }) => {
       if (result.errorCode === ErrorCodes.RESOURCE_NOT_FOUND) return [];
       expectSuccess(result, `user ${JSON.stringify(user)}`);
@@ -54,13 +54,12 @@ export function deleteUser(client: KafkaClient, { name, credentials }: ScramUser
 
 /** Kafka's protocol takes one change of a user in a request. */
 async function alterUser(client: KafkaClient, name: string, changes: readonly Partial<AlterUserScramCredentialsRequest>[]): Promise<void> {
-  const changing = task(`user ${JSON.stringify(name)}`, "create, change or delete users", ["ALTER", "cluster"]);
+  const changing = accessTask(`user ${JSON.stringify(name)}`, "create, change or delete users", "ALTER");
   for (const change of changes) {
     await client.retrying(async () => {
       const { results } = await (await client.any()).request(alterUserScramCredentialsApi, newAlterUserScramCredentialsRequest(change));
       // A deletion that is retried may have happened already.
-      for (const { errorCode, errorMessage } of results)
-        if (errorCode !== ErrorCodes.RESOURCE_NOT_FOUND) expectNone(errorCode, changing, errorMessage);
+      for (const result of results) if (result.errorCode !== ErrorCodes.RESOURCE_NOT_FOUND) expectSuccess(result, changing);
     });
   }
 }

@@ -56,14 +56,12 @@ export function toProblem(error: unknown, services: Pick<ConsoleServices, "logge
   const problem = toUsualProblem(error, services);
   if (tenant === undefined) return problem;
   const { status, code, message, field, headers } = problem;
-  const missing = error instanceof KafkaTrouble ? error.missing : [];
   // A member cannot see the cluster's health, to which the usual remedy refers.
-  const remedy = findMemberRemedy(tenant, {
-    code: code === "broker-unreachable" ? "request-timed-out" : code,
-    message,
-    remedy: problem.remedy,
-    missing,
-  });
+  const remedy = findMemberRemedy(
+    tenant,
+    { code: code === "broker-unreachable" ? "request-timed-out" : code, remedy: problem.remedy },
+    error,
+  );
   return new ApiProblem(status, code, message, { remedy, headers, ...(field === undefined ? {} : { field }) });
 }
 

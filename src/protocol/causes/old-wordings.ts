@@ -3,8 +3,10 @@
  *
  * These patterns are frozen, like the releases. A message that is reworded today needs no change here, because its cause travels with it.
  */
+
 import type { VitalFields } from "../stats-report.ts";
 import type { Condition, Conditions } from "./conditions.ts";
+import type { ErrorCause } from "./error-causes.ts";
 
 export function readConditions({ conditions, problems, warnings }: Pick<VitalFields, "conditions" | "problems" | "warnings">): Conditions {
   return conditions ?? { problems: problems.map(readOldCondition), warnings: warnings.map(readOldCondition) };
@@ -14,4 +16,12 @@ function readOldCondition(text: string): Condition {
   if (text.startsWith("the WAL is mirrored to")) return { text, cause: "side-degraded" };
   if (!/object[ .]store/.test(text)) return { text };
   return { text, cause: text.includes(" is full") ? "store-full" : "store" };
+}
+
+export function tryReadOldCause(errorMessage: string | null | undefined): ErrorCause | undefined {
+  const message = errorMessage ?? "";
+  if (message.startsWith("Authentication failed: the tenant "))
+    return { kind: message.includes(" connections ") ? "tenant-connections" : "tenant-closed" };
+  if (message.startsWith("A tenant's administrator ")) return { kind: "tenant-rule" };
+  return undefined;
 }

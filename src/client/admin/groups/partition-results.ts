@@ -17,5 +17,6 @@ export function expectAllChanged(results: readonly PartitionResult[], toTask: (r
   const changed = results.filter(({ errorCode }) => errorCode === ErrorCodes.NONE);
   if (changed.length === 0 || !(trouble instanceof KafkaTrouble)) throw trouble;
   const message = `${trouble.message}; only the offsets in ${showPartitions(changed)} were changed`;
-  throw new KafkaTrouble({ code: trouble.code, message, retryable: trouble.retryable }, trouble.plainRemedy, trouble.remedy);
+  const { code, retryable, plainRemedy, remedy, wanted } = trouble;
+  throw Object.assign(new KafkaTrouble({ code, message, retryable }, plainRemedy, remedy), { wanted });
 }

@@ -1,6 +1,6 @@
 /** The texts here are those of release 0.3.0. They never change, also if the product's messages do. */
 import { expect, test } from "bun:test";
-import { readConditions } from "../../../../src/protocol/causes/old-wordings.ts";
+import { readConditions, tryReadOldCause } from "../../../../src/protocol/causes/old-wordings.ts";
 
 const FULL = "object.store s3://bucket is full: createOnce meta/log/7: HTTP 403";
 
@@ -20,4 +20,19 @@ test.each([
 test("the texts of a broker that sends causes are not searched", () => {
   const conditions = { problems: [{ text: FULL }], warnings: [] };
   expect(readConditions({ problems: [FULL], warnings: [], conditions })).toEqual(conditions);
+});
+
+test.each([
+  ["Authentication failed: the tenant shop is closed; an operator can reopen it", { kind: "tenant-closed" }],
+  ["Authentication failed: the tenant shop was deleted; ask an operator for another user", { kind: "tenant-closed" }],
+  ["Authentication failed: the tenant shop has reached its limit of 2 connections on this broker", { kind: "tenant-connections" }],
+  [
+    "Authentication failed: the tenant shop has more than half of the connections of this broker, which is full",
+    { kind: "tenant-connections" },
+  ],
+  ["A tenant's administrator manages only users whose stored names begin with 'shop.'.", { kind: "tenant-rule" }],
+  ["Authentication failed: Invalid username or password", undefined],
+  [null, undefined],
+])("the error message %p has the cause %j", (message, cause) => {
+  expect(tryReadOldCause(message)).toEqual(cause);
 });

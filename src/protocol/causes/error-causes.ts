@@ -1,0 +1,20 @@
+/** What an error code does not say, and code decides by. The error's message is only for people. */
+import { checked, ownField } from "../own-tags.ts";
+
+/** A later release may send other kinds. */
+export type ErrorCause =
+  /** The login was correct, but its tenant is closed or deleted. */
+  | { readonly kind: "tenant-closed" }
+  /** The login was correct, but its tenant may have no more connections. */
+  | { readonly kind: "tenant-connections" }
+  /** A tenant's administrator has named a user or a resource outside the tenant. The message has the rule. */
+  | { readonly kind: "tenant-rule" };
+
+/** How Weir's own client names its software in ApiVersions. */
+export const OWN_CLIENT_SOFTWARE = "weir";
+
+/** Beside an error code, and only for Weir's own client. Earlier releases pass over it. */
+export const ERROR_CAUSE = ownField(
+  10_220,
+  checked((fields) => fields as ErrorCause),
+);
