@@ -1,6 +1,8 @@
 /** Sorts the errors of responses by who has to act. Alerts and lists of problems leave the routine ones out. */
+
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { WrittenError } from "../../protocol/writer.ts";
+import { findCause } from "./error-notes.ts";
 
 /**
  * - routine: nobody. The error belongs to normal work, such as a move or a rebalance, and clients handle it.
@@ -78,11 +80,11 @@ const BROKER = toCodes([
   "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
 ]);
 
-/** Produce answers NOT_ENOUGH_REPLICAS for a transaction's errors that producers must retry. Its message has the real one, also at a relay. */
+/** Produce answers NOT_ENOUGH_REPLICAS for a transaction's errors that producers must retry. Its cause has the real one. */
 function findUnderlyingCode({ code, part }: WrittenError): number {
   if (code !== ErrorCodes.NOT_ENOUGH_REPLICAS) return code;
-  const name = /Underlying error: ([A-Z_]+)$/.exec((part as { readonly errorMessage?: string | null }).errorMessage ?? "")?.[1];
-  return ErrorCodes[name as ErrorName] ?? code;
+  const cause = findCause(part);
+  return cause?.kind === "transaction-unverified" ? (ErrorCodes[cause.underlying as ErrorName] ?? code) : code;
 }
 
 export function getErrorKind(apiName: string, error: WrittenError): ErrorKind {

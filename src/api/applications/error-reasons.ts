@@ -14,7 +14,7 @@ import { type ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import type { ProduceRequest } from "../../protocol/messages/produce.ts";
 import { BATCH_HEADER_BYTES, RECORD_COUNT_AT } from "../../protocol/record-batch.ts";
 import { AclResource, type Denial, nameOf, Operation } from "../../security/authorizer.ts";
-import { findCause } from "./error-causes.ts";
+import { findCause, findReason } from "./error-notes.ts";
 import type { FoundError } from "./error-subjects.ts";
 import type { Explanation } from "./explanation.ts";
 import { explainUnknownMember } from "./member-reasons.ts";
@@ -61,7 +61,7 @@ const EXPLAINERS: Partial<Record<keyof typeof ErrorCodes, Explain>> = {
   CLUSTER_AUTHORIZATION_FAILED: (each) => explainDenial(each, AclResource.CLUSTER, undefined),
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: (each) => explainDenial(each, AclResource.TRANSACTIONAL_ID, each.error.subject.transactionalId),
   OFFSET_OUT_OF_RANGE: (each) => ({
-    reason: findCause(each.error.part) ?? "the offset is outside the partition's records",
+    reason: findReason(each.error.part) ?? "the offset is outside the partition's records",
     remedy:
       "The consumer continues where its `auto.offset.reset` says, and may skip or repeat records. Correct the offset that it seeks to, or that of its group with `weir group reset`. If it was too late for deleted records, raise `retention.ms`.",
   }),
@@ -113,11 +113,11 @@ export function explainError(circumstances: Circumstances): Explanation {
   return explain?.(circumstances) ?? { reason: describeByMessage(circumstances) };
 }
 
-/** The handler's cause, else the message that the client has received, else Kafka's text for the code. */
+/** The handler's reason, else the message that the client has received, else Kafka's text for the code. */
 function describeByMessage({ apiName, error: { code, part } }: Circumstances): string {
   const { errorMessage } = part as { readonly errorMessage?: string | null };
   const told = APIS_WITH_SECRETS.test(apiName) ? undefined : errorMessage;
-  return findCause(part) ?? (told || errorInfo(code)?.message) ?? `error code ${code}`;
+  return findReason(part) ?? (told || errorInfo(code)?.message) ?? `error code ${code}`;
 }
 
 function explainTooLarge(circumstances: Circumstances): Explanation {
@@ -146,31 +146,33 @@ function explainTooLarge(circumstances: Circumstances): Explanation {
   };
 }
 
-/** A relay has only the message that the partition's leader gave the client, so the cause is read from that. */
 function explainInvalidRecord(circumstances: Circumstances): Explanation {
   const { topicName, error } = circumstances;
-  const message = findCause(error.part) ?? (error.part as { readonly errorMessage?: string | null }).errorMessage ?? "";
-  if (message.includes("Compacted topic cannot accept message without key")) {
-    return {
-      reason: `a record has no key, and ${topicName} is compacted`,
-      remedy:
-        "Give each record a key. If the topic should not be compacted, set its `cleanup.policy` to delete. Retention then deletes its old records.",
-    };
+  const cause = findCause(error.part);
+  switch (cause?.kind) {
+    case "key-missing":
+      return {
+        reason: `a record has no key, and ${topicName} is compacted`,
+        remedy:
+          "Give each record a key. If the topic should not be compacted, set its `cleanup.policy` to delete. Retention then deletes its old records.",
+      };
+    case "value-mismatch": {
+      // The message may quote the value.
+      const { schemaId } = cause;
+      const fault = schemaId === null ? "has no schema id, and does not match the latest JSON Schema" : `does not match schema ${schemaId}`;
+      return {
+        reason: `a value ${fault}, and ${topicName} has \`weir.schema.check=refuse\``,
+        remedy: "Correct the values, or register a schema that they match. The producer's own error says which part of a value is wrong.",
+      };
+    }
+    case "schema-rejected":
+      return {
+        reason: `${topicName} accepts only records with a registered schema. ${cause.detail}`,
+        remedy: "Write the records with a serializer for a schema registry, and register the schema under the topic's subject.",
+      };
+    default:
+      return { reason: describeByMessage(circumstances) };
   }
-  if (!message.startsWith("Record ") || !message.includes(" of the batch is invalid. "))
-    return { reason: message || describeByMessage(circumstances) };
-  // What follows the first sentence about a value may quote that value.
-  const ofValue = /The value (.*?does not match (?:schema \d+|the latest JSON Schema))\./.exec(message)?.[1];
-  if (ofValue !== undefined) {
-    return {
-      reason: `a value ${ofValue}, and ${topicName} has \`weir.schema.check=refuse\``,
-      remedy: "Correct the values, or register a schema that they match. The producer's own error says which part of a value is wrong.",
-    };
-  }
-  return {
-    reason: `${topicName} accepts only records with a registered schema. ${message.slice(message.indexOf(". ") + 2)}`,
-    remedy: "Write the records with a serializer for a schema registry, and register the schema under the topic's subject.",
-  };
 }
 
 function explainUnknownTopic(circumstances: Circumstances): Explanation {

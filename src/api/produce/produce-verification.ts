@@ -7,6 +7,7 @@
  *
  * Neighbours: `handlers/00-produce.ts` calls it before it appends; `partition/verification.ts` hands out the guards; the gate is the transaction coordinator.
  */
+
 import type { Clock } from "../../base/clock.ts";
 import type { Config } from "../../config/config.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
@@ -16,6 +17,7 @@ import type { TransactionGate } from "../../partition/transaction-ports.ts";
 import { MAX_VERIFICATIONS, NO_GUARD } from "../../partition/verification.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionProduceResponse } from "../../protocol/messages/produce.ts";
+import { attachCause } from "../applications/error-notes.ts";
 
 /** One batch on its way into a partition. */
 export interface VerifiedAppend {
@@ -154,10 +156,10 @@ export function refuseLateAppend({ guard, answer }: VerifiedAppend, apiVersion: 
   else answer.errorCode = ErrorCodes.INVALID_TXN_STATE;
 }
 
-/** `applications/error-kinds.ts` reads the underlying error from the message. */
 function askToRetry(answer: PartitionProduceResponse, underlying: string): void {
   answer.errorCode = ErrorCodes.NOT_ENOUGH_REPLICAS;
   answer.errorMessage = `Unable to verify the partition has been added to the transaction. Underlying error: ${underlying}`;
+  attachCause(answer, { kind: "transaction-unverified", underlying });
 }
 
 function describe(append: VerifiedAppend) {

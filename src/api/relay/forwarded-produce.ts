@@ -1,16 +1,24 @@
-/** A Produce that a zone proxy (relay) forwards to leaders: its header, how it is split, and how the responses are joined. */
+/** A Produce that a zone proxy (relay) forwards to leaders: its header, how it is split, and how the responses travel and are joined. */
+
 import { ByteReader, ByteWriter } from "../../metadata/byte-codec.ts";
 import { readList } from "../../metadata/layout.ts";
+import type { ErrorCause } from "../../protocol/causes/error-causes.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newPartitionProduceResponse,
   newProduceResponse,
   newTopicProduceResponse,
   type PartitionProduceData,
+  type PartitionProduceResponse,
   type ProduceRequest,
   type ProduceResponse,
+  produceApi,
   type TopicProduceData,
 } from "../../protocol/messages/produce.ts";
+import { json } from "../../protocol/own-tags.ts";
+import { Reader } from "../../protocol/reader.ts";
+import { Writer } from "../../protocol/writer.ts";
+import { attachCause, findCause } from "../applications/error-notes.ts";
 
 export interface ProduceHead {
   /** An earlier batch of this client may have been refused by the relay, or may be on another route. */
@@ -30,6 +38,29 @@ export function encodeProduceHead({ mayOvertake, leaderEpochs }: ProduceHead): U
 export function decodeProduceHead(bytes: Uint8Array): ProduceHead {
   const r = new ByteReader(bytes);
   return { mayOvertake: r.boolean(), leaderEpochs: readList(r, 1, () => r.varint()) };
+}
+
+const listAnswers = ({ responses }: ProduceResponse): PartitionProduceResponse[] => responses.flatMap((topic) => topic.partitionResponses);
+
+/**
+ * Kafka's response. If its errors have causes, a JSON array follows it, with a cause or null for each partition. A relay of 0.3.0 does not
+ * read that far. It would pass a tagged field on to its client, and versions below 9 have none.
+ */
+export function encodeProduceAnswer(response: ProduceResponse, apiVersion: number): Uint8Array {
+  const writer = new Writer();
+  produceApi.writeResponse(writer, response, apiVersion);
+  if (writer.errors?.some(({ part }) => findCause(part) !== undefined) === true)
+    writer.writeRaw(Buffer.from(JSON.stringify(listAnswers(response).map((answer) => findCause(answer) ?? null))));
+  return writer.toBytes();
+}
+
+export function decodeProduceAnswer(bytes: Uint8Array, apiVersion: number): ProduceResponse {
+  const reader = new Reader(bytes);
+  const response = produceApi.readResponse(reader, apiVersion);
+  if (reader.remaining === 0) return response;
+  const causes = json<readonly (ErrorCause | null)[]>().decode(bytes.subarray(-reader.remaining));
+  for (const [at, answer] of listAnswers(response).entries()) if (causes?.[at]) attachCause(answer, causes[at]);
+  return response;
 }
 
 /** The partitions of a request, and who takes each: `keys` is in their order. */
@@ -61,9 +92,7 @@ export function joinProduce<Key>(
   keys: readonly Key[],
   answers: ReadonlyMap<Key, ProduceResponse>,
 ): ProduceResponse {
-  const queues = new Map(
-    [...answers].map(([key, { responses }]) => [key, responses.flatMap((topic) => topic.partitionResponses).values()]),
-  );
+  const queues = new Map([...answers].map(([key, response]) => [key, listAnswers(response).values()]));
   let next = 0;
   const responses = request.topicData.map(({ name, topicId, partitionData }) => {
     const partitionResponses = partitionData.map(() => queues.get(keys[next++]!)!.next().value!);

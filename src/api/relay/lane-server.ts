@@ -24,7 +24,7 @@ import { encodeResponse, isListing } from "../listings/encoded-response.ts";
 import { readSplit } from "../listings/split-work.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { decodeProduceHead, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
+import { decodeProduceHead, encodeProduceAnswer, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
 import { PollServer } from "./poll-server.ts";
 import { notForwarded, tooLate } from "./relay-troubles.ts";
 import type { TailShipper } from "./tail-shipper.ts";
@@ -108,7 +108,7 @@ export class LaneServer implements LaneHandler {
   }
 
   #beginProduce({ apiVersion, head, leftMs }: LaneRequest, body: Uint8Array): Begun {
-    const { services, produce } = this.#parts;
+    const { services } = this.#parts;
     const { mayOvertake, leaderEpochs } = decodeProduceHead(head);
     const request = { ...produceApi.readRequest(new Reader(body), apiVersion), timeoutMs: leftMs };
     const context = this.#makeContext(produceApi.name, apiVersion, body, mayOvertake);
@@ -122,7 +122,10 @@ export class LaneServer implements LaneHandler {
     };
     const begin = (): Begun => {
       const { admitted, answer } = this.#appendCurrent(request, listLeads(), context);
-      return { admitted, answer: answer.then((response) => (response === undefined ? NO_ANSWER : encode(produce, response, apiVersion))) };
+      return {
+        admitted,
+        answer: answer.then((response) => (response === undefined ? NO_ANSWER : encodeProduceAnswer(response, apiVersion))),
+      };
     };
     // The relay may know of a topic or a move before this broker does.
     const reading = listLeads().some((lead) => lead < 0) ? services.metadata.readOn() : undefined;

@@ -8,7 +8,6 @@ import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { lookAtFirstBatch, readBatchProducer } from "../../partition/batch/batch-validation.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type ProduceRequest, type ProduceResponse, produceApi, type TopicProduceData } from "../../protocol/messages/produce.ts";
-import { Reader } from "../../protocol/reader.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import { Writer } from "../../protocol/writer.ts";
 import type { MemoryLease } from "../../storage/cache/memory-budget.ts";
@@ -22,7 +21,7 @@ import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import { findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
 import { findLeaderFor } from "./client-routes.ts";
-import { encodeProduceHead, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
+import { decodeProduceAnswer, encodeProduceHead, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
 import { laneEnded, notForwarded } from "./relay-troubles.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clientZones" | "clock" | "metadata" | "partitions" | "relay">;
@@ -188,7 +187,7 @@ export class RelayedProduce implements Handler {
     if (outcome === "unknown") throw laneEnded(owner, "an earlier request of the connection has no response");
     if (part.acks === 0 && outcome === "not-sent") throw notForwarded(owner);
     if (outcome === "not-sent") return refuseProduce(part);
-    return part.acks === 0 ? undefined : produceApi.readResponse(new Reader(outcome), apiVersion);
+    return part.acks === 0 ? undefined : decodeProduceAnswer(outcome, apiVersion);
   }
 
   async #answer(

@@ -12,9 +12,11 @@
  *
  * Neighbours: `record-walk.ts` reads one record at a time, the addon scans whole batches, `recompression.ts` applies a topic's `compression.type`.
  */
+
 import type { Crc32c } from "../../base/crc32c.ts";
 import { messageOf } from "../../base/trouble.ts";
 import { getInt8, getInt16, getInt32, getInt64, getInt64Number, getUint32 } from "../../protocol/big-endian.ts";
+import type { ErrorCause } from "../../protocol/causes/error-causes.ts";
 import {
   ATTRIBUTES_AT,
   BASE_SEQUENCE_AT,
@@ -93,6 +95,7 @@ export interface BatchRefusal {
   readonly recordErrors: readonly RecordError[];
   /** The response has `message` at any stage, because the client cannot know this limit. */
   readonly isExplained?: true;
+  readonly cause?: ErrorCause;
 }
 
 export interface CheckedBatch {
@@ -427,7 +430,14 @@ class RecordErrors {
     }
     const shown = this.#errors.slice(0, 3).map((error) => `RecordError(batchIndex=${error.batchIndex}, message='${error.message}')`);
     const message = `One or more records have been rejected due to ${this.#total} record errors in total, and only showing the first three errors at most: [${shown.join(", ")}]`;
-    return { kind: "refused", reason: "invalid-record", message, stage: "records", recordErrors: this.#errors };
+    return {
+      kind: "refused",
+      reason: "invalid-record",
+      message,
+      stage: "records",
+      recordErrors: this.#errors,
+      cause: { kind: "key-missing" },
+    };
   }
 }
 

@@ -8,7 +8,15 @@ export type ErrorCause =
   /** The login was correct, but its tenant may have no more connections. */
   | { readonly kind: "tenant-connections" }
   /** A tenant's administrator has named a user or a resource outside the tenant. The message has the rule. */
-  | { readonly kind: "tenant-rule" };
+  | { readonly kind: "tenant-rule" }
+  /** A record for a compacted topic has no key. */
+  | { readonly kind: "key-missing" }
+  /** A record names no schema that its topic accepts. `detail` is a sentence that quotes nothing from a value. */
+  | { readonly kind: "schema-rejected"; readonly detail: string }
+  /** A value does not match its schema. Null: it has no schema id, and was checked against the latest JSON Schema. */
+  | { readonly kind: "value-mismatch"; readonly schemaId: number | string | null }
+  /** NOT_ENOUGH_REPLICAS stands for this error of a transaction, so that producers retry. */
+  | { readonly kind: "transaction-unverified"; readonly underlying: string };
 
 /** How Weir's own client names its software in ApiVersions. */
 export const OWN_CLIENT_SOFTWARE = "weir";

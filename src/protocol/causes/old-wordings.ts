@@ -23,5 +23,16 @@ export function tryReadOldCause(errorMessage: string | null | undefined): ErrorC
   if (message.startsWith("Authentication failed: the tenant "))
     return { kind: message.includes(" connections ") ? "tenant-connections" : "tenant-closed" };
   if (message.startsWith("A tenant's administrator ")) return { kind: "tenant-rule" };
-  return undefined;
+  const detail = /^Record \d+ of the batch is invalid\. (.*)$/s.exec(message)?.[1];
+  if (detail !== undefined) return readOldRecordFault(detail);
+  // The last two are also the words of Apache Kafka.
+  if (message.includes("Compacted topic cannot accept message without key")) return { kind: "key-missing" };
+  const underlying = /Underlying error: ([A-Z_]+)$/.exec(message)?.[1];
+  return underlying === undefined ? undefined : { kind: "transaction-unverified", underlying };
+}
+
+function readOldRecordFault(detail: string): ErrorCause {
+  if (detail.startsWith("The value has no schema id, and does not match")) return { kind: "value-mismatch", schemaId: null };
+  const schemaId = /^The value does not match schema ([\da-f-]+)\./.exec(detail)?.[1];
+  return schemaId === undefined ? { kind: "schema-rejected", detail } : { kind: "value-mismatch", schemaId };
 }

@@ -159,8 +159,8 @@ function refuseRecords(
   return refuseBatch(recordErrors);
 }
 
-/** `recordErrors` is not empty. */
-export function refuseBatch(recordErrors: readonly RecordError[]): BatchRefusal {
+/** `recordErrors` is not empty. `mismatched`: the schema that the value of its first record does not match. Null is the latest. */
+export function refuseBatch(recordErrors: readonly RecordError[], mismatched?: SchemaId | null): BatchRefusal {
   const { batchIndex, message } = recordErrors[0]!;
   return {
     kind: "refused",
@@ -168,5 +168,6 @@ export function refuseBatch(recordErrors: readonly RecordError[]): BatchRefusal 
     stage: "records",
     message: `Record ${batchIndex} of the batch is invalid. ${message}`,
     recordErrors,
+    cause: mismatched === undefined ? { kind: "schema-rejected", detail: message } : { kind: "value-mismatch", schemaId: mismatched },
   };
 }

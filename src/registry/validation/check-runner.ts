@@ -5,7 +5,7 @@ import { LruCache } from "../../base/collections/lru-cache.ts";
 import type { Decompress } from "../../partition/batch/record-content.ts";
 import { DecodeError } from "../../protocol/codec-error.ts";
 import { asBuffer } from "../../schema/avro/binary.ts";
-import { type BatchResult, LATEST } from "../../schema/decoder/batch-checker.ts";
+import { type BatchResult, type Fault, LATEST } from "../../schema/decoder/batch-checker.ts";
 import { encodeFailure } from "../../schema/decoder/format-runner.ts";
 import { makeValueCheck } from "../../schema/decoder/formats.ts";
 import { type CheckTask, decodeRequest, encodeAnswer } from "../../schema/decoder/frames.ts";
@@ -72,11 +72,12 @@ export class CheckRunner {
     const records = openRecords(batch, this.#decompress);
     const bytes = asBuffer(records.bytes);
     const seen = new Map<SchemaId, { readonly index: number; readonly check: ValueCheck | undefined }>();
-    const faults: [number, string][] = [];
+    const faults: Fault[] = [];
     let lacksSchema = false;
     let blamesLatest = false;
-    const addFault = (index: number, message: string): void => {
-      if (faults.length < MAX_FAULTS && faults.at(-1)?.[0] !== index) faults.push([index, message.slice(0, MAX_MESSAGE_CHARACTERS)]);
+    const addFault = (...[index, message, ...mismatched]: Fault): void => {
+      if (faults.length < MAX_FAULTS && faults.at(-1)?.[0] !== index)
+        faults.push([index, message.slice(0, MAX_MESSAGE_CHARACTERS), ...mismatched]);
     };
     visitIds(records, "value", (named, index, isInHeader, { valueAt, valueLength }, at, length) => {
       if (named === undefined && isInHeader) return addFault(index, `The header ${SCHEMA_ID_HEADERS.value} holds no schema id.`);
@@ -102,7 +103,7 @@ export class CheckRunner {
         if (!(error instanceof SchemaError)) throw error;
         blamesLatest ||= named === undefined;
         const schema = named === undefined ? "has no schema id, and does not match the latest JSON Schema" : `does not match schema ${id}`;
-        addFault(index, `The value ${schema}. ${error.message}`);
+        addFault(index, `The value ${schema}. ${error.message}`, id);
       }
     });
     if (lacksSchema) return { needs: [...seen].map(([id, { index }]) => [id, index]), faults: [], blamesLatest: false };

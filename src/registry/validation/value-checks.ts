@@ -100,7 +100,9 @@ export class ValueChecks {
         usedMs += result.value.usedMs;
         if (needs.length === 0 && faults.length === 0) return end(undefined);
         if (needs.length === 0 && (isLatestFresh || !blamesLatest)) {
-          return end(refuseBatch(faults.map(([batchIndex, message]) => ({ batchIndex, message }))));
+          const [, , mismatched] = faults[0]!;
+          const recordErrors = faults.map(([batchIndex, message]) => ({ batchIndex, message }));
+          return end(refuseBatch(recordErrors, mismatched === LATEST ? null : mismatched));
         }
         const isRecheck = needs.length === 0;
         const failure = await this.#gather(demand, isRecheck ? [[LATEST, faults[0]![0]]] : needs, sent, deadlineMs, isRecheck);

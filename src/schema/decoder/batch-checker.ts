@@ -19,10 +19,13 @@ export type StartChecker = DecoderParts["start"];
 /** Stands for the id of a value that has none. */
 export const LATEST = "latest";
 
+/** `mismatched`: the record's value does not match this schema, and `message` may quote the value. */
+export type Fault = readonly [index: number, message: string, mismatched?: SchemaId];
+
 export interface BatchResult {
   /** If the child lacks a schema: each id of the batch, with its first record. `faults` is empty then. */
   readonly needs: readonly (readonly [id: SchemaId, index: number])[];
-  readonly faults: readonly (readonly [index: number, message: string])[];
+  readonly faults: readonly Fault[];
   /** A value without an id has a fault. */
   readonly blamesLatest: boolean;
   readonly usedMs: number;
@@ -63,8 +66,8 @@ export class BatchChecker {
   }
 }
 
-const isPairs = (list: unknown, fits: (first: unknown, second: unknown) => boolean): boolean =>
-  Array.isArray(list) && list.every((pair) => Array.isArray(pair) && fits(pair[0], pair[1]));
+const isTuples = (list: unknown, fits: (tuple: readonly unknown[]) => boolean): boolean =>
+  Array.isArray(list) && list.every((tuple) => Array.isArray(tuple) && fits(tuple));
 const isIndex = (value: unknown): boolean => typeof value === "number" && value >= 0 && (value | 0) === value;
 /** It becomes part of a path of the registry. */
 const isId = (value: unknown): boolean =>
@@ -74,8 +77,8 @@ const isId = (value: unknown): boolean =>
 function readValue(body: Buffer): BatchResult {
   const result = (body.length <= MAX_LIST_BYTES ? tryParseJson(body.toString()) : undefined) as Partial<BatchResult> | null | undefined;
   const isResult =
-    isPairs(result?.needs, (id, index) => isId(id) && isIndex(index)) &&
-    isPairs(result?.faults, (index, message) => isIndex(index) && typeof message === "string") &&
+    isTuples(result?.needs, ([id, index]) => isId(id) && isIndex(index)) &&
+    isTuples(result?.faults, ([index, message, id]) => isIndex(index) && typeof message === "string" && (id === undefined || isId(id))) &&
     Number.isFinite(result?.usedMs) &&
     result!.usedMs! >= 0;
   if (!isResult) throw new BrokenProtocol("something other than the result of a check");

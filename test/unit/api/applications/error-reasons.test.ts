@@ -64,7 +64,7 @@ test("a batch above the broker's own limit is not blamed on max.message.bytes", 
   });
 });
 
-test("the checker's words about a value are left out, because they may quote it", () => {
+test("the checker's words about a value are left out also if an earlier release sends them, because they may quote it", () => {
   const rig = new Rig();
   const errorMessage = 'Record 0 of the batch is invalid. The value does not match schema 3. "4111" is not a number';
   rig.connect("shop").produce({ codes: [ErrorCodes.INVALID_RECORD], errorMessage });

@@ -3,6 +3,9 @@ import { expect, test } from "bun:test";
 import { readConditions, tryReadOldCause } from "../../../../src/protocol/causes/old-wordings.ts";
 
 const FULL = "object.store s3://bucket is full: createOnce meta/log/7: HTTP 403";
+const INVALID = "Record 12 of the batch is invalid.";
+const UNREGISTERED = "Schema id 9 of the value is not registered under subject 't-value'.";
+const GUID = "550e8400-e29b-41d4-a716-446655440000";
 
 test.each([
   [`the object store is unavailable: ${FULL}`, "store-full"],
@@ -31,6 +34,21 @@ test.each([
     { kind: "tenant-connections" },
   ],
   ["A tenant's administrator manages only users whose stored names begin with 'shop.'.", { kind: "tenant-rule" }],
+  [
+    "One or more records have been rejected due to 1 record errors in total, and only showing the first three errors at most: [RecordError(batchIndex=1, message='Compacted topic cannot accept message without key in topic partition t-0')]",
+    { kind: "key-missing" },
+  ],
+  [`${INVALID} The value does not match schema 3. "4111" is not a number`, { kind: "value-mismatch", schemaId: "3" }],
+  [`${INVALID} The value does not match schema ${GUID}. "4111" is not a number`, { kind: "value-mismatch", schemaId: GUID }],
+  [
+    `${INVALID} The value has no schema id, and does not match the latest JSON Schema. It is no JSON.`,
+    { kind: "value-mismatch", schemaId: null },
+  ],
+  [`${INVALID} ${UNREGISTERED}`, { kind: "schema-rejected", detail: UNREGISTERED }],
+  [
+    "Unable to verify the partition has been added to the transaction. Underlying error: NOT_COORDINATOR",
+    { kind: "transaction-unverified", underlying: "NOT_COORDINATOR" },
+  ],
   ["Authentication failed: Invalid username or password", undefined],
   [null, undefined],
 ])("the error message %p has the cause %j", (message, cause) => {

@@ -1,0 +1,27 @@
+/**
+ * Kafka's responses often have no room for the reason of an error, and never for its cause. A handler attaches them here to the part of the
+ * response that has the error. They reach the operator (`error-reasons.ts`, `error-kinds.ts`), and never the client.
+ */
+import type { ErrorCause } from "../../protocol/causes/error-causes.ts";
+import { tryReadOldCause } from "../../protocol/causes/old-wordings.ts";
+
+const reasons = new WeakMap<object, string>();
+const causes = new WeakMap<object, ErrorCause>();
+
+/** The reason must quote nothing from a record. */
+export function attachReason(part: object, reason: string): void {
+  reasons.set(part, reason);
+}
+
+export function findReason(part: object): string | undefined {
+  return reasons.get(part);
+}
+
+export function attachCause(part: object, cause: ErrorCause): void {
+  causes.set(part, cause);
+}
+
+/** A part has only its message if it comes from a leader of an earlier release, or from the source of a link. */
+export function findCause(part: object): ErrorCause | undefined {
+  return causes.get(part) ?? tryReadOldCause((part as { readonly errorMessage?: string | null }).errorMessage);
+}
