@@ -212,7 +212,7 @@ export class SideManager {
     }
     const better = preference.takeBetter?.(place, mayMove);
     const { warning } = this;
-    if (warning !== undefined && !this.#wasStuck) logger.warn("wal.side-stuck", warning);
+    if (warning !== undefined && !this.#wasStuck) logger.warn("wal.side-stuck", warning.text);
     this.#wasStuck = warning !== undefined;
     if (better === undefined) return;
     this.#change(better.place, better.reason, better.mayPause ? undefined : OPTIONAL_CHANGE.longestPauseMs).catch(onBug);

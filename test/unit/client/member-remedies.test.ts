@@ -1,23 +1,27 @@
 /** The remedies that a member of a tenant gets. */
+
 import { expect, test } from "bun:test";
+import type { RequestContext } from "../../../src/api/handler.ts";
 import { SaslAuthenticateHandler } from "../../../src/api/handlers/36-sasl-authenticate.ts";
 import { keepTrouble, Trouble } from "../../../src/base/trouble.ts";
 import { createAcls } from "../../../src/client/admin/acl-requests.ts";
 import { readCostReports } from "../../../src/client/admin/costs.ts";
-import { deleteUser, readUsers } from "../../../src/client/admin/users.ts";
+import { deleteUser, readUsers, type ScramUser } from "../../../src/client/admin/users.ts";
 import { expectSuccess, kafkaTrouble } from "../../../src/client/client-troubles.ts";
 import type { KafkaClient } from "../../../src/client/kafka-client.ts";
 import { findMemberRemedy } from "../../../src/client/member-remedies.ts";
 import { type Need, task } from "../../../src/client/plain-errors.ts";
 import { requestProducerId } from "../../../src/client/producer.ts";
+import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import { OWN_CLIENT_SOFTWARE } from "../../../src/protocol/causes/error-causes.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../../src/protocol/messages/create-acls.ts";
 import { newSaslAuthenticateRequest } from "../../../src/protocol/messages/sasl-authenticate.ts";
 import { PatternType, Permission } from "../../../src/security/acl.ts";
 import { AclResource, Operation } from "../../../src/security/authorizer.ts";
+import { type LoginPlace, NO_MESSAGE, type SaslStep } from "../../../src/security/sasl/exchange.ts";
 import { findLoginObjection } from "../../../src/security/tenants/member-logins.ts";
-import { Login } from "../../../src/server/login.ts";
+import { Login, type LoginRules } from "../../../src/server/login.ts";
 import { TenantConnections } from "../../../src/server/tenant-connections.ts";
 import { startTenants } from "../api/tenants/tenant-harness.ts";
 
@@ -38,13 +42,13 @@ const advise = (code: number, ...needs: Need[]) => adviseOn(kafkaTrouble(code, t
 async function connect(principal: string): Promise<KafkaClient> {
   const { api, as } = await startTenants();
   api.connection.clientSoftwareName = OWN_CLIENT_SOFTWARE;
-  const request = async (definition, message) => {
+  const request = async (definition: ApiDefinition<unknown, { results?: { errorMessage: string | null }[] }>, message: unknown) => {
     const response = await as(principal)(definition, definition.maxVersion, message);
     for (const result of response.results ?? []) result.errorMessage &&= "In other words.";
     return response;
   };
   const reach = async () => ({ request });
-  return { retrying: (body) => body(), any: reach, broker: reach, listBrokers: async () => [1] } as unknown as KafkaClient;
+  return { retrying: (body: () => unknown) => body(), any: reach, broker: reach, listBrokers: async () => [1] } as unknown as KafkaClient;
 }
 
 const adviseAfter = (attempt: Promise<unknown>) => attempt.then(() => "no failure", adviseOn);
@@ -77,7 +81,7 @@ test("a denial in the name of the cluster gets the remedy of what was tried", as
 
 test("an administrator who names something outside the tenant is referred to the broker's rule, whatever its words", async () => {
   const client = await connect("User:shop.alice");
-  const user = { name: "bank.eve", credentials: [{ mechanism: "SCRAM-SHA-512", iterations: 4096 }] };
+  const user: ScramUser = { name: "bank.eve", credentials: [{ mechanism: "SCRAM-SHA-512", iterations: 4096 }] };
   expect(await adviseAfter(createAcls(client, [FOREIGN_ACL]))).toStartWith("choose such names");
   expect(await adviseAfter(readUsers(client, user.name))).toStartWith("choose such names");
   expect(await adviseAfter(deleteUser(client, user))).toStartWith("choose such names");
@@ -101,20 +105,30 @@ test("a login that fails because of the tenant does not blame the password, what
   const { api, setTenant } = await startTenants();
   const crowding = new TenantConnections(() => undefined);
   crowding.findTenant = () => ({ ...SHOP, limits: { connections: 0 }, isClosed: false });
-  const logIn = async (step): Promise<string | undefined> => {
+  const logIn = async (step: SaslStep): Promise<string | undefined> => {
     const rules = {
       clock: { sleep: async () => {} },
       mechanisms: new Map([["ANY", () => ({ mechanism: "ANY", step: async () => step })]]),
       findObjection: (principal: string) => findLoginObjection(api.metadata.image, true, principal),
     };
-    const events = { failed: () => {}, findObjection: (principal: string) => crowding.findRefusal(principal, "A") };
-    const login = new Login({ mechanisms: ["ANY"] }, {}, rules, events);
+    const events = {
+      done: () => {},
+      setGroups: () => {},
+      failed: () => {},
+      findObjection: (principal: string) => crowding.findRefusal(principal, "A"),
+    };
+    const login = new Login(
+      { mechanisms: ["ANY"], isTls: false, maxSessionMs: {} },
+      {} as LoginPlace,
+      rules as unknown as LoginRules,
+      events,
+    );
     login.choose("ANY");
-    const context = { apiVersion: 2, connection: { login, clientSoftwareName: OWN_CLIENT_SOFTWARE } };
+    const context = { apiVersion: 2, connection: { login, clientSoftwareName: OWN_CLIENT_SOFTWARE } } as unknown as RequestContext;
     const response = await new SaslAuthenticateHandler().handle(newSaslAuthenticateRequest(), context);
     return (await Promise.try(() => expectSuccess({ ...response, errorMessage: "In other words." }, "login")).catch(keepTrouble))!.remedy;
   };
-  const proved = { kind: "done", principal: "User:shop.bob" };
+  const proved = { kind: "done", principal: "User:shop.bob", message: NO_MESSAGE, isValid: () => true } as const;
   expect(await logIn({ kind: "failed", reason: "wrong password", answer: "no" })).toContain("password");
   expect(await logIn(proved)).toContain("more connections");
   await setTenant("shop", { isClosed: true });

@@ -49,7 +49,7 @@ test.each<[string, Record<string, string>, (schema: Schema) => Uint8Array, RegEx
   api.metadata.addTopic("orders", 1, settings);
   const value = makeValue(await api.register("orders-value", { schemaType: "JSON", schema: '{"type":"integer"}' }));
   const request = produceRequest("orders", 0, buildBatch({ records: [{ timestamp: BigInt(BASE_TIME), key: null, value }] }, tableCrc32c));
-  const response = await drive(api.clock, api.call(produceApi, 8, request), 20);
+  const response = (await drive(api.clock, api.call(produceApi, 8, request), 20))!;
   response.responses[0]!.partitionResponses[0]!.errorMessage = "In other words.";
   for (const sent of [response, decodeProduceAnswer(encodeProduceAnswer(response, 8), 8)]) {
     const rig = new Rig();

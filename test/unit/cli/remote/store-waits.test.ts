@@ -1,4 +1,5 @@
 /** What a command says while its request waits for the object store. The conditions come from the parts of a broker that make them. */
+
 import { expect, test } from "bun:test";
 import { watchStoreWaits } from "../../../../src/cli/remote/store-waits.ts";
 import { StallWatch } from "../../../../src/cluster/fitness/stall-watch.ts";
@@ -8,6 +9,7 @@ import type { ObjectStore } from "../../../../src/objectstore/object-store.ts";
 import { WatchedStore } from "../../../../src/objectstore/store-watch.ts";
 import { type StoreTroubleCode, storeTrouble } from "../../../../src/objectstore/troubles.ts";
 import type { Condition } from "../../../../src/protocol/causes/conditions.ts";
+import type { VitalFields } from "../../../../src/protocol/stats-report.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
 
@@ -16,7 +18,8 @@ function open() {
   const state = { conditions: [{ text: "the broker is draining" }] as Condition[], questions: 0, warnings: [] as string[] };
   const readReports = async () => {
     state.questions += 1;
-    return [[2, { vitals: { conditions: { problems: [], warnings: state.conditions } } }]];
+    const vitals: Partial<VitalFields> = { conditions: { problems: [], warnings: state.conditions } };
+    return [[2, { vitals: vitals as VitalFields }] as const];
   };
   return { clock, state, begin: watchStoreWaits(clock, readReports, (text) => state.warnings.push(text)) };
 }

@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { judgeCluster } from "../../../../src/client/admin/attention.ts";
 import { showBroker, showFinding } from "../../../../src/client/bug-report/harmless-state.ts";
 import type { BrokerReportFields } from "../../../../src/protocol/broker-report.ts";
+import type { ConditionCause } from "../../../../src/protocol/causes/conditions.ts";
 import type { VitalFields } from "../../../../src/protocol/stats-report.ts";
 import type { WalWait } from "../../../../src/protocol/waits/wal-wait.ts";
 
@@ -55,7 +56,8 @@ test("a broker of an earlier or a later release gets advice that holds for every
 });
 
 test("a degraded WAL and partitions that are not open say how that ends", () => {
-  const ofSide = (cause: string) => judge({}, { warnings: ["x"], conditions: { problems: [], warnings: [{ cause, text: "x" }] } }).remedy;
+  const ofSide = (cause: ConditionCause) =>
+    judge({}, { warnings: ["x"], conditions: { problems: [], warnings: [{ cause, text: "x" }] } }).remedy;
   expect(ofSide("side-stalled")).toContain("until the replica has moved");
   expect(ofSide("side-fallback")).toContain("moves back by itself");
   expect(ofSide("side-stuck")).toContain("keeps trying");

@@ -1,5 +1,8 @@
 /** The texts here are those of release 0.3.0. They never change, also if the product's messages do. */
+
 import { expect, test } from "bun:test";
+import type { ConditionCause } from "../../../../src/protocol/causes/conditions.ts";
+import type { ErrorCause } from "../../../../src/protocol/causes/error-causes.ts";
 import { readConditions, tryReadOldCause } from "../../../../src/protocol/causes/old-wordings.ts";
 
 const FULL = "object.store s3://bucket is full: createOnce meta/log/7: HTTP 403";
@@ -7,7 +10,7 @@ const INVALID = "Record 12 of the batch is invalid.";
 const UNREGISTERED = "Schema id 9 of the value is not registered under subject 't-value'.";
 const GUID = "550e8400-e29b-41d4-a716-446655440000";
 
-test.each([
+test.each<[string, ConditionCause | undefined]>([
   [`the object store is unavailable: ${FULL}`, "store-full"],
   [`no write of the metadata log has succeeded for 16 s: ${FULL}`, "store-full"],
   ["no write of the metadata log has succeeded for 16 s: the object store does not respond", "store"],
@@ -25,7 +28,7 @@ test("the texts of a broker that sends causes are not searched", () => {
   expect(readConditions({ problems: [FULL], warnings: [], conditions })).toEqual(conditions);
 });
 
-test.each([
+test.each<[string | null, ErrorCause | undefined]>([
   ["Authentication failed: the tenant shop is closed; an operator can reopen it", { kind: "tenant-closed" }],
   ["Authentication failed: the tenant shop was deleted; ask an operator for another user", { kind: "tenant-closed" }],
   ["Authentication failed: the tenant shop has reached its limit of 2 connections on this broker", { kind: "tenant-connections" }],
