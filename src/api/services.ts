@@ -1,4 +1,7 @@
-/** The dependencies of every Kafka request handler, which are constructed once when the broker starts. */
+/**
+ * The dependencies of all request handlers, which are constructed once when the broker starts. Only the tables of handlers take them all.
+ * Any other file names the members that it needs with `Pick`. All receive the same object, so that costs nothing at run time.
+ */
 import type { Clock } from "../base/clock.ts";
 import type { Crc32c } from "../base/crc32c.ts";
 import type { Random } from "../base/random.ts";
@@ -6,7 +9,6 @@ import type { Profiler } from "../base/work/profiler.ts";
 import type { ClusterAdmin } from "../cluster/cluster-admin.ts";
 import type { Config } from "../config/config.ts";
 import type { MarkerWriter } from "../coordinator/marker-writer.ts";
-import type { ShareStatePort } from "../coordinator/share-state-port.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
 import type { LagSampler } from "../group/lag/lag-sampler.ts";
 import type { LinkServices } from "../link/link-services.ts";
@@ -36,7 +38,6 @@ import type { LiveLogLevel } from "../telemetry/log-level.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import type { OpenTransactions } from "../transaction/open-transactions.ts";
 import type { TransactionCoordinator } from "../transaction/transaction-coordinator.ts";
-import type { ClientZones } from "../zones/client-zones.ts";
 import type { Relay } from "../zones/relay.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
 import type { Applications } from "./applications/applications.ts";
@@ -56,9 +57,12 @@ export interface LagSources {
   readonly transactions: OpenTransactions;
 }
 
+/**
+ * A member that may be absent is `| undefined`, and never `?`. With `?`, a handler could leave out a member that its helper needs, and the
+ * compiler would not notice.
+ */
 export interface ApiServices {
-  /** Absent: the lock of the WAL makes every answer current. */
-  readonly fencing?: Fencing | undefined;
+  // The process.
   readonly config: Config;
   readonly clock: Clock;
   readonly random: Random;
@@ -66,55 +70,64 @@ export interface ApiServices {
   readonly draining: AbortSignal;
   readonly logger: Logger;
   readonly logLevel: LiveLogLevel;
-  /** Absent: this broker takes no CPU profiles. */
-  readonly profiler?: Profiler | undefined;
   readonly metrics: Metrics;
-  readonly storeUsage: StoreUsage;
+
+  // The cluster.
   readonly metadata: ClusterMetadata;
   readonly admin: ClusterAdmin;
+  /** Undefined if the WAL has no remote side and cannot move to another machine. Its lock then makes every response current. */
+  readonly fencing: Fencing | undefined;
+  /** Undefined if this broker has no zone, or no other brokers. */
+  readonly relay: Relay | undefined;
+  readonly zoneTraffic: ZoneTraffic;
+
+  // Security.
   readonly authorizer: Authorizer;
   readonly quotas: Quotas;
-  /** Absent: this broker has no zone, or no other brokers. */
-  readonly relay?: Relay | undefined;
-  readonly clientZones: ClientZones;
-  readonly zoneTraffic: ZoneTraffic;
   readonly credentials: CredentialStore;
   readonly tokens: TokenStore;
-  /** Absent: clients are not asked for their metrics. */
-  readonly clientMetrics?: ClientMetrics;
-  /** Reports all applications, whoever asks. Absent: the broker does not record them. */
-  readonly applications?: Applications | undefined;
-  /** Absent, or undefined: the broker has nothing for a bug report. */
-  readonly readReportPart?: (part: ReportPart) => Promise<ReportParts[ReportPart] | undefined>;
-  /** Absent: the broker reports no live stats. */
-  readonly stats?: StatsSources | undefined;
-  /** Absent: the broker reports no lag in time. */
-  readonly lag?: LagSources | undefined;
+
+  // Partitions and their records.
+  readonly partitions: PartitionRegistry;
+  readonly storage: Storage;
   /** What of each partition lies in the object store. */
   readonly ranges: CommittedRangesPort;
-  readonly storage: Storage;
-  readonly partitions: PartitionRegistry;
   readonly waiters: FetchWaiters;
   readonly topicRules: TopicRulesCache;
+  readonly crc32c: Crc32c;
+  /** Content of a compressed batch, bounded; see protocol's compression. */
+  readonly decompress: Decompress;
+  readonly blockCodecs: BlockCodecs;
+
+  // Groups and transactions.
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   /** What is asked before a transaction's first batch in a partition: the coordinator, or who asks it. */
   readonly gate: TransactionGate;
   readonly markers: MarkerWriter;
-  /** The state of share-partitions: the shards of this broker, and those of all brokers. */
+  /** The state of the share-partitions in the shards of this broker. */
   readonly shareCoordinator: ShareStateCoordinator;
-  readonly shareState: ShareStatePort;
   /** The windows and share sessions of this broker. */
   readonly shares: Shares;
+
+  // Schemas, links and tables.
   readonly registry: RegistryPort;
   readonly startChecker: StartChecker;
-  /** Absent: this broker serves no links. */
-  readonly links?: LinkServices;
-  /** Absent: this broker serves no tables. */
-  readonly tables?: TableCommands;
-  readonly crc32c: Crc32c;
-  /** Content of a compressed batch, bounded; see protocol's compression. */
-  readonly decompress: Decompress;
-  /** Absent: records are looked at one by one, and batches stay in the producer's codec. */
-  readonly blockCodecs?: BlockCodecs;
+  readonly links: LinkServices;
+  readonly tables: TableCommands;
+
+  // Reports.
+  readonly storeUsage: StoreUsage;
+  /** Reports all applications, whoever asks. */
+  readonly applications: Applications;
+  /** Resolves with undefined if the broker has nothing for that part of a bug report. */
+  readonly readReportPart: (part: ReportPart) => Promise<ReportParts[ReportPart] | undefined>;
+  /** Undefined with `client.metrics.enable=false`. */
+  readonly clientMetrics: ClientMetrics | undefined;
+  /** Undefined only in the simulator, where the timers of a sampler would change what each seed does. */
+  readonly stats: StatsSources | undefined;
+  /** Undefined only in the simulator, like `stats`. */
+  readonly lag: LagSources | undefined;
+  /** Undefined only in the simulator, whose brokers have no process of their own. */
+  readonly profiler: Profiler | undefined;
 }

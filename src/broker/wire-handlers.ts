@@ -57,7 +57,6 @@ export function wireHandlers(inputs: HandlerInputs, services: Services): readonl
     credentials,
     tokens,
     quotas,
-    clientZones: inputs.traffic.clientZones,
     zoneTraffic: inputs.traffic,
     relay: inputs.relay,
     applications,
@@ -73,7 +72,6 @@ export function wireHandlers(inputs: HandlerInputs, services: Services): readonl
     gate,
     markers,
     shareCoordinator: coordinators.shareCoordinator,
-    shareState: coordinators.shareState,
     shares: coordinators.shares,
     decompress,
     blockCodecs,
@@ -86,7 +84,7 @@ export function wireHandlers(inputs: HandlerInputs, services: Services): readonl
     profiler: world.profiler,
     metrics,
     storeUsage,
-    ...(config.getBoolean("client.metrics.enable") ? { clientMetrics: receiveClientMetrics(inputs) } : {}),
+    clientMetrics: config.getBoolean("client.metrics.enable") ? receiveClientMetrics(inputs) : undefined,
   });
 }
 

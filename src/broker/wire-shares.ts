@@ -30,7 +30,7 @@ export function wireShares(parts: ServingParts, peers: PeerCalls): WiredShares {
     ...common,
     peers,
     planTopic: (name, configs) => planOwnTopic({ config, metadata }, name, configs),
-    compress: blockCodecs && makeContentCodecs(blockCodecs).compress,
+    compress: makeContentCodecs(blockCodecs).compress,
   });
   const shares = new Shares({ ...common, state: shareState, deadLetters, getBrokerEpoch: () => metadata.brokerEpoch });
   const shareOwners = new ShareOwners({ ...common, shares, peers });

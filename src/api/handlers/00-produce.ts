@@ -127,7 +127,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
 
   constructor(services: Services) {
     this.#services = services;
-    this.#content = services.blockCodecs === undefined ? {} : makeContentCodecs(services.blockCodecs);
+    this.#content = makeContentCodecs(services.blockCodecs);
     this.#order = new FirstBatchGuard(services);
     this.#schemas = new SchemaDemands(services);
     this.#counts = new RecordCounts(services);
@@ -149,8 +149,8 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   }
 
   #begin(request: ProduceRequest, context: RequestContext): Begun {
-    const forwarder = this.#services.links?.forwarder;
-    if (forwarder?.isInUse !== true) return this.#beginNow(request, context);
+    const { forwarder } = this.#services.links;
+    if (!forwarder.isInUse) return this.#beginNow(request, context);
     this.#linked ??= new LinkedProduce(this.#services, forwarder, this.#order, this.#counts);
     const wait = this.#linked.findWait(request, context);
     return wait === undefined ? this.#beginNow(request, context) : this.#beginHeld(request, context, this.#linked, wait);

@@ -56,7 +56,6 @@ type Services = Pick<
   ApiServices,
   | "admin"
   | "authorizer"
-  | "clientZones"
   | "clock"
   | "config"
   | "crc32c"
@@ -187,7 +186,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   #followReplicas({ reads }: FetchRead, context: RequestContext, rackId: string): void {
     const { relay } = this.services;
     // A client without a zone was never sent to a relay.
-    if (relay?.routes.wasInUse !== true || this.services.clientZones.find(context, rackId) === undefined) return;
+    if (relay?.routes.wasInUse !== true || this.services.zoneTraffic.clientZones.find(context, rackId) === undefined) return;
     for (const one of reads) {
       const { log, topic, target, replica, errorCode, isUnverified } = one;
       if (log !== undefined && replica !== undefined && !isUnverified) {

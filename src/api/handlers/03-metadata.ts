@@ -42,7 +42,7 @@ import { planTopic } from "../topics/topic-creation.ts";
 
 type Services = Pick<
   ApiServices,
-  "admin" | "authorizer" | "clientZones" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "relay"
+  "admin" | "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas" | "relay" | "zoneTraffic"
 >;
 
 type TopicAnswer = Lazy<MetadataResponseTopic>;
@@ -163,7 +163,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
       if ("name" in plan && !plans.has(name) && quota.tryCount(plan.partitionCount)) plans.set(name, plan);
     });
     // A link is about to copy such a topic.
-    const reserved = this.services.links?.commands.findReserved([...plans.keys()]);
+    const reserved = this.services.links.commands.findReserved([...plans.keys()]);
     if (reserved !== undefined) for (const name of (await reserved).keys()) plans.delete(name);
     if (plans.size === 0) return;
     try {

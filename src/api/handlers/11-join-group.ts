@@ -15,7 +15,7 @@ import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { hideForeignTopics, namesForeignTopic } from "../tenants/embedded-topics.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clientZones" | "config" | "groups" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "config" | "groups" | "metadata" | "zoneTraffic">;
 
 export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, JoinGroupResponse> {
   readonly api = joinGroupApi;
@@ -37,7 +37,7 @@ export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, Jo
       groupInstanceId: request.groupInstanceId ?? undefined,
       clientId: context.clientId ?? "",
       clientHost: clientHostOf(context),
-      zone: this.services.clientZones.find(context),
+      zone: this.services.zoneTraffic.clientZones.find(context),
       connectionId: context.connection.id,
       reason: request.reason ?? undefined,
       protocolType,

@@ -14,7 +14,7 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clientZones" | "groups">;
+type Services = Pick<ApiServices, "authorizer" | "groups" | "zoneTraffic">;
 
 export class HeartbeatHandler extends BaseHandler<Services, HeartbeatRequest, HeartbeatResponse> {
   readonly api = heartbeatApi;
@@ -28,7 +28,7 @@ export class HeartbeatHandler extends BaseHandler<Services, HeartbeatRequest, He
     if (!isAllowed(this.services, context, PERMISSIONS[12].group, groupId))
       return newHeartbeatResponse({ errorCode: PERMISSIONS[12].group.refusal });
     if (groupId === "") return newHeartbeatResponse({ errorCode: ErrorCodes.INVALID_GROUP_ID });
-    const identity = { memberId, groupInstanceId: groupInstanceId ?? undefined, zone: this.services.clientZones.find(context) };
+    const identity = { memberId, groupInstanceId: groupInstanceId ?? undefined, zone: this.services.zoneTraffic.clientZones.find(context) };
     const error = await this.services.groups.heartbeat(groupId, identity, generationId);
     return newHeartbeatResponse({ errorCode: error === "loading" ? ErrorCodes.NONE : groupErrorCode(error) });
   }

@@ -82,7 +82,7 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
     if (tooMany !== undefined) return newCreateTopicsResponse({ topics: request.topics.map(({ name }) => describeError(name, tooMany)) });
     const quota = this.services.quotas.limitMutations(context, context.apiVersion >= STRICT_SINCE);
     const allowed = request.topics.flatMap(({ name }) => (refused.has(name) || findTopicNameError(name) !== undefined ? [] : name));
-    const reserving = this.services.links?.commands.findReserved(allowed);
+    const reserving = this.services.links.commands.findReserved(allowed);
     if (reserving !== undefined)
       for (const [name, link] of await reserving)
         results.set(name, describeError(name, reservedByLink(name, nameLink(this.services.metadata.image, name, link))));

@@ -21,7 +21,7 @@ import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { mayMatch } from "../tenants/listed-topics.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clientZones" | "config" | "groups" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "config" | "groups" | "metadata" | "zoneTraffic">;
 
 /** From here on the client makes the member id. */
 const FIRST_WITH_CLIENT_MEMBER_ID = 1;
@@ -52,7 +52,7 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
       clientId: context.clientId ?? "",
       clientHost: clientHostOf(context),
       connectionId: context.connection.id,
-      zone: this.services.clientZones.find(context),
+      zone: this.services.zoneTraffic.clientZones.find(context),
       rebalanceTimeoutMs: request.rebalanceTimeoutMs === -1 ? undefined : request.rebalanceTimeoutMs,
       topics: request.subscribedTopicNames ?? undefined,
       pattern: request.subscribedTopicRegex ?? undefined,

@@ -18,7 +18,7 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clientZones" | "groups" | "metadata">;
+type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata" | "zoneTraffic">;
 
 /** A UUID in its usual form. */
 const LONGEST_MEMBER_ID = 36;
@@ -47,7 +47,7 @@ export class ShareGroupHeartbeatHandler extends BaseHandler<Services, ShareGroup
           rackId: request.rackId ?? undefined,
           clientId: context.clientId ?? "",
           clientHost: clientHostOf(context),
-          zone: this.services.clientZones.find(context),
+          zone: this.services.zoneTraffic.clientZones.find(context),
           topics: request.subscribedTopicNames ?? undefined,
         }),
       request.memberEpoch < 0 ? undefined : (request.subscribedTopicNames ?? undefined),

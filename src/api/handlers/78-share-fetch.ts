@@ -42,7 +42,6 @@ import { RecordCounts } from "../topics/record-counts.ts";
 type Services = Pick<
   ApiServices,
   | "authorizer"
-  | "clientZones"
   | "clock"
   | "config"
   | "fencing"

@@ -20,7 +20,7 @@ import { BaseHandler, type RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { acknowledge, checkMember, LeaderHints, NO_HINT, SESSION_ERRORS } from "../share/share-requests.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clientZones" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares">;
+type Services = Pick<ApiServices, "authorizer" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares" | "zoneTraffic">;
 
 const refuse = ({ code, message }: ApiError) => newShareAcknowledgeResponse({ errorCode: code, errorMessage: message });
 

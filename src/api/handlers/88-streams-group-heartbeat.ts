@@ -31,7 +31,7 @@ import { StreamsTopics } from "../topics/streams-topics.ts";
 
 type Services = Pick<
   ApiServices,
-  "authorizer" | "clientZones" | "clock" | "config" | "groups" | "links" | "logger" | "metadata" | "quotas"
+  "authorizer" | "clock" | "config" | "groups" | "links" | "logger" | "metadata" | "quotas" | "zoneTraffic"
 >;
 
 export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse> {
@@ -44,7 +44,7 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsG
     const services = this.services;
     const error = findStreamsUnserved(services) ?? this.#findRefusal(request, context) ?? findInvalid(request);
     if (error !== undefined) return newStreamsGroupHeartbeatResponse(error);
-    const heartbeat = { ...toHeartbeat(request, context), zone: services.clientZones.find(context) };
+    const heartbeat = { ...toHeartbeat(request, context), zone: services.zoneTraffic.clientZones.find(context) };
     const answer = await services.groups.beat(
       "streams",
       heartbeat,

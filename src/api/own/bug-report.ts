@@ -14,6 +14,6 @@ export const BUG_REPORT_SERVICE: OwnService<Services, { part: string }, ReportPa
   isBare: true,
   answer({ readReportPart }, request) {
     const part = PARTS.find((known) => known === request.part);
-    return part && readReportPart?.(part);
+    return part && readReportPart(part);
   },
 };

@@ -35,7 +35,6 @@ export const CLIENT_FINDINGS_SERVICE: OwnService<Services, ClientFindingsRequest
   isBare: true,
   async answer(services, request, context) {
     const { applications, metadata, clock, decompress } = services;
-    if (applications === undefined) return undefined;
     const [isVisible, maySee] = [getVisibility(services, context, DESCRIBE_OWN_TOPIC), getApplicationVisibility(services, context)];
     const findTopic = (name: string): TopicView | undefined => (isVisible(name) ? metadata.image.getTopic(name) : undefined);
     const { candidates } = request;

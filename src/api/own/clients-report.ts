@@ -40,8 +40,7 @@ export const CLIENTS_SERVICE: OwnService<Services, ClientsRequest, ClientsAnswer
   permission: "per-resource",
   isBare: true,
   answer(services, request, context) {
-    const report = services.applications?.report(request);
-    if (report === undefined) return undefined;
+    const report = services.applications.report(request);
     const seesAll = isAllowedOnCluster(services, context, PERMISSIONS[60].reports, true);
     const mayDescribe: MayDescribe = (right, name) => name === null || isAllowed(services, context, right, name, true);
     const nowMs = services.clock.wallMs();

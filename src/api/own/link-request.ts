@@ -17,8 +17,6 @@ export const LINK_SERVICE: OwnService<Services, unknown, LinkAnswer> = {
   permission: "per-resource",
   isBare: true,
   async answer(services, unchecked, context) {
-    const commands = services.links?.commands;
-    if (commands === undefined) return undefined;
     const right = (unchecked as Partial<LinkQuestion> | null)?.verb === "status" ? PERMISSIONS[60].reports : CHANGE_LINKS;
     if (!isAllowedOnCluster(services, context, right)) return refusalOf(right);
     let request: LinkQuestion;
@@ -27,7 +25,7 @@ export const LINK_SERVICE: OwnService<Services, unknown, LinkAnswer> = {
     } catch (error) {
       return { kind: "refused", problem: toProblem(error) };
     }
-    const answer = await commands.answer(request);
+    const answer = await services.links.commands.answer(request);
     if (answer.kind !== "status") {
       audit(services, context, request, answer);
       return answer;

@@ -102,7 +102,7 @@ async function begin(services: Services, request: Verb<"begin">, existing: Topic
   if ("code" in configs) return configs;
   let topic: TopicView | ApiError | undefined = findRestoreMark(existing)?.source === request.source ? existing : undefined;
   if (topic === undefined) {
-    const link = new Map(await links?.commands.findReserved([name])).get(name);
+    const link = new Map(await links.commands.findReserved([name])).get(name);
     if (link !== undefined) return reservedByLink(name, nameLink(metadata.image, name, link));
     const plan = planTopic(services, { name, partitionCount, replicationFactor, assignments: [], configs: [] });
     topic = "code" in plan ? plan : await create(services, { ...plan, configs: toRestoringConfigs(request) });

@@ -35,7 +35,6 @@ export const TABLES_SERVICE: OwnService<Services, TablesRequest, TablesAnswer> =
   isBare: true,
   async answer(services, { topics, hasDetail, isForHealth }, context) {
     const { metadata, tables } = services;
-    if (tables === undefined) return undefined;
     // The overview asks for all tables every few seconds. Who names a topic may have changed it at another broker just now.
     if (topics !== null) await metadata.readOn();
     const { image } = metadata;
@@ -69,7 +68,6 @@ export const DROP_TABLE_SERVICE: OwnService<Services, DropRequest, DropAnswer> =
   isBare: true,
   async answer(services, { topic: name, isDryRun }, context) {
     const { metadata, tables, config } = services;
-    if (tables === undefined) return undefined;
     const permissions = PERMISSIONS[20];
     const mayDelete = isAllowedOnCluster(services, context, permissions.any, true) || isAllowed(services, context, permissions.topic, name);
     if (!mayDelete) return refusalOf(permissions.topic);
@@ -93,7 +91,6 @@ export const RESUME_TABLE_SERVICE: OwnService<Services, { readonly topic: string
   isBare: true,
   async answer(services, { topic: name, isDryRun }, context) {
     const { metadata, tables } = services;
-    if (tables === undefined) return undefined;
     if (!isAllowed(services, context, PERMISSIONS[33].topic, name)) return refusalOf(PERMISSIONS[33].topic);
     await metadata.readOn();
     const topic = metadata.image.getTopic(name);

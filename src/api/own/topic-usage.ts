@@ -40,7 +40,7 @@ export async function readTableSizes(services: Services): Promise<TableSizes> {
     image.topics(),
     ({ topicId }) => TABLE_BINDINGS.get(image, topicId) !== undefined && countsHere(services, topicId, 0),
   );
-  if (topics.length === 0 || services.tables === undefined) return new Map();
+  if (topics.length === 0) return new Map();
   const tables = await services.tables.list(topics, () => true, false).catch(keepTrouble);
   if (tables instanceof Trouble) return new Map(topics.map(({ name }) => [name, null]));
   return new Map(tables.map(({ topic, bytes }) => [topic, bytes]));

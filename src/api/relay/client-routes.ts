@@ -9,22 +9,22 @@ import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import type { PartitionReplicas } from "../topics/replicas.ts";
 
-type Services = Pick<ApiServices, "admin" | "clientZones" | "config" | "metadata" | "relay">;
+type Services = Pick<ApiServices, "admin" | "config" | "metadata" | "relay" | "zoneTraffic">;
 
 /** `rack`: that of a Fetch. Undefined: the client should use the owner. */
 export function findRelayFor(
-  services: Pick<ApiServices, "clientZones" | "metadata" | "relay">,
+  services: Pick<ApiServices, "metadata" | "relay" | "zoneTraffic">,
   context: RequestContext,
   owner: number,
   rack?: string,
 ): number | undefined {
-  const zone = services.clientZones.find(context, rack);
+  const zone = services.zoneTraffic.clientZones.find(context, rack);
   const relay = zone === undefined ? undefined : services.relay?.routes.getRelays(owner).get(zone);
   return relay !== undefined && hasListener(services, context, relay) ? relay : undefined;
 }
 
 export function findLeaderFor(
-  services: Pick<ApiServices, "clientZones" | "metadata" | "relay">,
+  services: Pick<ApiServices, "metadata" | "relay" | "zoneTraffic">,
   context: RequestContext,
   topic: TopicView,
   owner: number,

@@ -24,7 +24,7 @@ import { findLeaderFor } from "./client-routes.ts";
 import { decodeProduceAnswer, encodeProduceHead, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
 import { laneEnded, notForwarded } from "./relay-troubles.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clientZones" | "clock" | "metadata" | "partitions" | "relay">;
+type Services = Pick<ApiServices, "authorizer" | "clock" | "metadata" | "partitions" | "relay" | "zoneTraffic">;
 
 type Handler = PipelinedHandler<ProduceRequest, ProduceResponse>;
 type Begun = ReturnType<Handler["begin"]>;

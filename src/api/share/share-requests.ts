@@ -11,7 +11,7 @@ import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { findLeaderFor } from "../relay/client-routes.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "clientZones" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares">;
+type Services = Pick<ApiServices, "authorizer" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares" | "zoneTraffic">;
 
 const MAX_MEMBER_ID_LENGTH = 36;
 export const RECORD_LIMIT_MODE = 1;

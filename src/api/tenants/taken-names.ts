@@ -11,7 +11,7 @@ type Services = Pick<ApiServices, "config" | "links" | "metadata" | "registry">;
 /** A link may be in the way too. With `adopts`, the tenant gets the subjects. It cannot get a table without its topic. */
 export async function findTakenName(services: Services, tenant: string, adopts: boolean): Promise<TenantAnswer | undefined> {
   const { metadata, registry, config } = services;
-  const ofLink = await services.links?.commands.findTenantObstacle(tenant);
+  const ofLink = await services.links.commands.findTenantObstacle(tenant);
   if (ofLink !== undefined) return refuse(ofLink.code, ofLink.message, ofLink.remedy ?? "");
   const found = findTableInTheWay(metadata.image, tenant);
   if (found !== undefined) {

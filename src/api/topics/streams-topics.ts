@@ -83,7 +83,7 @@ export class StreamsTopics {
   async #submit(plans: readonly NewTopic[], pauseMs: number): Promise<void> {
     for (const { name } of plans) this.#creating.add(name);
     try {
-      const reserving = this.#services.links?.commands.findReserved(plans.map(({ name }) => name));
+      const reserving = this.#services.links.commands.findReserved(plans.map(({ name }) => name));
       const reserved = reserving && (await reserving);
       for (const [name, link] of reserved ?? [])
         this.#fail(name, reservedByLink(name, nameLink(this.#services.metadata.image, name, link)), pauseMs);

@@ -1,5 +1,6 @@
 /** Handlers over fakes: a broker of one without sockets. */
 
+import { Applications } from "../../../src/api/applications/applications.ts";
 import type { ApiHandler, ConnectionView, RequestContext } from "../../../src/api/handler.ts";
 import { encodeResponse, isListing, toPlainResponse } from "../../../src/api/listings/encoded-response.ts";
 import { createApiHandlers } from "../../../src/api/served-apis.ts";
@@ -9,9 +10,11 @@ import { Trouble } from "../../../src/base/trouble.ts";
 import type { Profiler } from "../../../src/base/work/profiler.ts";
 import { readAuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
 import { GROUPS_TOPIC } from "../../../src/config/topics/topic-names.ts";
-import type { ShareOwnersPort } from "../../../src/coordinator/share-state-port.ts";
+import type { ShareOwnersPort, ShareStatePort } from "../../../src/coordinator/share-state-port.ts";
 import { GroupCoordinator } from "../../../src/group/group-coordinator.ts";
 import type { MovePorts } from "../../../src/group/moves/group-moves.ts";
+import type { Forwarder } from "../../../src/link/forward/forwarder.ts";
+import type { LinkServices } from "../../../src/link/link-services.ts";
 import { StoreUsage } from "../../../src/objectstore/store-usage.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
 import { PartitionRegistry } from "../../../src/partition/partition-registry.ts";
@@ -34,12 +37,14 @@ import { ClusterShareState } from "../../../src/share/state/cluster-share-state.
 import { ShareStateCoordinator } from "../../../src/share/state/share-state-coordinator.ts";
 import type { CommittedRangesPort } from "../../../src/storage/ports.ts";
 import type { Storage } from "../../../src/storage/storage.ts";
+import type { TableCommands } from "../../../src/table/table-commands.ts";
 import { ClientMetrics } from "../../../src/telemetry/clients/client-metrics.ts";
 import { LiveLogLevel } from "../../../src/telemetry/log-level.ts";
 import type { Metrics } from "../../../src/telemetry/telemetry.ts";
 import { LocalMarkerWriter } from "../../../src/transaction/local-marker-writer.ts";
 import { TransactionCoordinator } from "../../../src/transaction/transaction-coordinator.ts";
 import { ZoneTraffic } from "../../../src/zones/zone-traffic.ts";
+import { blockCodecs } from "../protocol/block-codecs.ts";
 import { FakeClusterAdmin } from "./fake-cluster-admin.ts";
 import { fakeConfig } from "./fake-config.ts";
 import { FakeMetadata } from "./fake-metadata.ts";
@@ -78,6 +83,23 @@ const NO_RANGES: CommittedRangesPort = {
   getOwner: () => undefined,
 };
 
+/** A cluster that has never had a link. Produce then asks nothing else of the forwarder. */
+const NO_LINKS: LinkServices = {
+  commands: {
+    answer: () => Promise.reject(new Error("this harness has no link controller")),
+    findReserved: () => undefined,
+    findTenantObstacle: async () => undefined,
+  },
+  forwarder: { isInUse: false } as Forwarder,
+};
+
+const NO_TABLES: TableCommands = {
+  list: async () => [],
+  drop: async () => undefined,
+  resume: () => Promise.reject(new Error("this harness has no tables")),
+  describeEndpoint: () => null,
+};
+
 export const NO_PEERS = {
   handle: () => {},
   request: () => Promise.reject(new Trouble({ code: "peer-unreachable", message: "there is no other broker", retryable: true })),
@@ -92,7 +114,8 @@ export class ApiHarnessOver<Held extends Storage> {
   readonly storage: Held;
   readonly partitions: PartitionRegistry;
   readonly waiters: FetchWaiters;
-  readonly services: ApiServices;
+  /** No handler uses `shareState`. Tests pass these services to the parts that do. */
+  readonly services: ApiServices & { readonly shareState: ShareStatePort };
   readonly handlers: ReadonlyMap<number, ApiHandler>;
   readonly closing = new AbortController();
   readonly draining = new AbortController();
@@ -142,7 +165,6 @@ export class ApiHarnessOver<Held extends Storage> {
       metrics: NO_METRICS,
       onBug,
       storeUsage: new StoreUsage(),
-      clientZones: zoneTraffic.clientZones,
       zoneTraffic,
       metadata,
       admin: this.admin,
@@ -208,6 +230,14 @@ export class ApiHarnessOver<Held extends Storage> {
       profiler: parts.profiler,
       startChecker: (listener) => startInProcessChecker(listener, shared.decompress),
       fencing: parts.fencing,
+      relay: undefined,
+      stats: undefined,
+      lag: undefined,
+      applications: new Applications(shared),
+      readReportPart: async () => undefined,
+      links: NO_LINKS,
+      tables: NO_TABLES,
+      blockCodecs,
       clientMetrics,
       waiters: this.waiters,
       groups,

@@ -183,11 +183,8 @@ function addReports({ services, clock, metadata, partitions }: ApiHarness): void
       listRequestedMoves: () => [],
     },
     links: {
-      commands: {
-        findReserved: () => undefined,
-        findTenantObstacle: async () => undefined,
-        answer: () => expect.unreachable("a member has reached the links"),
-      },
+      ...services.links,
+      commands: { ...services.links.commands, answer: () => expect.unreachable("a member has reached the links") },
     },
     tables: { list, describeEndpoint: () => null, drop: async () => undefined },
   });
