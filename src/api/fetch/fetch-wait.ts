@@ -24,7 +24,7 @@ import {
 import type { SessionFetch } from "./fetch-sessions.ts";
 import type { SessionPartitions } from "./session-partitions.ts";
 
-type Services = Pick<
+export type FetchWaitServices = Pick<
   ApiServices,
   "authorizer" | "clock" | "config" | "crc32c" | "fencing" | "logger" | "metadata" | "partitions" | "ranges" | "waiters"
 >;
@@ -40,7 +40,7 @@ export interface FetchWaitOptions extends FetchReadOptions {
 
 /** Never rejects. The caller releases the read. Of a session, it has only the partitions that are awake. */
 export async function readWhenEnough(
-  services: Services,
+  services: FetchWaitServices,
   wanted: readonly FetchTarget[] | SessionFetch,
   options: FetchWaitOptions,
 ): Promise<FetchRead> {
@@ -95,7 +95,7 @@ function findSession(wanted: readonly FetchTarget[] | SessionFetch): SessionPart
   return "session" in wanted && wanted.session.epoch === wanted.epoch ? wanted.session.partitions : undefined;
 }
 
-function listAwake(services: Services, session: SessionPartitions, { context, isReadCommitted }: FetchWaitOptions): FetchTarget[] {
+function listAwake(services: FetchWaitServices, session: SessionPartitions, { context, isReadCommitted }: FetchWaitOptions): FetchTarget[] {
   session.isReadCommitted = isReadCommitted;
   if (services.fencing?.hasLease() === false) session.wakeAll();
   else if (services.authorizer.isEnabled) session.wakeRefused((topic) => mayRead(services, context, topic, topic.name));

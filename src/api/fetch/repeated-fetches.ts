@@ -10,25 +10,11 @@ import type { RecordCounts } from "../topics/record-counts.ts";
 import { type FetchTarget, releaseRead, tryReadTargets } from "./fetch-read.ts";
 import { mayHaveDuplicates } from "./fetch-sessions.ts";
 import { listTargets } from "./fetch-targets.ts";
+import type { FetchWaitServices } from "./fetch-wait.ts";
 import { type RepeatedRequest, RepeatedRequests } from "./repeated-requests.ts";
 import { SharedResponse, writeResponse } from "./shared-response.ts";
 
-type Services = Pick<
-  ApiServices,
-  | "authorizer"
-  | "clock"
-  | "config"
-  | "crc32c"
-  | "fencing"
-  | "logger"
-  | "metadata"
-  | "metrics"
-  | "partitions"
-  | "quotas"
-  | "ranges"
-  | "storage"
-  | "waiters"
->;
+type Services = FetchWaitServices & Pick<ApiServices, "metrics" | "quotas" | "storage">;
 
 /** Only the newest responses with records are kept. Their consumers go on at other offsets. */
 const RESPONSES_WITH_RECORDS = 64;

@@ -67,37 +67,17 @@ import {
   refuseUnavailable,
 } from "../produce/produce-answers.ts";
 import { hasSeveralProducers, needsVerification, type VerifiedAppend } from "../produce/produce-verification.ts";
-import { hasLease, hasUnverifiedIds, listAsked, ProduceWaits } from "../produce/produce-waits.ts";
-import { SchemaDemands } from "../produce/schema-demands.ts";
+import { hasLease, hasUnverifiedIds, listAsked, type ProduceWaitServices, ProduceWaits } from "../produce/produce-waits.ts";
+import { type SchemaDemandServices, SchemaDemands } from "../produce/schema-demands.ts";
 import { codeOfUnavailable, findProducedTopic } from "../served-log.ts";
 import type { ApiServices } from "../services.ts";
-import { RecordCounts } from "../topics/record-counts.ts";
+import { type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
 import { findPolicyError } from "../topics/registry-topic.ts";
 
-type Services = Pick<
-  ApiServices,
-  | "authorizer"
-  | "blockCodecs"
-  | "clock"
-  | "config"
-  | "crc32c"
-  | "decompress"
-  | "fencing"
-  | "gate"
-  | "links"
-  | "logger"
-  | "metadata"
-  | "metrics"
-  | "partitions"
-  | "quotas"
-  | "registry"
-  | "relay"
-  | "startChecker"
-  | "storage"
-  | "storeUsage"
-  | "topicRules"
-  | "zoneTraffic"
->;
+type Services = ProduceWaitServices &
+  RecordCountServices &
+  SchemaDemandServices &
+  Pick<ApiServices, "blockCodecs" | "crc32c" | "links" | "relay" | "topicRules">;
 
 const NOT_OWNER: AppendOutcome = { kind: "not-owner" };
 

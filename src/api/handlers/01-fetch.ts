@@ -42,7 +42,7 @@ import { describePartition, groupByTopic } from "../fetch/fetch-answer.ts";
 import { type FetchRead, type FetchReadOptions, type FetchTarget, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
 import { FetchSessions, NO_SESSION, type OpenFetch } from "../fetch/fetch-sessions.ts";
 import { countTargets, listForgotten, listTargets } from "../fetch/fetch-targets.ts";
-import { type FetchWaitOptions, readWhenEnough } from "../fetch/fetch-wait.ts";
+import { type FetchWaitOptions, type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
 import { RepeatedFetches } from "../fetch/repeated-fetches.ts";
 import type { PartitionResult } from "../fetch/session-partitions.ts";
 import { BaseHandler, hasClosed, type RequestContext } from "../handler.ts";
@@ -50,29 +50,9 @@ import { findLeaderFor, findRelayFor, findWayBack } from "../relay/client-routes
 import { IgnoredReplicas } from "../relay/ignored-replicas.ts";
 import { RelayedFetch } from "../relay/relayed-fetch.ts";
 import type { ApiServices } from "../services.ts";
-import { measureRead, RecordCounts } from "../topics/record-counts.ts";
+import { measureRead, type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
 
-type Services = Pick<
-  ApiServices,
-  | "admin"
-  | "authorizer"
-  | "clock"
-  | "config"
-  | "crc32c"
-  | "fencing"
-  | "logger"
-  | "metadata"
-  | "metrics"
-  | "partitions"
-  | "quotas"
-  | "random"
-  | "ranges"
-  | "relay"
-  | "storage"
-  | "storeUsage"
-  | "waiters"
-  | "zoneTraffic"
->;
+type Services = FetchWaitServices & RecordCountServices & Pick<ApiServices, "admin" | "quotas" | "random" | "relay" | "storage">;
 
 const REPLICAS_FROM_VERSION = 11;
 const UNKNOWN_ENDS = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 };

@@ -36,26 +36,11 @@ import {
   NOT_LEADER,
   RECORD_LIMIT_MODE,
   SESSION_ERRORS,
+  type ShareRequestServices,
 } from "../share/share-requests.ts";
-import { RecordCounts } from "../topics/record-counts.ts";
+import { type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
 
-type Services = Pick<
-  ApiServices,
-  | "authorizer"
-  | "clock"
-  | "config"
-  | "fencing"
-  | "logger"
-  | "metadata"
-  | "metrics"
-  | "partitions"
-  | "quotas"
-  | "relay"
-  | "shares"
-  | "storeUsage"
-  | "waiters"
-  | "zoneTraffic"
->;
+type Services = RecordCountServices & ShareRequestServices & Pick<ApiServices, "clock" | "logger" | "quotas" | "waiters">;
 
 /** A session keeps partitions that this broker does not know, because they may just have been created. */
 const MAX_UNKNOWN_PARTITIONS = 1_000;

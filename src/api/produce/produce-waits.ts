@@ -19,7 +19,10 @@ import {
 import { needsVerification, verifyAppends } from "./produce-verification.ts";
 import type { SchemaDemands } from "./schema-demands.ts";
 
-type Services = Pick<ApiServices, "clock" | "config" | "fencing" | "gate" | "logger" | "metadata" | "partitions" | "storage">;
+export type ProduceWaitServices = Pick<
+  ApiServices,
+  "clock" | "config" | "fencing" | "gate" | "logger" | "metadata" | "partitions" | "storage"
+>;
 
 /** Results of a verification that end neither the producer nor its transaction. */
 const PASSES_VERIFICATION: ReadonlySet<number> = new Set([
@@ -31,12 +34,12 @@ const PASSES_VERIFICATION: ReadonlySet<number> = new Set([
 type AppendAll = (produce: Produce, reservation: Reservation, nowMs: number) => void;
 
 export class ProduceWaits {
-  readonly #services: Services;
+  readonly #services: ProduceWaitServices;
   readonly #order: FirstBatchGuard;
   readonly #schemas: SchemaDemands;
   readonly #appendAll: AppendAll;
 
-  constructor(services: Services, order: FirstBatchGuard, schemas: SchemaDemands, appendAll: AppendAll) {
+  constructor(services: ProduceWaitServices, order: FirstBatchGuard, schemas: SchemaDemands, appendAll: AppendAll) {
     this.#services = services;
     this.#order = order;
     this.#schemas = schemas;
@@ -139,7 +142,7 @@ export class ProduceWaits {
   }
 }
 
-export const hasLease = ({ fencing }: Services): boolean => fencing?.hasLease() ?? true;
+export const hasLease = ({ fencing }: ProduceWaitServices): boolean => fencing?.hasLease() ?? true;
 export const hasUnverifiedIds = ({ batch }: PendingAppend): boolean => batch.unverified !== undefined;
 const isAppendable = ({ log, answer }: PendingAppend): boolean => log !== undefined && answer.errorCode === ErrorCodes.NONE;
 const isFrozen = (append: PendingAppend): boolean => isAppendable(append) && append.log?.isFrozen === true;

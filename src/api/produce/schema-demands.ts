@@ -18,7 +18,7 @@ import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { SchemaWarnings } from "./schema-warnings.ts";
 
-type Services = Pick<
+export type SchemaDemandServices = Pick<
   ApiServices,
   "clock" | "config" | "decompress" | "logger" | "metadata" | "metrics" | "quotas" | "registry" | "startChecker"
 >;
@@ -48,14 +48,14 @@ const REASONS = ["no-id", "not-registered", "content", "unavailable"] as const;
 type Reason = (typeof REASONS)[number];
 
 export class SchemaDemands {
-  readonly #services: Services;
+  readonly #services: SchemaDemandServices;
   readonly #refusals: ReadonlyMap<Reason, Counter>;
   readonly #lookUps: Counter;
   readonly #warnings: SchemaWarnings;
   #loaded: BatchCheck | undefined;
   #values: ValueChecks | undefined;
 
-  constructor(services: Services) {
+  constructor(services: SchemaDemandServices) {
     const { metrics } = services;
     this.#services = services;
     const help = "Record batches that topics with schema validation have rejected. With the reason unavailable, the producer retries.";

@@ -6,28 +6,11 @@ import type { ApiHandler, SerialHandler } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import { forwardRequests, isForwarded } from "./forwarded-requests.ts";
 import { LaneServer, type LaneServerParts } from "./lane-server.ts";
+import type { PollServices } from "./poll-server.ts";
 import { RelayedShares } from "./relayed-shares.ts";
 import { TailShipper } from "./tail-shipper.ts";
 
-type Services = Pick<
-  ApiServices,
-  | "authorizer"
-  | "clock"
-  | "config"
-  | "crc32c"
-  | "fencing"
-  | "logger"
-  | "metadata"
-  | "metrics"
-  | "partitions"
-  | "quotas"
-  | "random"
-  | "ranges"
-  | "shares"
-  | "storeUsage"
-  | "waiters"
-  | "zoneTraffic"
->;
+type Services = PollServices & Pick<ApiServices, "quotas" | "random" | "shares">;
 
 /** `produce`: the handler that only appends. Produce and Fetch among `handlers` relay by themselves. */
 export function addRelaying(

@@ -23,31 +23,13 @@ import {
 import { encodeResponse, isListing } from "../listings/encoded-response.ts";
 import { readSplit } from "../listings/split-work.ts";
 import { findProducedTopic } from "../served-log.ts";
-import type { ApiServices } from "../services.ts";
 import { decodeProduceHead, encodeProduceAnswer, joinProduce, refuseProduce, splitProduce } from "./forwarded-produce.ts";
-import { PollServer } from "./poll-server.ts";
+import { PollServer, type PollServices } from "./poll-server.ts";
 import { notForwarded, tooLate } from "./relay-troubles.ts";
 import type { TailShipper } from "./tail-shipper.ts";
 
-type Services = Pick<
-  ApiServices,
-  | "authorizer"
-  | "clock"
-  | "config"
-  | "crc32c"
-  | "fencing"
-  | "logger"
-  | "metadata"
-  | "metrics"
-  | "partitions"
-  | "ranges"
-  | "storeUsage"
-  | "waiters"
-  | "zoneTraffic"
->;
-
 export interface LaneServerParts {
-  readonly services: Services;
+  readonly services: PollServices;
   readonly relay: Relay;
   readonly shipper: TailShipper;
   /** The two forward nothing themselves, so a request passes one relay at most. */

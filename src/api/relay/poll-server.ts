@@ -8,29 +8,13 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { Relay } from "../../zones/relay.ts";
 import { type FetchRead, type FetchTarget, type LogEnds, releaseRead, type TargetRead } from "../fetch/fetch-read.ts";
-import { type FetchWaitOptions, readWhenEnough } from "../fetch/fetch-wait.ts";
+import { type FetchWaitOptions, type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
 import type { RequestContext } from "../handler.ts";
-import type { ApiServices } from "../services.ts";
-import { measureRead, RecordCounts } from "../topics/record-counts.ts";
+import { measureRead, type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
 import { decodePoll, encodePollAnswer, type Poll, type PollNews, type PollPosition } from "./poll-messages.ts";
 import type { TailShipper } from "./tail-shipper.ts";
 
-type Services = Pick<
-  ApiServices,
-  | "authorizer"
-  | "clock"
-  | "config"
-  | "crc32c"
-  | "fencing"
-  | "logger"
-  | "metadata"
-  | "metrics"
-  | "partitions"
-  | "ranges"
-  | "storeUsage"
-  | "waiters"
-  | "zoneTraffic"
->;
+export type PollServices = FetchWaitServices & RecordCountServices;
 
 interface PolledTarget extends FetchTarget, PollPosition {
   readonly handle: number;
@@ -42,7 +26,7 @@ interface PolledTarget extends FetchTarget, PollPosition {
 const POLL_BYTES_MAX = 16 * 1024 * 1024;
 
 export class PollServer {
-  readonly #services: Services;
+  readonly #services: PollServices;
   readonly #counts: RecordCounts;
   readonly #relay: Relay;
   readonly #shipper: TailShipper;
@@ -54,7 +38,7 @@ export class PollServer {
   readonly #targets = new Map<number, PolledTarget>();
   #stopWaiting = new AbortController();
 
-  constructor(services: Services, relay: Relay, shipper: TailShipper) {
+  constructor(services: PollServices, relay: Relay, shipper: TailShipper) {
     this.#services = services;
     this.#counts = new RecordCounts(services);
     this.#relay = relay;

@@ -6,16 +6,13 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { RelayLane } from "../../zones/lanes/relay-lane.ts";
 import type { Relay } from "../../zones/relay.ts";
 import { dropRecords, type FetchRead, type FetchTarget, findTargetTopic, type TargetRead } from "../fetch/fetch-read.ts";
-import { type FetchWaitOptions, readWhenEnough } from "../fetch/fetch-wait.ts";
+import { type FetchWaitOptions, type FetchWaitServices, readWhenEnough } from "../fetch/fetch-wait.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
 import { OwnerFetch, type RelayedTarget } from "./owner-fetch.ts";
 import { PollClient } from "./poll-client.ts";
 
-type Services = Pick<
-  ApiServices,
-  "authorizer" | "clock" | "config" | "crc32c" | "fencing" | "logger" | "metadata" | "partitions" | "ranges" | "storage" | "waiters"
->;
+type Services = FetchWaitServices & Pick<ApiServices, "storage">;
 
 /** How long after the client's own time an answer is sent without the owners that are late. It covers a parcel that fails. */
 const LATE_MS = 5_000;

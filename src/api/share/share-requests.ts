@@ -11,7 +11,10 @@ import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { findLeaderFor } from "../relay/client-routes.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares" | "zoneTraffic">;
+export type ShareRequestServices = Pick<
+  ApiServices,
+  "authorizer" | "config" | "fencing" | "metadata" | "partitions" | "relay" | "shares" | "zoneTraffic"
+>;
 
 const MAX_MEMBER_ID_LENGTH = 36;
 export const RECORD_LIMIT_MODE = 1;
@@ -58,7 +61,11 @@ const ACKNOWLEDGE_ERRORS: Readonly<Record<AcknowledgeResult, ApiError>> = {
 };
 
 /** In Kafka's order. */
-export function checkMember(services: Services, context: RequestContext, { groupId, memberId }: ShareRequest): Member | ApiError {
+export function checkMember(
+  services: ShareRequestServices,
+  context: RequestContext,
+  { groupId, memberId }: ShareRequest,
+): Member | ApiError {
   const { image } = services.metadata;
   if (getShareLevel(image) < 1) return { code: ErrorCodes.UNSUPPORTED_VERSION, message: findQueuesFormatError(image) ?? null };
   if (groupId === null) return errorOf(ErrorCodes.INVALID_REQUEST);
@@ -84,7 +91,12 @@ export interface Acknowledged extends PartitionPlace {
 }
 
 /** Applies all acknowledgements in this step, and resolves when they are stored. Partitions without any are left out. */
-export function acknowledge(services: Services, context: RequestContext, member: Member, request: ShareRequest): Promise<Acknowledged[]> {
+export function acknowledge(
+  services: ShareRequestServices,
+  context: RequestContext,
+  member: Member,
+  request: ShareRequest,
+): Promise<Acknowledged[]> {
   const answers: Promise<Acknowledged>[] = [];
   for (const { topicId, partitions } of request.topics) {
     for (const { partitionIndex: partition, acknowledgementBatches: batches } of partitions) {
@@ -98,7 +110,7 @@ export function acknowledge(services: Services, context: RequestContext, member:
 }
 
 async function acknowledgeOne(
-  services: Services,
+  services: ShareRequestServices,
   context: RequestContext,
   { groupId, memberId }: Member,
   place: PartitionPlace,
@@ -143,11 +155,11 @@ export const NO_HINT: LeaderIdAndEpoch = { leaderId: -1, leaderEpoch: -1 };
 
 /** KIP-951: collects who leads the partitions that this broker does not. */
 export class LeaderHints {
-  readonly #services: Services;
+  readonly #services: ShareRequestServices;
   readonly #context: RequestContext;
   readonly #nodeIds: number[] = [];
 
-  constructor(services: Services, context: RequestContext) {
+  constructor(services: ShareRequestServices, context: RequestContext) {
     this.#services = services;
     this.#context = context;
   }

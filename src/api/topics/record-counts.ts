@@ -10,7 +10,7 @@ import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "metrics" | "storeUsage" | "zoneTraffic">;
+export type RecordCountServices = Pick<ApiServices, "authorizer" | "metrics" | "storeUsage" | "zoneTraffic">;
 
 /** Offsets that an answer has from the log. */
 interface Read {
@@ -32,11 +32,11 @@ export function measureRead({ sizeBytes, firstOffset, nextOffset }: Read): Fetch
 }
 
 export class RecordCounts {
-  readonly #services: Services;
+  readonly #services: RecordCountServices;
   readonly #producedBytes: Counter;
   readonly #producedBatches: Counter;
 
-  constructor(services: Services) {
+  constructor(services: RecordCountServices) {
     this.#services = services;
     this.#producedBytes = services.metrics.counter("weir_produced_bytes_total", "Bytes of record batches appended for clients.");
     this.#producedBatches = services.metrics.counter("weir_produced_batches_total", "Record batches appended for clients.");
