@@ -1,7 +1,8 @@
 /**
  * Small rules that neither the formatter nor the linter knows: how long a file may be, that it begins with a header comment, that each
  * module has a README, that no path of somebody's machine is written down, that the console's pages work under a path prefix, that no
- * title of a test has the number of a list's item, and that the rules of a topic's name have no second copy.
+ * title of a test has the number of a list's item, that the rules of a topic's name have no second copy, and that a handler names the
+ * services that it needs.
  */
 import { runMain } from "./lib/process.ts";
 import { blankComments, type Finding, lineOf, readSourceFiles, report, type SourceFile } from "./lib/source-files.ts";
@@ -62,6 +63,19 @@ function checkTopicNames({ path, text }: SourceFile): Finding[] {
   }));
 }
 
+const handlerTables = ["src/api/served-apis.ts", "src/api/own/own-calls.ts"];
+/** `ApiServices` as the type of something, but not in `Pick<ApiServices, ...>` or `ApiServices["logger"]`. */
+const allServices = /(?:[:=&] |(?<!Pick)<)ApiServices\b(?!\[)/g;
+
+function checkServices({ path, text }: SourceFile): Finding[] {
+  if (!path.startsWith("src/") || handlerTables.includes(path)) return [];
+  return [...text.matchAll(allServices)].map((match) => ({
+    path,
+    line: lineOf(text, match.index),
+    message: "takes all of ApiServices; name the members that it needs with Pick",
+  }));
+}
+
 function countCodeLines(text: string): number {
   return text.split("\n").filter((line) => !/^\s*(?:$|\/\/|\/\*|\*(?:$|[ /]))/.test(line)).length;
 }
@@ -89,7 +103,7 @@ export function checkTidy(files: readonly SourceFile[]): Finding[] {
     if (isGenerated(file.path)) continue;
     if (isCode(file.path)) findings.push(...checkCode(file));
     if (/\.test\.tsx?$/.test(file.path)) findings.push(...checkTitles(file));
-    findings.push(...checkTopicNames(file));
+    findings.push(...checkTopicNames(file), ...checkServices(file));
     file.text.split("\n").forEach((text, index) => {
       if (machinePath.test(text)) findings.push({ path: file.path, line: index + 1, message: "names a path of one machine" });
       if (isPage(file.path) && unprefixedPath.test(text)) {

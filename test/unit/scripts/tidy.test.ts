@@ -101,3 +101,14 @@ test("a second copy of a rule of topic names is found, but not in a comment or a
   expect(check('// It reads `_schemas`.\ncount("weir_registry_schemas", 2490);')).toEqual([]);
   expect(check('const name = "_schemas";', "test/a.ts")).toEqual([]);
 });
+
+test("only a table of handlers may take all of ApiServices", () => {
+  const apiReadme = { path: "src/api/README.md", text: "# api\n" };
+  const check = (code: string, path = "src/api/a.ts") => messages([apiReadme, { path, text: `/** Header. */\n${code}\n` }]);
+  const found = ["takes all of ApiServices; name the members that it needs with Pick"];
+  expect(check("function plan(services: ApiServices) {}")).toEqual(found);
+  expect(check("class A extends BaseHandler<ApiServices, B, C> {}")).toEqual(found);
+  expect(check("type Services = ApiServices;")).toEqual(found);
+  expect(check('type Services = Pick<ApiServices, "clock">;\nlet logger: ApiServices["logger"];')).toEqual([]);
+  expect(check("function create(services: ApiServices) {}", "src/api/served-apis.ts")).toEqual([]);
+});
