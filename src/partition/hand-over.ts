@@ -159,6 +159,9 @@ export class HandOver {
     const batch: Batch = { frozen: registry.freeze(ready), destination, limitMs, answer: undefined, isAbandoned: false };
     const accepted = await this.#finish(batch);
     const moved = batch.frozen.filter((_, index) => accepted[index]);
+    // The end of the freeze would let such a log append again.
+    const isLeftOpen = ({ id, leaderEpoch }: FrozenPartition) => registry.getOpen(id.topicId, id.partition)?.leaderEpoch === leaderEpoch;
+    assert(!moved.some(isLeftOpen), "a partition has a new owner, and its log is still open here");
     for (const { id, leaderEpoch } of moved) storage.endStream(id, leaderEpoch);
     registry.unfreeze(batch.frozen);
     const pauseMs = Math.round(clock.monotonicMs() - frozenMs);

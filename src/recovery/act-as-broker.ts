@@ -18,6 +18,7 @@ import type { Relay } from "../controller/controller-client.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import type { EvacuationNews } from "../machine/evacuator-process.ts";
 import { NO_PEER_LISTENER } from "../metadata/broker-status.ts";
+import type { RemoteWal } from "../metadata/takeovers/takeover-state.ts";
 import type { WalPosition } from "../storage/types.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
 import type { WalHeader } from "../storage/wal/wal-format.ts";
@@ -108,8 +109,11 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
   metadata.onChange(tellSlot);
 
   const step = { config, world, nodeId, metadata, wasKnown };
-  const device = await Promise.race([wal.seal(getCommittedPosition(metadata)), fenced]);
+  if (takeover !== undefined) assertClaimAccepted(metadata.image.getRemoteWal(walId), takeover);
+  const from = getCommittedPosition(metadata);
+  const device = await Promise.race([wal.seal(from), fenced]);
   const opened = await openOwnWal({ ...step, device, isTakenOver: takeover !== undefined });
+  assert(opened.end.lsn >= from.lsn, "the recovered WAL ends before its committed position", opened.end.lsn, from.lsn);
   steps?.done("recoverMs");
   const owned = ownPartitions({ ...step, clusterStore, opened, hasClients: false });
   undo.add(owned.storage);
@@ -124,4 +128,15 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
     return refusal;
   };
   return { ...owned, metadata, end: opened.end, fenced, leave };
+}
+
+/**
+ * Both facts hold in every image from the registration on, because a WAL cannot change sides once its takeover has begun. `remoteWal` is
+ * undefined if this process was paused until another one had finished the takeover, and the WAL was removed.
+ */
+function assertClaimAccepted(remoteWal: RemoteWal | undefined, { source }: TakeoverClaim): void {
+  if (remoteWal === undefined) return;
+  const { walId, attempt, side } = remoteWal;
+  assert(attempt !== undefined, "a WAL is read before its takeover has begun", walId);
+  assert(source.kind !== "side" || source.number === side.number, "a takeover reads a side that is not listed", walId, side.number);
 }

@@ -2,6 +2,7 @@
  * Gives a failed broker's partitions new leaders in groups (waves). Each wave moves as soon as its WAL records are uploaded. So the
  * partitions with little to upload are available first, and one upload is built while others are written and committed.
  */
+import { assert } from "../base/assert.ts";
 import { forEachAtOnce } from "../base/collections/lists.ts";
 import type { Random } from "../base/random.ts";
 import type { HandOver } from "../partition/hand-over.ts";
@@ -81,5 +82,6 @@ export function planWaves(partitions: readonly { readonly id: StreamId; readonly
     waves.at(-1)?.push(id);
     waveBytes += bytes;
   }
+  assert(waves.reduce((count, wave) => count + wave.length, 0) === partitions.length, "a partition is in no wave");
   return waves;
 }

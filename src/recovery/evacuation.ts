@@ -191,6 +191,8 @@ async function takeOver(step: TakeOverStep): Promise<number> {
     place: order.devicePlace ?? member?.walPlace ?? "",
     machineId: order.devicePlace === undefined ? member?.machineId : undefined,
     async seal(from: WalPosition): Promise<WalDevice> {
+      // An owner that finds its side in a bucket sealed exits, without asking the metadata log.
+      assert((attempts.ownEpoch ?? -1) > expectedEpoch, "a side is sealed before its owner is fenced", walId);
       const announcing = plan.unlocked && announceTakeover({ world, image: cluster.image }, plan.unlocked).catch(world.onBug);
       undo.push(() => announcing);
       const isPatient = !isCareful(cluster.image, walId);
@@ -263,11 +265,16 @@ function isDone(image: ClusterImage, broker: BrokerState): boolean {
 
 /** Uploads the recovered records and reassigns all partitions of the failed broker. Returns how many partitions have moved. */
 async function handOverAll({ storage, ownership, handOver, metadata }: ActingBroker, { random, logger }: World): Promise<number> {
+  const ids = [...ownership.list()];
+  const withTails = ids.filter((id) => storage.isRecovering(id));
   for (const id of storage.getRecoveredStreams())
     if (ownership.leaderEpochOf(id.topicId, id.partition) === undefined) storage.dropRecovered(id);
-  const ids = [...ownership.list()];
+  assert(
+    withTails.every((id) => storage.isRecovering(id)),
+    "the tail of a partition is dropped before its hand-over",
+  );
   const goesSingly = isCareful(metadata.image, metadata.wal.walId);
-  const doubtful = goesSingly ? ids.filter((id) => storage.isRecovering(id)) : [];
+  const doubtful = goesSingly ? withTails : [];
   const onFailed = (id: StreamId, error: unknown): void => {
     if (error instanceof Trouble && error.exitCode === FENCED_EXIT_CODE) throw error;
     logger.error(

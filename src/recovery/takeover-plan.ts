@@ -8,6 +8,7 @@
  * - The lock of its device is free.
  * - It has not responded in time to a *suspicion*, which is a metadata log entry that asks it for a sign of life.
  */
+import { assert } from "../base/assert.ts";
 import { mistake, Trouble } from "../base/trouble.ts";
 import { askListeners } from "../broker/start/peer-check.ts";
 import { isWalReachable } from "../config/wal-kinds.ts";
@@ -98,6 +99,12 @@ export async function planTakeover(step: PlanStep): Promise<TakeoverPlan> {
   // The failover request (`claim`) names the replica from which the failed broker's WAL will be read. The controller rejects the request if
   // that broker has meanwhile begun to write to another replica.
   const claim = { source: sources.at(-1)!.claim, suspicionSlot, recoveringBroker: order.verdict?.recoveringBroker };
+  // The controller compares only a claim of a side with the listed side.
+  assert(
+    claim.source.kind === "side" || sources.every((each) => each.claim.kind !== "side"),
+    "a takeover reads a side that it does not claim",
+  );
+  assert(claim.source.kind !== "none" || isEmpty, "a WAL with partitions is taken for empty", remoteWal.walId);
   return { sources, claim, ...(device === undefined || order.doubtsDevice === true ? { unlocked: remoteWal } : {}) };
 }
 

@@ -289,6 +289,8 @@ export class LocalStorage implements Storage, MovableStorage {
     const key = streamKey(id);
     assert(!this.#open.has(key), `stream ${key} is open once`);
     const log = this.#reopenLog(key, options) ?? this.#recovered.open(id, options);
+    assert(log.leaderEpoch === options.leaderEpoch, "a stream goes on with the tail of another leader epoch", key, log.leaderEpoch);
+    assert(log.durableEndOffset >= options.committedEndOffset, "an owner begins below the committed end", key, log.durableEndOffset);
     log.checkpointSource = options.checkpointSource;
     log.noteCompacted(options.compactedEndOffset ?? 0);
     this.#logs.set(key, log);
@@ -367,7 +369,11 @@ export class LocalStorage implements Storage, MovableStorage {
   }
 
   getCutOffset(id: StreamId): number {
-    return this.#logs.get(streamKey(id))?.cutOffset ?? this.#ranges.getCommittedEnd(id);
+    const key = streamKey(id);
+    const log = this.#logs.get(key);
+    // The controller compares this offset with the committed end. It cannot know of records above the offset.
+    assert(log?.isDirty !== true && !this.isRecovering(id), "a partition is handed over with records that are in no upload", key);
+    return log?.cutOffset ?? this.#ranges.getCommittedEnd(id);
   }
 
   async flushStreams(ids: readonly StreamId[], onCommitting: () => void, signal: AbortSignal): Promise<void> {

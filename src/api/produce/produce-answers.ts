@@ -2,6 +2,7 @@
  * The state of a Produce request in progress, its error codes, and the waits before its response. `handlers/00-produce.ts` lists the rules.
  */
 
+import { assert } from "../../base/assert.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import type { BatchRefusal, RefusalReason } from "../../partition/batch/batch-validation.ts";
@@ -164,9 +165,17 @@ async function confirm(
 function whenDurable(services: Services, produce: Produce): Promise<ProduceResponse> {
   if (!produce.needsDurability) return Promise.resolve(produce.response);
   return services.storage.whenDurable().then(
-    () => produce.response,
+    () => acknowledge(produce),
     () => answerMaybeLost(produce),
   );
+}
+
+/** The last batch of a request is released last. A duplicate and a forwarded batch have offsets that this request has not assigned. */
+function acknowledge({ appends, fromMemory, response }: Produce): ProduceResponse {
+  const last = appends.at(-1);
+  if (last?.log === undefined || last.batch.linked !== undefined || fromMemory !== undefined) return response;
+  assert(last.answer.baseOffset < last.log.highWatermark, "a batch is acknowledged before its release", last.log.highWatermark);
+  return response;
 }
 
 function finishUnacknowledged(produce: Produce): Promise<undefined> {

@@ -4,6 +4,7 @@
  *
  * Invariant: nothing is written, answered as durable or confirmed after `refuse`.
  */
+import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import { DamagedBytes } from "../../metadata/byte-codec.ts";
@@ -62,6 +63,7 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
   }
 
   begun(writer: ReplicaWriter): void {
+    assert(this.#writer === undefined && !this.#isRefused, "a stream begins a second replica, or one after its refusal");
     this.#writer = writer;
     this.#answeredLsn = writer.durableLsn;
     this.#send({ type: "begun" });
@@ -69,6 +71,8 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
 
   progressed(): void {
     const lsn = this.#writer?.durableLsn ?? 0;
+    assert(!this.#isRefused, "a replica makes progress after its seal", lsn);
+    assert(lsn >= this.#answeredLsn, "a replica takes back a confirmation", lsn, this.#answeredLsn);
     if (lsn > this.#answeredLsn) this.#send({ type: "durable", lsn });
     this.#answeredLsn = lsn;
     if (this.#isPaused) this.#read();

@@ -126,6 +126,7 @@ export class RegionHolder {
     const place = this.#findPlace(walId, sideNumber);
     const replica = place?.replica;
     await replica?.close(REPLICA_FAILURES.closed, "it was sealed for a failover");
+    assert(replica?.isOpen !== true, "a replica is offered to a takeover while its owner can write", walId);
     return replica === undefined || place?.replica !== replica
       ? undefined
       : { devicePlace, offsetBytes: replica.region.offsetBytes, sideNumber };
@@ -170,6 +171,7 @@ export class RegionHolder {
       owner.refuse(place.code, place.reason);
       return undefined;
     }
+    assert(place.replica === undefined, "a replica overwrites another", place.region.index);
     place.memory ??= allocateRing(REPLICA_MEMORY_BYTES);
     place.replica = this.#makeReplica(place, header);
     place.replica.begin(owner, place.memory, prewrites);
@@ -253,6 +255,7 @@ export class RegionHolder {
     const { replica } = place;
     if (replica === undefined || this.#isClosed) return;
     assert(judgeReplica(this.#options.metadata.image, replica.header).kind !== "listed", "a listed replica is freed", replica.header.walId);
+    assert(!this.#inRescue.has(replica), "a replica is freed before its rescue", replica.header.walId);
     place.replica = undefined;
     place.whenFree = replica.free(reason);
   }

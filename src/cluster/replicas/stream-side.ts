@@ -144,7 +144,7 @@ export class StreamSide implements WalSide {
 
   write({ lsn, endLsn, bytes }: SideCommit): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    assert(lsn === this.#headLsn, `commit ${lsn} is written to ${this.description}, which goes on at ${this.#headLsn}`);
+    assert(lsn === this.#headLsn, "a commit does not follow the last one of its stream", lsn, this.#headLsn);
     this.#headLsn = endLsn;
     const usedBytes = usedBytesOf(bytes);
     const request = this.#makeRequest(endLsn, usedBytes);

@@ -65,6 +65,8 @@ export class LocalStream implements Stream {
     assert(input.baseOffset === log.nextOffset, "an append begins at the next offset");
     assert(input.lastOffset >= input.baseOffset && input.end > input.start, "a batch covers offsets and has bytes");
     const { leaderEpoch, baseOffset, lastOffset, maxTimestampMs, source, start, end } = input;
+    // Recovery drops the entries of any other leader epoch.
+    assert(leaderEpoch === log.leaderEpoch, "a batch has the leader epoch of its stream", leaderEpoch, log.leaderEpoch);
     const entry = { stream: this.id, kind: BATCH_ENTRY_KIND, leaderEpoch, baseOffset, lastOffset, maxTimestampMs, source, start, end };
     const location = this.#wal.append(entry, reservation);
     log.index.push(baseOffset, lastOffset, maxTimestampMs, leaderEpoch, location);
@@ -84,6 +86,7 @@ export class LocalStream implements Stream {
     const bounded = endOffset === limits.endOffset ? limits : { ...limits, endOffset };
     const selection = selectTail(log, sequence, fromOffset, bounded, Number.MAX_SAFE_INTEGER - sequence);
     if (selection.sizeBytes === 0) return emptySlice(selection.nextOffset);
+    assert(selection.nextOffset <= log.durableEndOffset, "a read passes the durable end", log.key, selection.nextOffset);
     return new TailSlice(this.#reader, log, sequence, log.index.baseOffset(sequence), selection.nextOffset, selection.sizeBytes);
   }
 

@@ -16,6 +16,7 @@ export class ReleaseTracker {
 
   /** `lsn`: first block of the commit that took the batch. */
   noteAppend(stream: StreamLog, lsn: Lsn, endOffset: number): void {
+    assert(endOffset > stream.durableEndOffset, "a batch can be read before its release", stream.key, endOffset);
     let commit = this.#commits.at(-1);
     if (commit === undefined || commit.lsn !== lsn) {
       assert(commit === undefined || lsn > commit.lsn, "commits follow each other");

@@ -1,7 +1,8 @@
 /** The state of one upload of WAL records to the bucket, and of each of its objects (*parts*). `uploader.ts` advances it. */
+import { assert } from "../../base/assert.ts";
 import type { ObjectCommit, RangeOutcome } from "../ports.ts";
 import type { StreamLog } from "../stream/stream-log.ts";
-import type { WalPosition } from "../types.ts";
+import type { Lsn, WalPosition } from "../types.ts";
 import type { UploadProof } from "./object-keys.ts";
 import type { CutRun, PlannedPart } from "./upload-plan.ts";
 
@@ -12,7 +13,8 @@ export interface UploadedObject {
 
 export interface Part {
   readonly plan: PlannedPart;
-  /** The position of its cut. */
+  /** The position of its cut. `durable` resolves with it. */
+  readonly cutLsn: Lsn;
   readonly durable: Promise<WalPosition>;
   /** The WAL is in objects up to that position when this part is committed. */
   readonly advances: boolean;
@@ -60,6 +62,7 @@ export function takeRun(log: StreamLog, isForced: boolean): CutRun {
     sizeBytes: log.dirtyBytes,
     checkpoint: log.checkpointSource?.takeCheckpoint(isForced),
   };
+  assert(run.firstSequence < run.endSequence && run.baseOffset < run.endOffset, "a run of a cut is empty", log.key);
   log.cutSequence = run.endSequence;
   log.cutOffset = run.endOffset;
   log.isDirty = false;

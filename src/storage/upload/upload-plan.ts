@@ -116,6 +116,7 @@ export function planParts(
     }
     partRuns.push(open.close(true));
   }
+  assert(restBytes === 0, "the parts of a cut do not add up to its size", restBytes, totalBytes);
   if (partRuns.length > 0 || parts.length === 0) closePart();
   return parts;
 }

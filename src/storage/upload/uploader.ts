@@ -279,6 +279,7 @@ export class Uploader {
     const totalBytes = partial === undefined ? this.#dirtyBytes : logs.reduce((sum, log) => sum + log.dirtyBytes, 0);
     this.#dirty = partial === undefined ? [] : this.#dirty.filter((log) => !partial.logs.has(log));
     this.#dirtyBytes -= totalBytes;
+    assert(this.#dirty.length > 0 || this.#dirtyBytes === 0, "bytes wait for an upload without a stream", this.#dirtyBytes);
     this.#delayedToBytes = 0;
     const mustMove = partial === undefined && (movesPosition || this.#isPositionOwed || this.#wal.state.kind === "full");
     if (logs.length === 0 && !mustMove) return;
@@ -289,6 +290,7 @@ export class Uploader {
     const runs = logs.map((log) => takeRun(log, isForced));
     const walCut = this.#wal.cut();
     walCut.durable.catch(() => undefined);
+    assert(walCut.lsn >= this.#lastCutLsn, "a cut lies before the previous one", walCut.lsn, this.#lastCutLsn);
     if (partial === undefined) this.#lastCutLsn = walCut.lsn;
     this.#lastCutMs = options.clock.monotonicMs();
     this.#cutCount += 1;
@@ -321,6 +323,7 @@ export class Uploader {
       const isLight = isDivided && plans.length > 1 && plan.payloadBytes < DIVIDED_WEIGHT * options.uploadSizeBytes;
       this.#queue.push({
         plan,
+        cutLsn: walCut.lsn,
         durable: walCut.durable,
         advances: advances && isLastOfCut,
         isLastOfCut,
@@ -422,6 +425,7 @@ export class Uploader {
     assert(reached.lsn >= this.#reachedPosition.lsn, "the WAL's committed position only rises");
     // The log may reject one commit of a group and take the others. So none of them speaks for the group.
     const walCommitted = group.length === 1 ? reached : this.#reachedPosition;
+    this.#assertMayCommit(group, walCommitted);
     const uploadedMs = options.clock.latestWallMs();
     const send = async (each: UploadedPart): Promise<void> => {
       each.outcomes ??= await options.commits.commitObject(toCommit(each, this.#wal.walId, walCommitted, uploadedMs));
@@ -441,6 +445,25 @@ export class Uploader {
     for (const each of group) this.#count(each);
   }
 
+  /** The metadata log takes `walCommitted` on trust, and no recovery reads the WAL below it again. */
+  #assertMayCommit(group: readonly UploadedPart[], { lsn }: WalPosition): void {
+    const { cutNumber, cutLsn } = group.at(-1)!.part;
+    const [uncut] = this.#dirty;
+    assert(cutNumber === this.#committedCuts + 1, "cuts are committed out of order", cutNumber, this.#committedCuts);
+    assert(lsn <= cutLsn, "the committed position passes its cut", lsn, cutLsn);
+    assert(
+      uncut === undefined || lsn <= uncut.index.lsn(uncut.cutSequence),
+      "the committed position passes a batch that is in no cut",
+      lsn,
+    );
+    assert(lsn === this.#committedPosition.lsn || this.#options.canAdvance(), "the committed position passes recovered records", lsn);
+    for (const { part } of group) {
+      for (const { log, endOffset } of part.plan.runs) {
+        assert(endOffset <= log.durableEndOffset, "an object has records that are not released", log.key, endOffset);
+      }
+    }
+  }
+
   #count({ part: { plan }, object }: UploadedPart): void {
     this.#uploadedObjects.add(1);
     this.#options.storeUsage?.noteUpload(
@@ -457,14 +480,14 @@ export class Uploader {
    * owner, and it got one only when everything of it was committed, this range too.
    */
   #applyOutcomes(part: Part, outcomes: readonly RangeOutcome[]): void {
+    const { ranges } = this.#options;
     assert(outcomes.length === part.plan.runs.length, "a commit is answered range by range");
     part.plan.runs.forEach((run, i) => {
       const { log } = run;
+      const isInObjects = ranges.getCommittedEnd(log.id) >= run.endOffset || ranges.getOwner(log.id) === undefined;
+      assert(isInObjects, "the WAL gives up records that the metadata log lacks", log.key, run.endOffset);
       if (outcomes[i] === "accepted") log.advanceCommitted(run.endOffset);
       else {
-        const { ranges } = this.#options;
-        const isSafe = ranges.getOwner(log.id) === undefined || ranges.getCommittedEnd(log.id) >= run.endOffset;
-        assert(isSafe, `${log.key} has a new owner, and [${run.baseOffset}, ${run.endOffset}) lies in this WAL alone`);
         this.#options.logger.info(
           "upload.range-gone",
           `the upload of offsets [${run.baseOffset}, ${run.endOffset}) of partition ${log.key} was not committed: the partition was deleted or has moved`,
@@ -479,6 +502,9 @@ export class Uploader {
   }
 
   #afterCommit(part: Part): void {
+    // A counter that has drifted would stop uploads, or hold back producers, for ever.
+    const isSettled = this.#groupCount === 0 && this.#uploadingWeight === 0 && this.#unsentBytes === 0;
+    assert(this.#partCount > 0 || isSettled, "uploads are counted without a part", this.#groupCount, this.#unsentBytes);
     if (part.isLastOfCut) this.#committedCuts = part.cutNumber;
     const isReached = (waiter: FlushWaiter) => waiter.cutNumber <= this.#committedCuts;
     const reached = this.#flushWaiters.filter(isReached);

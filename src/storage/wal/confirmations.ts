@@ -11,6 +11,7 @@
  * Both proofs compare counters and not times, so they also hold on a machine that was paused together with its clocks. The clock only
  * limits the waits and the rate of checks.
  */
+import { assert } from "../../base/assert.ts";
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { RateMeter } from "../../base/rates/rate-meter.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -103,6 +104,8 @@ export class Confirmations {
     this.#calls = calls;
     this.#timeouts = timeouts;
     wal.onReleased((releasedLsn) => {
+      // A release beyond the submitted position would confirm requests that arrive after it.
+      assert(releasedLsn <= wal.submittedLsn, "a release passes the submitted position", releasedLsn, wal.submittedLsn);
       this.#releasedLsn = releasedLsn;
       if (this.#waiters.size > 0) this.#settleConfirmed();
     });

@@ -2,6 +2,7 @@
  * Writes to the WAL device and retries a failed write with the same bytes at the same position, because an append cannot be undone. If
  * writes have failed for `failAfterMs`, the writer stops for good and reports no write as durable any more.
  */
+import { assert } from "../../base/assert.ts";
 import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { messageOf, Trouble } from "../../base/trouble.ts";
@@ -24,7 +25,8 @@ export class DurableWriter {
   readonly #clock: Clock;
   readonly #failAfterMs: number;
   readonly #events: WriteEvents;
-  #inFlight = 0;
+  /** The device offsets of the writes that are not durable yet, in any order. There are at most as many as the write depth. */
+  readonly #offsets: number[] = [];
   #failing = 0;
   #repeats = 0;
   #stopped = false;
@@ -37,7 +39,12 @@ export class DurableWriter {
   }
 
   get inFlight(): number {
-    return this.#inFlight;
+    return this.#offsets.length;
+  }
+
+  /** Whether a write that begins at `deviceOffset` is in flight, or is being retried. */
+  isWriting(deviceOffset: number): boolean {
+    return this.#offsets.includes(deviceOffset);
   }
 
   /**
@@ -45,7 +52,9 @@ export class DurableWriter {
    * `onDurable` is never called after the writer has stopped.
    */
   write(bytes: Uint8Array, deviceOffset: number, onDurable: () => void): void {
-    this.#inFlight += 1;
+    // The two writes could reach the device in either order.
+    assert(!this.isWriting(deviceOffset), "two writes to one place are in flight", deviceOffset);
+    this.#offsets.push(deviceOffset);
     this.#attempt(bytes, deviceOffset, onDurable, undefined, 0);
   }
 
@@ -58,7 +67,7 @@ export class DurableWriter {
     const settled = (error?: unknown, failed = false): void => {
       if (this.#stopped) return;
       if (failed) this.#repeat(bytes, deviceOffset, onDurable, failingSinceMs, failures + 1, error);
-      else this.#succeeded(onDurable, failingSinceMs !== undefined);
+      else this.#succeeded(deviceOffset, onDurable, failingSinceMs !== undefined);
     };
     this.#device.write(bytes, deviceOffset).then(
       () => settled(),
@@ -66,8 +75,11 @@ export class DurableWriter {
     );
   }
 
-  #succeeded(onDurable: () => void, wasFailing: boolean): void {
-    this.#inFlight -= 1;
+  #succeeded(deviceOffset: number, onDurable: () => void, wasFailing: boolean): void {
+    const index = this.#offsets.indexOf(deviceOffset);
+    assert(index >= 0, "a write becomes durable twice", deviceOffset);
+    this.#offsets[index] = this.#offsets.at(-1)!;
+    this.#offsets.pop();
     if (wasFailing) {
       this.#failing -= 1;
       if (this.#failing === 0) {

@@ -20,6 +20,8 @@
  * 4. Durable: the device has it.
  * 5. Released: it and all earlier commits are durable, so it leaves `#commits`.
  *
+ * The positions are always in this order: trimmed <= released <= submitted <= head <= trimmed + capacity.
+ *
  * See also `wal.ts` (the interface), `reservations.ts` (space), `durable-writer.ts` (retries), `../ring/` (memory) and `wal-format.ts`.
  */
 import { assert } from "../../base/assert.ts";
@@ -49,6 +51,7 @@ import {
   deviceOffsetOf,
   ENTRY_HEADER_BYTES,
   encodeEntryHeader,
+  fitsAt,
   sealCommit,
   writtenBytesOf,
 } from "./wal-format.ts";
@@ -123,6 +126,15 @@ export class GroupCommitWal implements Wal {
   #isClosing = false;
 
   constructor(options: GroupCommitOptions) {
+    const { trimmed, head, header } = options;
+    assert(
+      trimmed.lsn <= head.lsn && head.lsn <= trimmed.lsn + header.capacityBlocks,
+      "the head is outside the WAL",
+      head.lsn,
+      trimmed.lsn,
+    );
+    assert(options.side === undefined || head.lsn === trimmed.lsn, "the first side lacks recovered commits", head.lsn, trimmed.lsn);
+    assert(options.maxCommitBlocks <= header.maxCommitBlocks, "the header does not allow ordinary commits", header.maxCommitBlocks);
     this.#options = options;
     this.#ring = options.ring;
     this.#headLsn = options.head.lsn;
@@ -250,6 +262,7 @@ export class GroupCommitWal implements Wal {
     if (this.#failure !== undefined) throw this.#failure;
     const payloadBytes = entry.end - entry.start;
     assert(payloadBytes > 0 && payloadBytes <= this.maxPayloadBytes, "payload size out of range", payloadBytes);
+    assert(entry.start >= 0 && entry.end <= entry.source.length, "a payload lies outside its source", entry.start, entry.end);
     this.#reservations.spend(reservation, payloadBytes);
     const commit = this.#openCommitFor(ENTRY_HEADER_BYTES + payloadBytes);
     const offset = commit.usedBytes + ENTRY_HEADER_BYTES;
@@ -265,7 +278,7 @@ export class GroupCommitWal implements Wal {
   }
 
   cut(): WalCut {
-    const last = this.#commits.at(-1);
+    const last = this.#tryNewestUnreleased();
     if (this.#failure !== undefined) return { lsn: this.#headLsn, durable: rejected(this.#failure) };
     this.sides?.noteCut(this.#headLsn);
     if (last === undefined) return { lsn: this.#released.lsn, durable: Promise.resolve(this.#released) };
@@ -278,7 +291,7 @@ export class GroupCommitWal implements Wal {
 
   whenDurable(): Promise<void> {
     if (this.#failure !== undefined) return rejected(this.#failure);
-    const last = this.#commits.at(-1);
+    const last = this.#tryNewestUnreleased();
     if (last === undefined) return RESOLVED;
     if (last.released === undefined) {
       last.released = waitFor(last).promise.then(() => undefined);
@@ -332,7 +345,7 @@ export class GroupCommitWal implements Wal {
   }
 
   trimTo(position: WalPosition): void {
-    assert(position.lsn <= this.#released.lsn, `trim of what is not released: ${position.lsn} above ${this.#released.lsn}`);
+    assert(position.lsn <= this.#released.lsn, "trim of what is not released", position.lsn, this.#released.lsn);
     if (position.lsn <= this.#trimLsn) return;
     if (this.sides === undefined) this.#reuseBelow(position.lsn);
     else this.sides.trim(position);
@@ -366,6 +379,14 @@ export class GroupCommitWal implements Wal {
     await this.#notes.idle();
     await this.#prewriter?.idle();
     await this.#options.device.close();
+  }
+
+  /** Returns the commit whose release covers every append so far, or undefined if all of them are released. */
+  #tryNewestUnreleased(): Commit | undefined {
+    const last = this.#commits.at(-1);
+    const coveredLsn = last === undefined ? this.#released.lsn : endOf(last);
+    assert(coveredLsn === this.#headLsn, "a wait for durability misses an append", coveredLsn, this.#headLsn);
+    return last;
   }
 
   /** Whether a payload of this size needs a longer commit than the WAL's header allows now. The header must then be updated first. */
@@ -417,6 +438,7 @@ export class GroupCommitWal implements Wal {
   }
 
   #addCommit(kind: CommitKind, ringBlock: number, maxBlocks: number): Commit {
+    assert(this.#commits.at(-1)?.isOpen !== true, "two commits are open", this.#headLsn);
     const commit = openCommit(kind, this.#headLsn, ringBlock, maxBlocks, this.#options.clock.monotonicMs(), this.#releasedBytes);
     this.#appendedBytes += commit.usedBytes;
     this.#commits.push(commit);
@@ -521,9 +543,14 @@ export class GroupCommitWal implements Wal {
     assert(!commit.isOpen && !commit.isSubmitted, "a commit is submitted once, after it was closed", commit.lsn);
     assert(commit.blockCount > 0 && (commit.kind === "skip" || commit.entryCount > 0), "a commit is empty", commit.lsn);
     assert(commit.lsn === this.#submittedLsn, "a commit does not follow the last one", commit.lsn, this.#submittedLsn);
+    // Recovery rejects a commit that breaks one of the next two rules, or does not search far enough to find it.
+    assert(fitsAt(commit, commit.lsn % this.capacityBlocks, this.#options.header), "a commit does not fit at its place", commit.lsn);
+    assert(commit.blockCount <= this.#allowedBlocks, "a commit is longer than the header allows", commit.blockCount, this.#allowedBlocks);
+    assert(endOf(commit) <= this.#trimLsn + this.capacityBlocks, "a commit overwrites what is not uploaded", commit.lsn, this.#trimLsn);
     this.#submittedLsn = endOf(commit);
     const place = this.#ring.placeOf(commit.ringBlock);
     const writtenBytes = writtenBytesOf(commit);
+    assert(blocksFor(commit.usedBytes) * WAL_BLOCK_BYTES === writtenBytes, "a commit has a wrong length", commit.usedBytes, writtenBytes);
     const header = {
       kind: commit.kind,
       walId: this.walId,
@@ -569,6 +596,8 @@ export class GroupCommitWal implements Wal {
     let oldest: Commit | undefined;
     for (let first = this.#commits[0]; first?.isDurable === true; first = this.#commits[0]) {
       if (this.sides !== undefined && endOf(first) > this.sides.durableLsn) break;
+      assert(endOf(first) <= this.#submittedLsn, "a commit is released before its write", first.lsn, this.#submittedLsn);
+      assert(!this.#writer.isWriting(deviceOffsetOf(first.lsn, this.#options.header)), "a commit is released during its write", first.lsn);
       this.#commits.shift();
       this.sides?.noteReleased();
       oldest ??= first;
@@ -581,8 +610,16 @@ export class GroupCommitWal implements Wal {
       for (const listener of this.#releaseListeners) listener(this.#released.lsn);
       first.waiting?.resolve(this.#released);
     }
+    if (this.#commits.length === 0) this.#assertAllReleased();
     this.#admit();
     if (oldest !== undefined) this.#onDelivered?.(this.#releasedBytes - oldest.releasedBeforeBytes, nowMs - oldest.openedMs, isSideLast);
+  }
+
+  /** A counter that has drifted would hold back reservations for ever. */
+  #assertAllReleased(): void {
+    assert(this.#releasedBytes === this.#appendedBytes, "bytes are pending without a commit", this.#releasedBytes, this.#appendedBytes);
+    assert(this.#ring.heldBlocks === 0, "the ring is held without a commit", this.#ring.heldBlocks);
+    assert(this.#largeCommits === 0, "a large batch is counted without a commit", this.#largeCommits);
   }
 
   #assertNotReused({ lsn, offset }: WalLocation): void {
@@ -591,6 +628,8 @@ export class GroupCommitWal implements Wal {
   }
 
   #reuseBelow(lsn: Lsn): void {
+    assert(lsn > this.#trimLsn, "the trimmed position does not rise", lsn, this.#trimLsn);
+    assert(lsn <= this.#released.lsn, "space is reused before its release", lsn, this.#released.lsn);
     this.#trimLsn = lsn;
     this.#admit();
   }

@@ -2,6 +2,7 @@
  * Updates the header of an open WAL with the newest known metadata log entry and the largest size of a commit. One header write is in
  * flight at a time. Changes that arrive meanwhile are written together.
  */
+import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { confirmHeader, writeNextHeader } from "./header-store.ts";
 import type { WalDevice } from "./wal-device.ts";
@@ -39,11 +40,14 @@ export class HeaderNotes {
    * header cannot be written.
    */
   async allowCommits(limits: Pick<WalHeader, "maxCommitBlocks" | "maxInFlightBytes">): Promise<void> {
+    const { maxCommitBlocks, maxInFlightBytes } = this.#header;
+    assert(limits.maxCommitBlocks >= maxCommitBlocks && limits.maxInFlightBytes >= maxInFlightBytes, "a limit of the header shrinks");
     for (let copy = 0; copy < HEADER_COPIES; copy++) {
       this.#next = { ...this.#next, ...limits };
       this.#writing ??= this.#writeAll();
       await this.#writing;
     }
+    assert(this.#header.maxCommitBlocks === limits.maxCommitBlocks, "longer commits are allowed before the header says so");
   }
 
   /** Writes the header unchanged, unless it is being written. Rejects like `confirmHeader`, or with the Trouble of the write. */

@@ -105,6 +105,8 @@ export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
     assert(hasRemoteSide(header) && header.walEpoch === 0, `WAL ${header.walId} gets a remote side, but was not formatted for it just now`);
     await options.side.begin({ ...claimed, side: { number: options.side.listing.number, first: from } });
   }
+  // Otherwise the next scan would take the new commits for leftovers of an earlier epoch.
+  assert(result.commitCount === 0 || result.end.walEpoch < claimed.walEpoch, "the WAL's epoch does not rise", claimed.walEpoch);
   logRecovery(options, claimed, from, result, clock.monotonicMs() - startedMs);
   const wal = new GroupCommitWal({
     ...options,

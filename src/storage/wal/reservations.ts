@@ -160,6 +160,7 @@ export class Reservations {
 
   giveBackLarge(): void {
     this.#reservedLarge -= 1;
+    assert(this.#reservedLarge >= 0, "more large batches given back than reserved");
   }
 
   /** Grants waiting requests to reserve WAL space, in order, until one does not fit. Call it whenever WAL space was freed. */

@@ -129,6 +129,9 @@ export class WalScanner {
       releasedLsn = found.header.durableLsn;
       this.#reportProgress(from.lsn, position.lsn);
     }
+    assert(releasedLsn <= position.lsn, "the scan ends before a commit that was released", position.lsn, releasedLsn);
+    const isAccountedFor = endLsn === undefined || position.lsn >= endLsn || gaps.at(-1)?.toLsn === endLsn;
+    assert(isAccountedFor, "a break before the noted end is taken for the end", position.lsn, endLsn);
     const damage = gaps.length === 0 ? undefined : { gaps, streams: findDiscontinuities(entries, gaps) };
     return { entries, end: position, remainsEndLsn: this.#remainsEndLsn, releasedLsn, commitCount, damage };
   }
@@ -286,6 +289,7 @@ export class WalScanner {
     const windowBlocks = this.#window.length / WAL_BLOCK_BYTES;
     if (lsn < this.#windowLsn || lsn + count > this.#windowLsn + windowBlocks) {
       const toEnd = header.capacityBlocks - (readFrom % header.capacityBlocks);
+      assert(readFrom <= lsn && lsn + count <= readFrom + toEnd, "a read of the scan crosses the end of the data area", lsn, count);
       const length = Math.min(toEnd, Math.max(lsn + count - readFrom, READ_BYTES / WAL_BLOCK_BYTES));
       this.close();
       this.#window = asBuffer(await device.read(deviceOffsetOf(readFrom, header), length * WAL_BLOCK_BYTES));

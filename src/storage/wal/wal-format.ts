@@ -400,7 +400,7 @@ export function usedBytesOf(bytes: Uint8Array): number {
 /**
  * Whether a commit that begins at block `place` of the device's data area ends inside that area, and takes at most a quarter of the area.
  */
-export function fitsAt(commit: CommitHeader, place: number, wal: WalHeader): boolean {
+export function fitsAt(commit: Pick<CommitHeader, "blockCount">, place: number, wal: WalHeader): boolean {
   return commit.blockCount <= wal.capacityBlocks / MAX_COMMIT_FRACTION && place + commit.blockCount <= wal.capacityBlocks;
 }
 
@@ -482,7 +482,8 @@ function readU64(source: Buffer, at: number): number | undefined {
 }
 
 function writeId(target: Buffer, at: number, id: string): void {
-  assert(writeUuidBytes(target, at, id), "not a 22-character id", id);
+  const isId = writeUuidBytes(target, at, id);
+  assert(isId, "not a 22-character id", id);
 }
 
 function readId(source: Buffer, at: number): string {

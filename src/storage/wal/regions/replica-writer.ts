@@ -129,7 +129,8 @@ export class ReplicaWriter {
    * If the commit is invalid, the reason is returned, and the caller must pass no more data.
    */
   begin(header: CommitHeader, bytes: Uint8Array): string | undefined {
-    assert(this.#arriving === undefined, `the commit at LSN ${header.lsn} begins inside another`);
+    assert(this.#arriving === undefined, "a commit begins inside another", header.lsn);
+    assert(!this.#isStopped, "a closed replica receives a commit", header.lsn);
     const fault = this.#findFault(header);
     if (fault !== undefined) return fault;
     // An empty buffer starts again at offset 0, so that a light load keeps reusing the same few memory pages.
@@ -165,6 +166,7 @@ export class ReplicaWriter {
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all([...this.#writes, this.#prewriter?.idle()]);
+    assert(this.#writes.size === 0, "a write has begun after the seal", this.#writes.size);
   }
 
   #findFault(commit: CommitHeader): string | undefined {
@@ -184,7 +186,7 @@ export class ReplicaWriter {
 
   #store(commit: Arriving, bytes: Uint8Array): string | undefined {
     const { memory } = this.#options;
-    assert(bytes.length <= this.roomBytes, `${bytes.length} bytes arrive without room`);
+    assert(bytes.length <= this.roomBytes, "bytes arrive without room", bytes.length);
     memory.set(bytes, this.#headAt);
     this.#advance(bytes.length);
     commit.missingBytes -= bytes.length;
@@ -224,6 +226,7 @@ export class ReplicaWriter {
     const { header, memory } = this.#options;
     const { lsn } = commit;
     const [memoryAt, blocks] = [this.#headAt - this.#looseBytes, this.#looseBytes / WAL_BLOCK_BYTES];
+    assert(blocks > 0 && Number.isInteger(blocks) && memoryAt % WAL_BLOCK_BYTES === 0, "a piece is not whole blocks", memoryAt, blocks);
     const last = this.#pieces.at(-1);
     const isAdjacent = last !== undefined && last.lsn + last.blocks === lsn && lsn % header.capacityBlocks !== 0 && memoryAt !== 0;
     if (isAdjacent && last.state === "waiting" && (last.blocks + blocks) * WAL_BLOCK_BYTES <= this.#pieceBytes) {
@@ -246,6 +249,13 @@ export class ReplicaWriter {
 
   #write(piece: Piece): void {
     const { device, header, memory, onFailed } = this.#options;
+    // The blocks after the data area belong to the next region.
+    assert(
+      (piece.lsn % header.capacityBlocks) + piece.blocks <= header.capacityBlocks,
+      "a piece leaves its region",
+      piece.lsn,
+      piece.blocks,
+    );
     piece.state = "writing";
     const bytes = memory.subarray(piece.memoryAt, piece.memoryAt + piece.blocks * WAL_BLOCK_BYTES);
     const write: Promise<void> = device.write(bytes, deviceOffsetOf(piece.lsn, header)).then(
@@ -266,10 +276,13 @@ export class ReplicaWriter {
   #noteDurable(piece: Piece): void {
     piece.state = "durable";
     for (let first = this.#pieces[0]; first?.state === "durable"; first = this.#pieces[0]) {
+      assert(first.completeLsn >= this.#durableLsn, "the durable position of a replica falls", first.completeLsn, this.#durableLsn);
       this.#pieces.shift();
       this.#usedBytes -= first.blocks * WAL_BLOCK_BYTES;
       this.#durableLsn = first.completeLsn;
     }
+    assert(this.#writes.size === 0 || this.#pieces[0]?.state === "writing", "a replica confirms past a write in flight", this.#durableLsn);
+    assert(this.#usedBytes >= this.#looseBytes, "a replica frees memory that it still needs", this.#usedBytes, this.#looseBytes);
     if (this.#isStopped) return;
     this.#options.onProgress();
     this.#pump();

@@ -39,14 +39,17 @@ export function encodeObject(commits: readonly Uint8Array[], allocate: (minBytes
   const sizeBytes = headers.reduce((sum, { usedBytes }) => sum + usedBytes, OBJECT_HEAD_BYTES);
   const object = allocate(sizeBytes).subarray(0, sizeBytes);
   let at = OBJECT_HEAD_BYTES;
-  for (const [index, { usedBytes }] of headers.entries()) {
+  let nextLsn = headers[0]!.lsn;
+  for (const [index, { lsn, blockCount, usedBytes }] of headers.entries()) {
+    assert(lsn === nextLsn, "the commits of an object are not consecutive", lsn, nextLsn);
+    nextLsn += blockCount;
     object.set(commits[index]!.subarray(0, usedBytes), at);
     at += usedBytes;
   }
   const [head, last] = [asBuffer(object), headers.at(-1)!];
   head.write(MAGIC, 0, "latin1");
   head.writeBigUInt64LE(BigInt(headers[0]!.lsn), 8);
-  head.writeBigUInt64LE(BigInt(last.lsn + last.blockCount), 16);
+  head.writeBigUInt64LE(BigInt(nextLsn), 16);
   head.writeBigUInt64LE(BigInt(last.durableLsn), 24);
   head.writeUInt32LE(crc32c(object, 0, CHECKSUM_AT), CHECKSUM_AT);
   return object;

@@ -13,6 +13,7 @@
  *
  * Listings of the bucket only show which objects to prefetch, and which objects lie beyond a fence.
  */
+import { assert } from "../../../base/assert.ts";
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { nonRetryable, Trouble } from "../../../base/trouble.ts";
 import type { StoreCallOptions } from "../../../objectstore/object-store.ts";
@@ -130,6 +131,8 @@ export class BucketSeal {
     for (let lsn = fromLsn; ; ) {
       const found = await this.#findOrFence(lsn);
       if (typeof found === "object") {
+        // `BucketReader.read` searches the objects by position.
+        assert(found.lsn >= (objects.at(-1)?.endLsn ?? fromLsn), "the objects of a sealed side overlap", found.lsn);
         objects.push(found);
         lsn = found.endLsn;
         continue;

@@ -8,6 +8,7 @@
  * A key is only ever written with one content. No object crosses a position at which an upload ends (a cut). For example, with a cut at LSN
  * 20, commits 18 to 23 become the objects 18 and 20. So recovery always finds a key exactly at the uploaded position.
  */
+import { assert } from "../../../base/assert.ts";
 import { BufferPool } from "../../../base/buffer-pool.ts";
 import type { TimerHandle } from "../../../base/clock.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";
@@ -278,6 +279,8 @@ export class BucketSide implements WalSide {
   async #store(commits: readonly Waiting[]): Promise<void> {
     const { walId, crc32c } = this.#options;
     const key = commitsKey(walId, this.listing.number, commits[0]!.lsn);
+    // A takeover creates its fence at the key that the previous object names. Any other key would get past the fence.
+    assert(commits[0]!.lsn === this.#nextLsn, "an object is not at the next key", commits[0]!.lsn, this.#nextLsn);
     const sources = commits.map(({ bytes }) => bytes);
     const bytes = encodeObject(sources, (minBytes) => this.#pool.take(minBytes), crc32c);
     const onUnused = (): void => this.#pool.give(new Uint8Array(bytes.buffer));

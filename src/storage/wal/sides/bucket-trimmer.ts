@@ -5,6 +5,7 @@
  * A fence (the empty object that blocks an old broker's next PUT) is never deleted. Objects that remain when the replica is closed are
  * deleted by the controller (`controller/gc/wal-sweep.ts`).
  */
+import { assert } from "../../../base/assert.ts";
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../../../base/periodic.ts";
 import { keepTrouble } from "../../../base/trouble.ts";
 import { listWholeFolder, type ObjectStore } from "../../../objectstore/object-store.ts";
@@ -67,6 +68,8 @@ export class BucketTrimmer {
 
   trim(lsn: Lsn): void {
     const dead = this.#stored.filter(({ endLsn }) => endLsn <= lsn);
+    // Recovery begins with the key at this position.
+    assert(dead.length === 0 || dead.some(({ endLsn }) => endLsn === lsn), "an object spans the trimmed position", lsn);
     this.#stored = this.#stored.filter(({ endLsn }) => endLsn > lsn);
     this.#trimmedLsn = lsn;
     const keys = [...this.#repeated, ...dead.map(({ key }) => key)];

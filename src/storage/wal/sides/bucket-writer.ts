@@ -14,6 +14,7 @@
  * that allows only one write a second to a key. Retries end only when the replica is closed, because an outage of the bucket must not stop
  * a broker. Until then the store's session and connections are kept open, so that the first PUT after a pause needs no handshake.
  */
+import { assert } from "../../../base/assert.ts";
 import { drawPauseMs } from "../../../base/backoff.ts";
 import type { Clock, TimerHandle } from "../../../base/clock.ts";
 import type { Random } from "../../../base/random.ts";
@@ -130,6 +131,7 @@ export class BucketWriter {
    * already holds other bytes, which means that a failover has fenced this broker. Also rejects after this writer was closed.
    */
   create(object: NewObject): Promise<CreatedObject> {
+    assert(object.bytes.length > 0, "the owner writes an object that looks like a fence", object.key);
     if (this.#closedBy !== undefined) return Promise.reject(this.#closedBy);
     const { clock, bandwidth } = this.#options;
     const { promise, resolve, reject } = Promise.withResolvers<CreatedObject>();

@@ -176,12 +176,18 @@ export class RemoteSides {
    */
   noteReleased(): void {
     const commit = this.#unreleased.shift();
-    assert(commit !== undefined && commit.endLsn <= this.durableLsn, "a commit is released that a remote side lacks");
+    const change = this.#change;
+    assert(commit?.lsn === this.#releasedLsn, "the sides and the WAL release different commits", this.#releasedLsn);
+    assert(commit.endLsn <= this.#listed.durableLsn, "a commit is released that the listed side lacks", commit.lsn);
+    const isOnNewSide = change === undefined || change.step === "copying" || commit.endLsn <= change.to.durableLsn;
+    assert(isOnNewSide, "a commit is released that the new side lacks", commit.lsn);
     this.#releasedLsn = commit.endLsn;
     this.#inRing?.add(commit);
   }
 
   noteCut(lsn: Lsn): void {
+    // An object that is sent already cannot be divided at the cut any more.
+    assert(lsn >= this.#listed.sentLsn, "a cut lies in what was sent to the side", lsn, this.#listed.sentLsn);
     this.#cuts.add(lsn);
     this.#listed.side.noteCut(lsn);
     this.#change?.to.side.noteCut(lsn);
@@ -220,9 +226,23 @@ export class RemoteSides {
       change.to.fail(error);
     }
     if (change.to.failure !== undefined) return change.to.failure;
+    assert(this.#change === change && change.step === "joining", "a side is proposed that has not joined", change.step);
+    assert(
+      change.to.sentLsn === this.#listed.sentLsn,
+      "a side is proposed that misses new commits",
+      change.to.sentLsn,
+      this.#listed.sentLsn,
+    );
+    assert(
+      change.to.durableLsn >= this.#releasedLsn,
+      "a side is proposed that lacks released commits",
+      change.to.durableLsn,
+      this.#releasedLsn,
+    );
     change.step = "proposed";
     this.#trimIfAllowed();
     const refusal = await propose();
+    assert(this.#change === change, "a change has ended before its outcome was certain", side.listing.number);
     if (refusal !== undefined) {
       this.#endChange(change.to);
       return new Trouble({ code: "side-refused", message: `${side.description} was rejected: ${refusal}`, retryable: true });
@@ -320,6 +340,7 @@ export class RemoteSides {
     change.step = "joining";
     await this.#copy(to, this.#releasedLsn);
     if (to.failure !== undefined) return;
+    assert(to.sentLsn === this.#releasedLsn, "commits were released while a side joined", to.sentLsn, this.#releasedLsn);
     change.isLive = true;
     for (const commit of this.#unreleased) to.write(commit);
     await to.until(() => to.durableLsn >= this.#releasedLsn);
@@ -331,6 +352,7 @@ export class RemoteSides {
       // Stops copying the WAL if the new remote replica has failed. The WAL no longer keeps its old data for a failed replica, so the data
       // that remains to be copied may be overwritten already.
       if (to.failure !== undefined) return;
+      assert(to.sentLsn >= this.#trimmedLsn, "a side is filled from trimmed space", to.sentLsn, this.#trimmedLsn);
       const commits = this.#inRing?.read(to.sentLsn, untilLsn) ?? (await readCommits(this.#options, to.sentLsn, untilLsn));
       for (const commit of commits) to.write(commit);
     }
@@ -347,6 +369,13 @@ export class RemoteSides {
 
   #endChange(dropped: SideFeed): void {
     if (this.#isClosed) return;
+    assert(dropped !== this.#listed, "the listed side is given up", dropped.side.listing.number);
+    assert(
+      this.#listed.durableLsn >= this.#releasedLsn,
+      "the side that stays lacks released commits",
+      this.#listed.durableLsn,
+      this.#releasedLsn,
+    );
     dropped.close();
     this.#change = undefined;
     this.#trimIfAllowed();
@@ -357,6 +386,7 @@ export class RemoteSides {
   #trimIfAllowed(): void {
     const { lsn } = this.#committed;
     if (lsn === this.#trimmedLsn || (this.#change !== undefined && this.#change.step !== "proposed")) return;
+    assert(lsn > this.#trimmedLsn && lsn <= this.durableLsn, "a side is trimmed outside what it has", lsn, this.durableLsn);
     this.#trimmedLsn = lsn;
     this.#listed.side.trim(lsn);
     this.#change?.to.side.trim(lsn);

@@ -85,6 +85,7 @@ export class SideFeed implements SideStatus {
 
   write(commit: SideCommit): void {
     assert(commit.lsn === this.#sentLsn, "a commit does not follow the last one of its side", commit.lsn, this.#sentLsn);
+    assert(!this.#isBeginning, "a commit is sent before the header of its side is durable", commit.lsn);
     const sentMs = this.#options.clock.monotonicMs();
     if (this.#durableLsn === this.#sentLsn) this.#progressMs = sentMs;
     this.#sentLsn = commit.endLsn;
@@ -131,6 +132,7 @@ export class SideFeed implements SideStatus {
     const nowMs = this.#options.clock.monotonicMs();
     this.#options.writeSeconds.observe((nowMs - sentMs) / 1000);
     this.#answeredMs = nowMs;
+    assert(lsn >= this.#durableLsn && endLsn <= this.#sentLsn, "a side confirms a commit that is not in flight", lsn, this.#durableLsn);
     this.#ahead.set(lsn, endLsn);
     if (lsn !== this.#durableLsn) return;
     for (let next = this.#ahead.get(lsn); next !== undefined; next = this.#ahead.get(this.#durableLsn)) {

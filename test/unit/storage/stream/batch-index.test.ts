@@ -42,8 +42,8 @@ test("a release raises just what its commits hold (case M1)", () => {
   const tracker = new ReleaseTracker();
   const a = new StreamLog(STREAM_A, 1, 0, 0);
   const b = new StreamLog(STREAM_B, 1, 0, 0);
-  a.nextOffset = 100;
-  b.nextOffset = 100;
+  a.nextOffset = 2_000;
+  b.nextOffset = 2_000;
   tracker.noteAppend(a, 10 as Lsn, 5);
   tracker.noteAppend(b, 10 as Lsn, 7);
   tracker.noteAppend(a, 10 as Lsn, 9);
@@ -54,8 +54,8 @@ test("a release raises just what its commits hold (case M1)", () => {
   expect(tracker.release(13 as Lsn)).toEqual([a]);
   expect(a.durableEndOffset).toBe(20);
   for (let i = 0; i < 1_000; i += 1) {
-    tracker.noteAppend(b, (100 + i) as Lsn, 8);
-    tracker.noteAppend(a, (100 + i) as Lsn, 21);
+    tracker.noteAppend(b, (100 + i) as Lsn, 8 + i);
+    tracker.noteAppend(a, (100 + i) as Lsn, 21 + i);
     if (i % 3 === 0) expect(tracker.release((100 + i) as Lsn)).toHaveLength(i === 0 ? 0 : 2);
   }
 });

@@ -61,6 +61,7 @@ describe("a confirmation", () => {
     ask();
     await release(4);
     expect(outcomes).toEqual([undefined]);
+    wal.submittedLsn = 5 as Lsn;
     await release(5);
     expect(outcomes).toEqual([true]);
   });
