@@ -6,6 +6,7 @@
  * Neighbours: `evacuation.ts` does this with the broker's own WAL, `abandonment.ts` with an empty WAL in memory.
  */
 import { assert } from "../base/assert.ts";
+import { mistake } from "../base/trouble.ts";
 import { getCommittedPosition, limitSizes, type OwnedPartitions, openOwnWal, ownPartitions } from "../broker/owned-partitions.ts";
 import type { StepTimes } from "../broker/step-times.ts";
 import type { Undo } from "../broker/undo.ts";
@@ -90,7 +91,10 @@ export async function actAsBroker(options: ActAsBrokerOptions, undo: Undo): Prom
   const { world, cluster, wal, expectedEpoch, takeover, witness, relay, signal, steps, onSlot, onRegistered, getSignOff } = options;
   const { nodeId, clusterStore } = cluster;
   const { walId, claimedBy } = wal.header;
-  assert(claimedBy === undefined || claimedBy.nodeId === nodeId, `WAL ${walId} belongs to broker ${claimedBy?.nodeId}, not to ${nodeId}`);
+  if (claimedBy !== undefined && claimedBy.nodeId !== nodeId) {
+    const message = `WAL ${walId} belongs to broker ${claimedBy.nodeId}, not to ${nodeId}`;
+    throw mistake("wal-foreign", message, "start the broker with its own WAL: its partitions wait for that");
+  }
   const config = new LiveConfig(options.config);
   limitSizes(config, world, wal.header);
   const wasKnown = cluster.image.getWal(walId) !== undefined;

@@ -14,10 +14,10 @@ import type { Crc32c } from "../../base/crc32c.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import type { SealedReplica } from "../../machine/evacuation-order.ts";
 import { listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
-import { getReplicaBytes, isReplicaHeader, type Region, type ReplicaHeader, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
+import { isReplicaHeader, type Region, type ReplicaHeader, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
 import { REPLICA_MEMORY_BYTES } from "../../storage/wal/regions/replica-writer.ts";
 import { SIDE_SEALED } from "../../storage/wal/sides/wal-side.ts";
-import { decodeHeader } from "../../storage/wal/wal-format.ts";
+import { decodeHeader, deviceBytesOf } from "../../storage/wal/wal-format.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { HeldReplica, type ReplicaOwner } from "./held-replica.ts";
 import { OwnerStream } from "./owner-stream.ts";
@@ -195,7 +195,7 @@ export class RegionHolder {
   }
 
   #choosePlace(header: ReplicaHeader): Place | Refusal {
-    const [neededBytes, regionBytes] = [getReplicaBytes(header), this.#places[0]?.region.capacityBytes ?? 0];
+    const [neededBytes, regionBytes] = [deviceBytesOf(header), this.#places[0]?.region.capacityBytes ?? 0];
     if (neededBytes > regionBytes) {
       const remedy = `give all brokers devices of one size, or set wal.region.bytes=${regionBytes} on those with larger devices`;
       return {

@@ -2,7 +2,7 @@
 import type { Crc32c } from "../../base/crc32c.ts";
 import { mistake, Trouble } from "../../base/trouble.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
-import { decodeHeader, encodeHeader, HEADER_COPIES, SIDES_HEADER_VERSION, type WalHeader } from "./wal-format.ts";
+import { decodeHeader, deviceBytesOf, encodeHeader, HEADER_COPIES, SIDES_HEADER_VERSION, type WalHeader } from "./wal-format.ts";
 
 export type ReadHeaderResult =
   | {
@@ -67,6 +67,12 @@ export async function confirmHeader(
     retryable: false,
     exitCode: 70,
   });
+}
+
+/** Builds the error for a device that ends before the data area that its header describes. */
+export function deviceTooShort({ description, capacityBytes }: WalDevice, header: WalHeader): Trouble {
+  const message = `WAL ${description} has ${capacityBytes} bytes; its header says ${deviceBytesOf(header)}`;
+  return mistake("wal-device-too-small", message, "the volume was made smaller or copied only in part: attach the complete volume");
 }
 
 /** Builds the error for WAL data that a later release wrote. Such data is rejected, and never skipped or reported as damage. */

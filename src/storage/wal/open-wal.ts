@@ -16,13 +16,14 @@ import { MemoryRing } from "../ring/memory-ring.ts";
 import type { Lsn, WalPosition } from "../types.ts";
 import { type GroupCommitOptions, inFlightBytesOf } from "./group-commit-options.ts";
 import { GroupCommitWal } from "./group-commit-wal.ts";
-import { readHeader, writeBothHeaders } from "./header-store.ts";
+import { deviceTooShort, readHeader, writeBothHeaders } from "./header-store.ts";
 import { type ScanResult, WalScanner } from "./scan.ts";
 import { MIRROR_DEVICE_LIMIT_MS, type OpenedWal, type OpenWalOptions } from "./wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import {
   capacityBlocksOf,
   DATA_START_BLOCK,
+  deviceBytesOf,
   hasRemoteSide,
   MAX_COMMIT_FRACTION,
   MIN_CAPACITY_BLOCKS,
@@ -84,6 +85,7 @@ export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
   const { device, crc32c, clock, logger } = options;
   const header = await readOrFormat(options);
   assertOwn(options, header);
+  if (options.side !== undefined) refuseUsed(device, header);
   assertSlotNotBehind(options, header);
   const known = options.getCommittedPosition(header.walId);
   const from = known ?? BLANK_POSITION;
@@ -102,7 +104,6 @@ export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
     ...(options.side === undefined ? raiseLimits(header, limits) : fixLimits(ring, limits)),
   });
   if (options.side !== undefined) {
-    assert(hasRemoteSide(header) && header.walEpoch === 0, `WAL ${header.walId} gets a remote side, but was not formatted for it just now`);
     await options.side.begin({ ...claimed, side: { number: options.side.listing.number, first: from } });
   }
   // Otherwise the next scan would take the new commits for leftovers of an earlier epoch.
@@ -128,10 +129,8 @@ async function readOrFormat(options: OpenWalOptions): Promise<WalHeader> {
       logger.warn("wal.header-copy-damaged", "one of the two copies of the WAL header is damaged and is rewritten", {
         walId: read.header.walId,
       });
-    const neededBytes = (read.header.dataStartBlock + read.header.capacityBlocks) * WAL_BLOCK_BYTES;
-    if (device.capacityBytes >= neededBytes) return read.header;
-    const message = `WAL ${device.description} has ${device.capacityBytes} bytes; its header says ${neededBytes}`;
-    throw mistake("wal-device-too-small", message, "the volume was made smaller or copied only in part: attach the complete volume");
+    if (device.capacityBytes >= deviceBytesOf(read.header)) return read.header;
+    throw deviceTooShort(device, read.header);
   }
   if (options.formatBlankWith !== undefined) return formatWal(device, crc32c, options.formatBlankWith);
   const message = `WAL ${device.description} has no Weir header`;
@@ -144,6 +143,13 @@ function assertOwn(options: OpenWalOptions, header: WalHeader): void {
   if (owner === undefined || (owner.clusterId === options.clusterId && owner.nodeId === options.nodeId)) return;
   const message = `WAL ${options.device.description} (${header.walId}) belongs to cluster ${owner.clusterId} node ${owner.nodeId}; this broker is cluster ${options.clusterId} node ${options.nodeId}`;
   throw mistake("wal-foreign", message, "give this broker its own device, or set node.id and the object store of the WAL's owner");
+}
+
+/** A WAL with a remote replica is opened once, directly after it was formatted. Any other header is not the one that this process wrote. */
+function refuseUsed(device: WalDevice, header: WalHeader): void {
+  if (hasRemoteSide(header) && header.walEpoch === 0) return;
+  const message = `WAL ${device.description} was just formatted, but holds epoch ${header.walEpoch} of WAL ${header.walId}`;
+  throw mistake("wal-foreign", message, "check that the volume keeps what is written to it, and that no other machine has it");
 }
 
 /**

@@ -24,10 +24,11 @@ import { assert } from "../../base/assert.ts";
 import { freeNow } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
+import { nonRetryable } from "../../base/trouble.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import type { MemoryRing } from "../ring/memory-ring.ts";
 import { type Lsn, streamKey, type WalPosition } from "../types.ts";
-import { newerFormat } from "./header-store.ts";
+import { deviceTooShort, newerFormat } from "./header-store.ts";
 import { BATCH_ENTRY_KIND, type DamageReport, type RecoveredEntry } from "./wal.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "./wal-device.ts";
 import {
@@ -291,8 +292,10 @@ export class WalScanner {
       const toEnd = header.capacityBlocks - (readFrom % header.capacityBlocks);
       assert(readFrom <= lsn && lsn + count <= readFrom + toEnd, "a read of the scan crosses the end of the data area", lsn, count);
       const length = Math.min(toEnd, Math.max(lsn + count - readFrom, READ_BYTES / WAL_BLOCK_BYTES));
+      const offset = deviceOffsetOf(readFrom, header);
+      if (offset + length * WAL_BLOCK_BYTES > device.capacityBytes) throw deviceTooShort(device, header);
       this.close();
-      this.#window = asBuffer(await device.read(deviceOffsetOf(readFrom, header), length * WAL_BLOCK_BYTES));
+      this.#window = asBuffer(await device.read(offset, length * WAL_BLOCK_BYTES));
       this.#windowLsn = readFrom;
     }
     const at = (lsn - this.#windowLsn) * WAL_BLOCK_BYTES;
@@ -306,7 +309,8 @@ export class WalScanner {
   }
 
   /**
-   * Adds the entries of a commit to `into`. The commit's checksum has matched, so an invalid entry is a bug of the writer and not damage.
+   * Adds the entries of a commit to `into`. The commit's checksum has matched, so an invalid entry is no torn write, and must not be taken
+   * for the end of the log. It throws Trouble "wal-damaged".
    */
   #collectEntries(commit: CommitHeader, bytes: Buffer, into: RecoveredEntry[]): void {
     const { device, crc32c, ring } = this.#options;
@@ -315,8 +319,10 @@ export class WalScanner {
     for (let index = 0; index < commit.entryCount; index++) {
       const entry = decodeEntryHeader(bytes, at, crc32c);
       const payloadAt = at + ENTRY_HEADER_BYTES;
-      const isWhole = entry !== undefined && payloadAt + entry.payloadBytes <= commit.usedBytes;
-      assert(isWhole, `the WAL commit at LSN ${commit.lsn} has a good checksum and a bad entry ${index}`);
+      if (entry === undefined || payloadAt + entry.payloadBytes > commit.usedBytes) {
+        const message = `WAL ${device.description}: the commit at LSN ${commit.lsn} has a good checksum and a bad entry ${index}`;
+        throw nonRetryable("wal-damaged", message, "check the volume and the machine's memory");
+      }
       if (entry.kind !== BATCH_ENTRY_KIND) {
         throw newerFormat(device, `holds an entry of kind ${entry.kind} at LSN ${commit.lsn}, which this build does not know`);
       }

@@ -198,6 +198,11 @@ export function deviceOffsetOf(lsn: number, layout: { readonly capacityBlocks: n
   return assertSafe((layout.dataStartBlock + place) * WAL_BLOCK_BYTES, "device offset");
 }
 
+/** Returns how many bytes of a device, or of a region, a WAL with this header takes. */
+export function deviceBytesOf({ dataStartBlock, capacityBlocks }: WalHeader): number {
+  return (dataStartBlock + capacityBlocks) * WAL_BLOCK_BYTES;
+}
+
 /** Returns how many data blocks fit on a device of this size, or 0 if the device is too small to be a WAL. */
 export function capacityBlocksOf(deviceBytes: number): number {
   const blocks = Math.floor(deviceBytes / WAL_BLOCK_BYTES) - DATA_START_BLOCK;
@@ -496,7 +501,9 @@ function writeText(target: Buffer, at: number, text: string, maxBytes: number, n
   target.write(text, at + 2, "latin1");
 }
 
+/** Returns undefined for what `writeText` would not write, because a header that was read is written again. */
 function readText(source: Buffer, at: number, maxBytes: number): string | undefined {
   const length = source.readUInt16LE(at);
-  return length > maxBytes ? undefined : source.toString("latin1", at + 2, at + 2 + length);
+  const text = source.subarray(at + 2, at + 2 + length);
+  return length > maxBytes || text.some((byte) => byte > 0x7f) ? undefined : text.toString("latin1");
 }

@@ -10,7 +10,7 @@ import type { Crc32c } from "../../../base/crc32c.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import { readHeader } from "../header-store.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
-import { encodeHeader, HEADER_COPIES, REGION_COUNT, type WalHeader } from "../wal-format.ts";
+import { deviceBytesOf, encodeHeader, HEADER_COPIES, REGION_COUNT, type WalHeader } from "../wal-format.ts";
 
 export type ReplicaHeader = WalHeader & Required<Pick<WalHeader, "side">>;
 
@@ -51,11 +51,6 @@ function viewRegion(device: WalDevice, index: number, capacityBytes: number): Re
   };
 }
 
-/** Returns how many bytes of another broker's device a replica of this WAL needs. */
-export function getReplicaBytes({ dataStartBlock, capacityBlocks }: WalHeader): number {
-  return (dataStartBlock + capacityBlocks) * WAL_BLOCK_BYTES;
-}
-
 export function isReplicaHeader(header: WalHeader): header is ReplicaHeader {
   return header.side !== undefined;
 }
@@ -68,7 +63,7 @@ export async function readReplicaHeader(region: Region, crc32c: Crc32c): Promise
   try {
     const read = await readHeader(region, crc32c);
     if (read.kind === "blank") return "free";
-    return isReplicaHeader(read.header) && getReplicaBytes(read.header) <= region.capacityBytes ? read.header : "damaged";
+    return isReplicaHeader(read.header) && deviceBytesOf(read.header) <= region.capacityBytes ? read.header : "damaged";
   } catch (error) {
     if (error instanceof Trouble && error.code === "wal-header-damaged") return "damaged";
     throw error;

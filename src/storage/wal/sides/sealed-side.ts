@@ -5,7 +5,7 @@
 import { assert } from "../../../base/assert.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
-import { encodeHeader, HEADER_COPIES, type WalHeader } from "../wal-format.ts";
+import { deviceBytesOf, encodeHeader, HEADER_COPIES, type WalHeader } from "../wal-format.ts";
 
 /**
  * Gives read access to the commits of a WAL replica. Reads use the byte offsets that the commits have on the device of the broker that
@@ -22,7 +22,7 @@ export class SealedSide implements WalDevice {
 
   constructor(content: SideContent, header: WalHeader, crc32c: Crc32c) {
     this.description = content.description;
-    this.capacityBytes = (header.dataStartBlock + header.capacityBlocks) * WAL_BLOCK_BYTES;
+    this.capacityBytes = deviceBytesOf(header);
     this.header = header;
     this.#content = content;
     for (let copy = 0; copy < HEADER_COPIES; copy++) this.#headerBlocks.set(encodeHeader(header, crc32c), copy * WAL_BLOCK_BYTES);

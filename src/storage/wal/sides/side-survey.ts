@@ -5,11 +5,13 @@
  * For example, the local device has commits 10, 11 and 13, and its commit 12 is damaged. The remote replica has commits 10 to 12. The
  * combined WAL has commits 10 to 13, and no damage.
  */
+import { assert } from "../../../base/assert.ts";
 import type { Clock } from "../../../base/clock.ts";
 import type { Crc32c } from "../../../base/crc32c.ts";
 import { Trouble } from "../../../base/trouble.ts";
 import type { Logger } from "../../../telemetry/telemetry.ts";
 import type { Lsn, WalPosition } from "../../types.ts";
+import { walBehind } from "../open-wal.ts";
 import { type ScanResult, WalScanner } from "../scan.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../wal-device.ts";
 import { deviceOffsetOf, type WalHeader } from "../wal-format.ts";
@@ -74,7 +76,7 @@ export function getToldEndLsn({ side, scan }: SideSurvey): number {
 /**
  * Combines the replicas of a failed broker's WAL into one readable WAL, which ends where the longest replica ends. Each commit is taken
  * from the first replica that has it intact. A commit that is intact on no replica counts as damaged. Every replica must have been scanned
- * from the position `from`. Throws if a replica cannot be read.
+ * from the position `from`. Throws if a replica cannot be read, or if all of them were closed before `from`.
  */
 export async function combineSides(surveys: readonly SideSurvey[], from: WalPosition, tools: SurveyTools): Promise<SealedSide> {
   const all = [...surveys];
@@ -88,7 +90,13 @@ export async function combineSides(surveys: readonly SideSurvey[], from: WalPosi
     }
   }
   const endLsn = Math.max(...all.map(getToldEndLsn)) as Lsn;
+  if (endLsn < from.lsn) throw walBehind(surveys[0]!.side.device, surveys[0]!.side.header, from);
   const { header } = surveys.map(({ side }) => side).reduce((best, side) => (side.header.walEpoch > best.header.walEpoch ? side : best));
+  assert(
+    surveys.every(({ scan }) => scan.end.lsn <= endLsn),
+    "the combined WAL is shorter than one of its sides",
+    endLsn,
+  );
   const description = surveys.map(({ side }) => side.device.description).join(" and ");
   // WAL recovery looks for intact commits only up to `maxInFlightBytes` past a damaged one. A WAL that is combined from several replicas
   // can have a damaged stretch of any length. So the limit is set to reach the end of the WAL.
