@@ -1,3 +1,4 @@
+/** Which planted bugs the runs of CI and of the nights get. */
 import { expect, test } from "bun:test";
 import { MUTANTS } from "./all.ts";
 import type { Mutant } from "./mutant.ts";

@@ -1,6 +1,7 @@
 /** Planted bugs of one broker that the simulator's clients must notice. */
 import type { Edit, Mutant } from "../mutant.ts";
 
+const ORPHAN_SWEEP = "src/controller/gc/orphan-sweep.ts";
 const CONTROLLER = "src/controller/controller.ts";
 
 /** The log does not tell a change that it holds from one that is asked for again. */
@@ -366,6 +367,17 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     file: "src/metadata/maps/ended-epochs.ts",
     find: "broker.brokerEpoch === epoch && !broker.isFenced",
     replace: "broker.brokerEpoch === -epoch && !broker.isFenced",
+    also: [
+      // The sweep otherwise lists only the keys of epochs that the metadata log names.
+      { file: ORPHAN_SWEEP, find: "(epoch === undefined ? DATA_PREFIX : writerPrefix(epoch))", replace: "DATA_PREFIX" },
+      // So that a sweep often falls between an upload and its commit.
+      { file: ORPHAN_SWEEP, find: "? this.#getFirstPauseMs() :", replace: "? 50 :" },
+      {
+        file: ORPHAN_SWEEP,
+        find: "clock.monotonicMs() + afterMs, isLast: isLast || isDone",
+        replace: "clock.monotonicMs() + 50, isLast: false",
+      },
+    ],
   },
   {
     name: "absent-means-empty",

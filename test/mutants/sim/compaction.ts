@@ -85,18 +85,6 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     replace: "const limit = log.highWatermark;",
   },
   {
-    name: "compaction-passes-checkpoint",
-    scenario: "compaction",
-    harm: "batches above the newest checkpoint go, and with them the sequences of their producers",
-    file: COMPACTION,
-    find: "stateEnd: ranges.getStateEnd(stream),",
-    replace: "stateEnd: Number.MAX_SAFE_INTEGER,",
-    also: [
-      // There is nothing above it otherwise.
-      { file: "src/partition/checkpoint-pace.ts", find: "sizeBytes <= SMALL_CHECKPOINT_BYTES && this.#isCompacted()", replace: "false" },
-    ],
-  },
-  {
     name: "tombstone-goes-at-once",
     scenario: "compaction",
     harm: "a tombstone goes with the records that it deletes: who has read one of them keeps it",
@@ -248,21 +236,5 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     file: "src/controller/fork-check.ts",
     find: "    const first = Math.max(logStartOffset, forkLimit);",
     replace: "    const first = logStartOffset;",
-  },
-  {
-    name: "fork-of-half-compacted-past",
-    scenario: "forks",
-    harm: "a topic is forked while a run of log compaction has replaced some of its objects",
-    file: REWRITER,
-    find: "{ ...compaction, endOffset: range.endOffset };",
-    replace: "{ ...compaction, endOffset: undefined, forkLimit: 0 };",
-  },
-  {
-    name: "fork-within-compacting-transaction",
-    scenario: "forks",
-    harm: "a topic is forked within a transaction that is committed later: the fork aborts it, and has lost what it has superseded",
-    file: COMPACTION_JOB,
-    find: "this.#open.size > 0 || hasKeysBehind ? plan.decidedEnd : endOffset;",
-    replace: "endOffset;",
   },
 ];

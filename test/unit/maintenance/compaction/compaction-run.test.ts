@@ -1,6 +1,6 @@
 /** A run of log compaction over the partitions of a broker. */
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import type { Clock } from "../../../../src/base/clock.ts";
 import type { RunningJob } from "../../../../src/base/jobs.ts";
 import { Trouble } from "../../../../src/base/trouble.ts";
@@ -191,4 +191,20 @@ test("what lies below the table's offset must be worth a run by itself", async (
 
 test("a run that began without a table ends when one is turned on", async () => {
   expect(await runHeld(25, undefined, true)).toEqual([100, false]);
+});
+
+test("a run is told from which offset a new owner replays batches, so that it keeps their producers' sequences", async () => {
+  const { api, options } = openDue(1);
+  const offsets = { uploadedStableOffset: { value: 100 }, highWatermark: { value: 100 }, purgedEndOffset: { value: 0 } };
+  const log = Object.create(PartitionLog.prototype, { ...offsets, listAborted: { value: () => [] } });
+  const start = spyOn(options.jobs, "start");
+  const compaction = new Compaction({
+    ...options,
+    ranges: { ...options.ranges, getStateEnd: () => 60 },
+    partitions: Object.create(api.partitions, { open: { value: async () => log } }),
+    rewriter: { scan: async () => {}, rewrite: async () => ({ isComplete: false, readBytes: 0, writtenBytes: 0 }) } as unknown as Rewriter,
+  });
+  await compaction.run();
+  compaction.close();
+  expect(start.mock.calls.map(([, input]) => input)).toMatchObject([{ endOffset: 100, stateEnd: 60 }]);
 });
