@@ -15,7 +15,7 @@ import { type Fetched, measureRead, type RecordCounts } from "../topics/record-c
 import { describePartition, groupByTopic } from "./fetch-answer.ts";
 import { type FetchRead, type FetchReadOptions, type FetchTarget, findTargetTopic, mayRead, type TargetRead } from "./fetch-read.ts";
 
-type Services = Pick<ApiServices, "authorizer" | "metadata" | "quotas">;
+type Services = Pick<ApiServices, "authorizer" | "metadata" | "partitions" | "quotas">;
 
 /** With more records, sending them costs far more than reading and encoding them. */
 const MAX_RECORDS_BYTES = 32 * 1024;
