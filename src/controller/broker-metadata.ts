@@ -27,7 +27,7 @@ import type {
   TopicView,
 } from "../metadata/cluster-metadata.ts";
 import { ImageCommittedRanges } from "../metadata/committed-ranges.ts";
-import type { BrokerState, WalState } from "../metadata/entities.ts";
+import { type BrokerState, resolveTopic, type WalState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import type { LinkEdit, LinkEditor, LinkRefusal } from "../metadata/links/link-edits.ts";
 import { PRODUCER_ID_FLOOR } from "../metadata/links/link-maps.ts";
@@ -623,5 +623,5 @@ function toTopicOutcome(outcome: ChangeOutcome, getTopic: () => TopicView): Topi
  * from the metadata, when the controller's response arrives.
  */
 function viewOf(topicId: string, topic: NewTopic): TopicView {
-  return { ...topic, topicId, isInternal: false };
+  return resolveTopic({ ...topic, topicId, isInternal: false });
 }

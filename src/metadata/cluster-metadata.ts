@@ -7,6 +7,8 @@
 import type { Gap } from "../base/collections/offset-gaps.ts";
 export interface TopicView {
   readonly name: string;
+  /** `shop` for the topic `shop.orders`, also while no such tenant exists (`maps/tenants.ts`). It is not stored. */
+  readonly tenantName: string | undefined;
   /** The topic id is a UUID, written as 22 characters of base64url. */
   readonly topicId: string;
   readonly partitionCount: number;

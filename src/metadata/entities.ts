@@ -11,6 +11,7 @@
 import { type ByteReader, ByteWriter } from "./byte-codec.ts";
 import type { HiddenState, TopicView } from "./cluster-metadata.ts";
 import { BYTES, FLAG, I64, type Layout, list, optional, readList, STRING, struct, UUID, VARINT, type ValueOf } from "./layout.ts";
+import { tryReadTenantName } from "./maps/tenants.ts";
 import { PAGE_NOTE } from "./pages/page-members.ts";
 import { type RangeEntry, RangeRun, type SegmentObject } from "./range-run.ts";
 import { CONFIGS, HIDDEN, LISTENER, MEMBER, RETENTION, WAL_POSITION } from "./record-parts.ts";
@@ -110,6 +111,11 @@ export interface TopicState extends TopicView {
    * which of the two happened, and when. Metadata snapshots store the field separately from the topic.
    */
   readonly hidden?: HiddenState;
+}
+
+/** Adds the fields that follow from a topic's name. Every topic passes here once, when a slot creates it or a snapshot is loaded. */
+export function resolveTopic<Stored extends { readonly name: string }>(stored: Stored): Stored & Pick<TopicView, "tenantName"> {
+  return { ...stored, tenantName: tryReadTenantName(stored.name) };
 }
 
 export type HiddenFork = TopicState & { readonly hidden: HiddenState };

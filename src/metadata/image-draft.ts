@@ -32,6 +32,7 @@ import {
   type MemberState,
   type ObjectState,
   type PartitionState,
+  resolveTopic,
   type TopicState,
   type WalState,
 } from "./entities.ts";
@@ -372,7 +373,7 @@ export class ImageDraft {
 
   #createTopic(record: RecordBodies["topic-created"]): void {
     const { topicId, name, replicationFactor, isInternal, configs, placements } = record;
-    this.#topics.add({ topicId, name, partitionCount: 0, replicationFactor, isInternal, configs, partitions: [] });
+    this.#topics.add(resolveTopic({ topicId, name, partitionCount: 0, replicationFactor, isInternal, configs, partitions: [] }));
     this.#addPartitions(topicId, placements);
   }
 

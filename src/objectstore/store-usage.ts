@@ -87,8 +87,10 @@ export class StoreUsage {
   payloadBytes = 0;
   /** Set when the metadata is known. */
   names: UsageNames = { findTopicName: () => undefined, findTenantPrefix: () => "", hasTenant: () => false };
-  /** Bytes of fetched record batches, by the tenant that pays for them. That tenant may not exist. */
-  readonly fetchedByTenant = new Map<string | undefined, number>();
+  /** Bytes of fetched record batches. */
+  fetchedBytes = 0;
+  /** The part of `fetchedBytes` for which each tenant pays. A tenant need not exist yet, because it may adopt its topics later. */
+  readonly fetchedByTenant = new Map<string, number>();
   /** By topic id, in the order of the first upload. A sum of deleted topics has its name as the key. */
   #payloads = new Map<string, TopicPayload>();
   readonly #sweepEntries = { payloads: FIRST_SWEEP_ENTRIES, fetched: FIRST_SWEEP_ENTRIES };
@@ -129,8 +131,10 @@ export class StoreUsage {
   }
 
   noteFetch(tenant: string | undefined, bytes: number): void {
+    this.fetchedBytes += bytes;
+    if (tenant === undefined) return;
     this.fetchedByTenant.set(tenant, (this.fetchedByTenant.get(tenant) ?? 0) + bytes);
-    if (this.fetchedByTenant.size >= this.#sweepEntries.fetched) this.#sumUpAbsentTenants();
+    if (this.fetchedByTenant.size >= this.#sweepEntries.fetched) this.#forgetAbsentTenants();
   }
 
   /** It makes a new map, so that a report which reads the former one counts each byte once. */
@@ -148,13 +152,9 @@ export class StoreUsage {
     this.#sweepEntries.payloads = Math.max(FIRST_SWEEP_ENTRIES, 2 * payloads.size);
   }
 
-  #sumUpAbsentTenants(): void {
+  #forgetAbsentTenants(): void {
     const fetched = this.fetchedByTenant;
-    for (const [tenant, bytes] of fetched) {
-      if (tenant === undefined || this.names.hasTenant(tenant)) continue;
-      fetched.delete(tenant);
-      fetched.set(undefined, (fetched.get(undefined) ?? 0) + bytes);
-    }
+    for (const tenant of fetched.keys()) if (!this.names.hasTenant(tenant)) fetched.delete(tenant);
     this.#sweepEntries.fetched = Math.max(FIRST_SWEEP_ENTRIES, 2 * fetched.size);
   }
 }

@@ -42,7 +42,10 @@ async function report(services: Services, tenants: readonly Tenant[], hasRest: b
   await forEachInTurns(startReport(services), usages, ([topic, usage]) => {
     for (const sum of listSums(tryReadTenantName(topic))) addUsage(sum, usage);
   });
-  for (const [tenant, bytes] of storeUsage.fetchedByTenant) for (const sum of listSums(tenant)) sum.fetchedBytes += bytes;
+  const { fetchedByTenant } = storeUsage;
+  const ofTenants = tenants.reduce((sum, { name }) => sum + (fetchedByTenant.get(name) ?? 0), 0);
+  all.fetchedBytes = storeUsage.fetchedBytes;
+  for (const [name, row] of rows) row.fetchedBytes = name === null ? all.fetchedBytes - ofTenants : (fetchedByTenant.get(name) ?? 0);
 
   const usage = reportStoreUsage(services);
   const { requests, metadataRequests, prices } = storeUsage;

@@ -256,7 +256,7 @@ async function report(
   tenants: readonly Tenant[],
 ): Promise<TenantAnswer & { readonly kind: "tenants" }> {
   const turns = startReport({ clock });
-  const topics = await groupInTurns(turns, image.topics(), ({ name }) => findTenantOfName(image, name)?.name);
+  const topics = await groupInTurns(turns, image.topics(), ({ tenantName }) => tenantName);
   const users = await groupInTurns(turns, credentials.users(), (name) => findTenantOfName(image, name)?.name);
   const toReport = ({ name, admins, groups = [], clients = [], isClosed, limits }: Tenant): TenantReport => ({
     name,

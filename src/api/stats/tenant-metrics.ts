@@ -3,7 +3,7 @@
  * turns, and shows the last complete result.
  */
 import { Turns } from "../../base/turns.ts";
-import { listLiveTenants, TENANTS, tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { listLiveTenants, TENANTS } from "../../metadata/maps/tenants.ts";
 import { MAX_TENANT_SERIES } from "../../security/tenants/tenant-quotas.ts";
 import { sumStoredBytes } from "../own/cost-report.ts";
 import type { ApiServices } from "../services.ts";
@@ -26,7 +26,7 @@ export function declareTenantMetrics(services: Services): void {
     const sums: Sizes = new Map(names.slice(0, MAX_TENANT_SERIES).map((name) => [name, { partitions: 0, storedBytes: 0 }]));
     const turns = new Turns(clock, "metrics");
     for (const topic of [...metadata.image.topics()]) {
-      const sum = sums.get(tryReadTenantName(topic.name) ?? "");
+      const sum = sums.get(topic.tenantName ?? "");
       if (sum === undefined) continue;
       if (turns.isOver) await turns.next();
       sum.storedBytes += sumStoredBytes(services, topic);

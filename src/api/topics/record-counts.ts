@@ -4,7 +4,6 @@
  */
 import { dropWholeGaps } from "../../base/collections/offset-gaps.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
-import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { RequestContext } from "../handler.ts";
@@ -57,6 +56,6 @@ export class RecordCounts {
     if (topic === undefined) return;
     const { zoneTraffic, storeUsage, authorizer } = this.#services;
     zoneTraffic.topics.countFetched(request, topic, bytes, isForShareGroup);
-    storeUsage.noteFetch(authorizer.findTenant(request.connection)?.name ?? tryReadTenantName(topic.name), bytes);
+    storeUsage.noteFetch(authorizer.findTenant(request.connection)?.name ?? topic.tenantName, bytes);
   }
 }

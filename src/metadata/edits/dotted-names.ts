@@ -5,7 +5,7 @@
 import { CowMap, type CowMapEdit } from "../cow-map.ts";
 import type { TopicState } from "../entities.ts";
 
-type Indexed = Pick<TopicState, "name" | "partitionCount" | "hidden">;
+type Indexed = Pick<TopicState, "name" | "tenantName" | "partitionCount" | "hidden">;
 
 /** Two indexes over the names of all topics. Deleted topics are left out, even while `weir topic undelete` can still restore them. */
 export interface DottedNames {
@@ -14,7 +14,7 @@ export interface DottedNames {
    * can be several, because the controller accepts names that collide.
    */
   readonly byUnified: CowMap<readonly string[]>;
-  /** Counts partitions by the part of the topic name before the first dot. For example, `shop.orders` counts for `shop`. */
+  /** Counts partitions by their topic's `tenantName`. For example, `shop.orders` counts for `shop`. */
   readonly partitionCounts: CowMap<number>;
 }
 
@@ -44,8 +44,8 @@ export class DottedNamesEdit {
     return { byUnified: this.#byUnified.done(), partitionCounts: this.#partitionCounts.done() };
   }
 
-  countPartitions(prefix: string): number {
-    return this.#partitionCounts.get(prefix) ?? 0;
+  countPartitions(tenantName: string): number {
+    return this.#partitionCounts.get(tenantName) ?? 0;
   }
 
   replace(before: Indexed | undefined, after: Indexed | undefined): void {
@@ -53,13 +53,12 @@ export class DottedNamesEdit {
     if (after !== undefined) this.#change(after, 1);
   }
 
-  #change({ name, partitionCount, hidden }: Indexed, sign: 1 | -1): void {
-    const dot = name.indexOf(".");
-    if (dot < 0 || hidden !== undefined) return;
-    const [prefix, unified] = [name.slice(0, dot), unifyCollisionChars(name)];
-    const count = this.countPartitions(prefix) + sign * partitionCount;
-    if (count === 0) this.#partitionCounts.delete(prefix);
-    else this.#partitionCounts.set(prefix, count);
+  #change({ name, tenantName = "", partitionCount, hidden }: Indexed, sign: 1 | -1): void {
+    if (!name.includes(".") || hidden !== undefined) return;
+    const count = this.countPartitions(tenantName) + sign * partitionCount;
+    if (count === 0) this.#partitionCounts.delete(tenantName);
+    else this.#partitionCounts.set(tenantName, count);
+    const unified = unifyCollisionChars(name);
     const others = this.#byUnified.get(unified)?.filter((each) => each !== name) ?? [];
     const names = sign > 0 ? [...others, name].sort() : others;
     if (names.length === 0) this.#byUnified.delete(unified);

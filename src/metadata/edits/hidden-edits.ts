@@ -2,9 +2,11 @@
  * Applies the records that create hidden forks, which are invisible copies of topics that are kept for undeletion. Other records end a
  * hidden fork. "topic-deleted" removes it, and "topic-forked" creates the undeleted topic from it.
  */
+
 import { assert } from "../../base/assert.ts";
 import { addCount } from "../counts.ts";
 import type { PartitionState } from "../entities.ts";
+import { resolveTopic } from "../entities.ts";
 import { RangeRun } from "../range-run.ts";
 import type { MetadataRecord, RecordBodies } from "../records.ts";
 import { withSteps } from "../uncleaned.ts";
@@ -63,7 +65,7 @@ function forkHidden(
   const configs = new Map([...source.configs, ...toSettings(source.retention)]);
   const endOffsets = kept.map(({ committedEndOffset }) => committedEndOffset);
   const fork = forkFrom(source, endOffsets, nextObjectNumber);
-  topics.add({ topicId, name, partitionCount: 0, replicationFactor, isInternal, configs, partitions: [], fork, hidden });
+  topics.add(resolveTopic({ topicId, name, partitionCount: 0, replicationFactor, isInternal, configs, partitions: [], fork, hidden }));
   topics.addPartitions(
     topicId,
     kept.map((partition) => ({ ...partition, ranges: RangeRun.EMPTY })),

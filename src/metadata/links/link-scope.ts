@@ -6,7 +6,7 @@
  */
 import type { ImageView } from "../cluster-metadata.ts";
 import type { ConfigSource, ResourceSource } from "../maps/metadata-map.ts";
-import { findTenantOfName, listLiveTenants, toTenantPrefix, tryReadTenantName } from "../maps/tenants.ts";
+import { findTenantOfName, listLiveTenants, toTenantPrefix } from "../maps/tenants.ts";
 import { LINKED_TOPICS, type Link, listLinkedTopics } from "./link-maps.ts";
 
 export type LinkScope = Pick<Link, "tenant" | "tenants" | "topics">;
@@ -46,7 +46,7 @@ const TOPIC_PREFIXES = new WeakMap<object, Map<string, ReadonlySet<string | unde
 
 /** Returns the possible tenant names among the topics of a cluster link, such as `shop` for the topic `shop.orders`. */
 export function listTopicPrefixes(image: ImageView, link: string): ReadonlySet<string | undefined> {
-  const readPrefix = (topicId: string) => tryReadTenantName(image.getTopicById(topicId)?.name ?? "");
+  const readPrefix = (topicId: string) => image.getTopicById(topicId)?.tenantName;
   const byLink = TOPIC_PREFIXES.getOrInsertComputed(LINKED_TOPICS.getToken(image), () => new Map());
   return byLink.getOrInsertComputed(link, () => new Set(listLinkedTopics(image, link).keys().map(readPrefix)));
 }

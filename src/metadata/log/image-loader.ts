@@ -24,6 +24,7 @@ import {
   readPartition,
   readRangeEntry,
   readUncleanedStep,
+  resolveTopic,
   type TopicState,
   type WalState,
 } from "../entities.ts";
@@ -163,7 +164,7 @@ export class ImageLoader {
         return;
       }
       case ENTITY.topic.kind: {
-        const view = ENTITY.topic.read(reader);
+        const view = resolveTopic(ENTITY.topic.read(reader));
         this.#topics.set(view.topicId, { view, partitions: [] });
         return;
       }

@@ -6,7 +6,7 @@ import { readTableMode, readTableName, TABLE_NAME_SETTING } from "../../config/t
 import type { ImageView } from "../cluster-metadata.ts";
 import type { ConfigSource } from "./metadata-map.ts";
 import { TABLE_BINDINGS } from "./table-bindings.ts";
-import { findTenantOfName, TENANTS, tryReadTenantName } from "./tenants.ts";
+import { findTenantOfName, TENANTS } from "./tenants.ts";
 
 const tryReadOwner = (table: string): string | undefined => /^([^_]+)_/.exec(table)?.[1];
 
@@ -32,7 +32,7 @@ export function findTableInTheWay(
   for (const topic of image.topics()) {
     const names = [TABLE_BINDINGS.get(image, topic.topicId)?.name, readTableMode(topic.configs) && readTableName(topic)];
     const table = names.find((name) => name !== undefined && tryReadOwner(name) === tenant);
-    if (table !== undefined && tryReadTenantName(topic.name) !== tenant) return { table, topic: topic.name };
+    if (table !== undefined && topic.tenantName !== tenant) return { table, topic: topic.name };
   }
   return undefined;
 }

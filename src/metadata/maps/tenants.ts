@@ -4,6 +4,9 @@
  *
  * A deleted tenant keeps a closed entry until an operator releases its name. A certificate or a token may outlive its tenant, and its
  * holder must not then become an ordinary user outside all tenants.
+ *
+ * A topic, a connection and a subject's version each carry a `tenantName`, which is read from their own name once. It never changes,
+ * because that name never does. Whether such a tenant exists can change with every slot, so nothing keeps the result of `findTenant`.
  */
 import { OwnResourceType } from "../own-resources.ts";
 import { type ConfigSource, MetadataMap, type ResourceSource } from "./metadata-map.ts";
@@ -67,13 +70,14 @@ export function tryReadMemberTenant(principal: string): string | undefined {
   return tryReadTenantName(tryReadUserName(principal) ?? "");
 }
 
-/**
- * Returns the tenant that owns the topic, group, transactional id or user with this stored name. The lookup is cached, so `source` must be
- * a finished image, or a draft in which no tenant has changed.
- */
+/** The lookup is cached, so `source` must be a finished image, or a draft in which no tenant has changed. */
+export function findTenant(source: ConfigSource, tenantName: string | undefined): Tenant | undefined {
+  return tenantName === undefined ? undefined : TENANTS.get(source, tenantName);
+}
+
+/** Returns the tenant that owns the topic, group, transactional id or user with this stored name, or would own it. */
 export function findTenantOfName(source: ConfigSource, storedName: string): Tenant | undefined {
-  const name = tryReadTenantName(storedName);
-  return name === undefined ? undefined : TENANTS.get(source, name);
+  return findTenant(source, tryReadTenantName(storedName));
 }
 
 /** Returns the prefix of the tenant that owns this name, such as `shop.`. The result is empty if no tenant owns the name. */

@@ -4,18 +4,18 @@ import { planTopic } from "../../../src/api/topics/topic-creation.ts";
 import type { BrokerMetadata } from "../../../src/controller/broker-metadata.ts";
 import { ClusterImage } from "../../../src/metadata/image.ts";
 import { ImageDraft } from "../../../src/metadata/image-draft.ts";
-import { TENANTS, type Tenant } from "../../../src/metadata/maps/tenants.ts";
+import { findTenant, TENANTS, type Tenant } from "../../../src/metadata/maps/tenants.ts";
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { CREDENTIALS } from "../../../src/security/credential-store.ts";
 import { fakeConfig } from "../support/fake-config.ts";
 import { ManualClock } from "../support/manual-clock.ts";
-import { createTopic, DEADLINE_MS, drive, startBroker } from "./cluster-harness.ts";
+import { createTopic, DEADLINE_MS, drive, type HarnessOptions, startBroker } from "./cluster-harness.ts";
 
-function makeCluster() {
+function makeCluster(more: Pick<HarnessOptions, "undelete"> = {}) {
   const clock = new ManualClock();
   const store = new MemoryStore(clock);
   const run = <Result>(work: Promise<Result>) => drive(clock, work);
-  return { run, start: (nodeId: number) => run(startBroker({ store, clock, nodeId, seed: nodeId, snapshotEverySlots: 2 })) };
+  return { run, start: (nodeId: number) => run(startBroker({ store, clock, nodeId, seed: nodeId, snapshotEverySlots: 2, ...more })) };
 }
 
 const planTenant = ({ image }: BrokerMetadata, name: string, fields: Partial<Tenant> = {}) =>
@@ -62,6 +62,26 @@ test("the indexes follow deletions, keep names that collide, and are the same af
     ]);
     expect(["a", "a_b", "gone"].map((prefix) => image.countTenantPartitions(prefix))).toEqual([2, 2, 0]);
   }
+});
+
+test("a topic follows the creation and release of its tenant, also when deleted, and after a snapshot", async () => {
+  const { run, start } = makeCluster({
+    undelete: { keptMs: 3_600_000, getRetention: () => ({ policy: "delete", ms: "-1", bytes: "-1" }) },
+  });
+  const broker = await start(1);
+  const listOwners = ({ image }: BrokerMetadata) =>
+    Object.fromEntries(
+      [...image.topics(), ...image.hiddenTopics()].map((topic) => [topic.name, findTenant(image, topic.tenantName)?.name ?? null]),
+    );
+  const topicIds = [];
+  for (const name of ["shop.gone", "shop.a.b", "shop", ".shop.a", "shopping.a"]) topicIds.push(await run(createTopic(broker, name)));
+  const none = { "shop.gone": null, "shop.a.b": null, shop: null, ".shop.a": null, "shopping.a": null };
+  expect(listOwners(broker)).toEqual(none);
+  await run(broker.alterConfigs([planTenant(broker, "shop", { adopts: true })], DEADLINE_MS));
+  await run(broker.deleteTopics([topicIds[0]!], DEADLINE_MS));
+  for (const each of [broker, await start(2)]) expect(listOwners(each)).toEqual({ ...none, "shop.gone": "shop", "shop.a.b": "shop" });
+  await run(broker.alterConfigs([TENANTS.change(broker.image, "shop", [["shop", undefined]])], DEADLINE_MS));
+  expect(listOwners(broker)).toEqual(none);
 });
 
 test("among 1,000 tenants, a topic is created without a scan of topics or tenants", async () => {

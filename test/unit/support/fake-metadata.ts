@@ -19,6 +19,7 @@ import type {
   TopicView,
 } from "../../../src/metadata/cluster-metadata.ts";
 import { unifyCollisionChars } from "../../../src/metadata/edits/dotted-names.ts";
+import { resolveTopic } from "../../../src/metadata/entities.ts";
 import { planAssignments } from "../../../src/metadata/replica-assignments.ts";
 
 export class FakeMetadata implements ClusterMetadata {
@@ -117,7 +118,7 @@ export class FakeMetadata implements ClusterMetadata {
     id.writeUInt32BE(0x57000000 + this.#nextTopic++, 12);
     const topicId = id.toString("base64url");
     const isInternal = name === "__consumer_offsets";
-    const topic = { name, topicId, partitionCount, replicationFactor, configs: new Map(Object.entries(configs)), isInternal };
+    const topic = resolveTopic({ name, topicId, partitionCount, replicationFactor, configs: new Map(Object.entries(configs)), isInternal });
     this.topics.set(name, topic);
     const view = { ownerNodeId: this.nodeId, leaderEpoch: 0, logStartOffset: 0, committedEndOffset: 0 };
     this.partitions.set(

@@ -4,6 +4,7 @@ import { FORMAT_FEATURE, NEWEST_FORMAT } from "../../../src/metadata/cluster-for
 import { CowMap } from "../../../src/metadata/cow-map.ts";
 import { indexDottedNames } from "../../../src/metadata/edits/dotted-names.ts";
 import type { BrokerState, PartitionState, TopicState } from "../../../src/metadata/entities.ts";
+import { resolveTopic } from "../../../src/metadata/entities.ts";
 import { ClusterImage, emptyParts } from "../../../src/metadata/image.ts";
 import { RangeRun } from "../../../src/metadata/range-run.ts";
 import type { MemberInfo } from "../../../src/metadata/record-parts.ts";
@@ -45,7 +46,7 @@ export function makeImage(plan: ImagePlan): ClusterImage {
   const topicIdsByName = CowMap.empty<string>().edit();
   const partitionCounts = new Map<string, number>();
   for (const [name, owners] of Object.entries(topics)) {
-    topicsById.set(name, makeTopic(name, owners, plan));
+    topicsById.set(name, resolveTopic(makeTopic(name, owners, plan)));
     topicIdsByName.set(name, name);
     for (const walId of owners.map(walOf)) partitionCounts.set(walId, (partitionCounts.get(walId) ?? 0) + 1);
   }
@@ -87,7 +88,7 @@ function makeTopic(
   name: string,
   owners: readonly number[],
   { topicConfigs, getLeaderEpoch, committedEndOffset = 0 }: ImagePlan,
-): TopicState {
+): Omit<TopicState, "tenantName"> {
   const partitions = owners.map(
     (ownerNodeId, partition): PartitionState => ({
       ownerNodeId,
