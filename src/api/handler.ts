@@ -44,7 +44,7 @@ export interface ConnectionView extends Who, Reader {
    * "shop." for a member's Kafka client, which uses short names. Handlers see stored names all the same. Empty or missing: the client uses
    * stored names. It may still be a member, so permissions never depend on this.
    */
-  namePrefix?: string;
+  readonly namePrefix?: string;
   /** Set for `weir`, which asks for it in ApiVersions, and for users of the HTTP API. */
   usesStoredNames?: boolean;
   /** Missing where the listener asks for no login. */

@@ -6,7 +6,7 @@
 import { PeriodicTasks } from "../base/periodic.ts";
 import { readAuthorizerSettings } from "../config/security/authorizer-settings.ts";
 import { listLastPasswordListeners } from "../config/security/console-access.ts";
-import { findTenantOfMember, listTenants, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
+import { findTenant, listTenants, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { toCondition } from "../protocol/causes/conditions.ts";
 import { AclAuthorizer } from "../security/acl-authorizer.ts";
 import { ALLOW_ALL, type Authorizer } from "../security/authorizer.ts";
@@ -71,14 +71,14 @@ export function wireLogins({ config, world, metadata, server }: RegisteredParts,
 
 function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Authorizer): void {
   server.findObjection = (principal) => findLoginObjection(metadata.image, isEnabled, principal);
-  server.tenantConnections.findTenant = (principal) => findTenantOfMember(metadata.image, principal);
+  server.tenantConnections.findTenant = (name) => findTenant(metadata.image, name);
   let known = new Set(TENANTS.resources(metadata.image));
   const endLogins = (): void => {
     const present = new Set(TENANTS.resources(metadata.image));
     const added = present.difference(known);
     known = present;
     server.endInvalidLogins();
-    server.endMemberLogins((principal) => added.has(findTenantOfMember(metadata.image, principal)?.name ?? ""));
+    server.endMemberLogins(added);
   };
   // Clients may have shown their certificates while the broker started.
   endLogins();

@@ -14,7 +14,7 @@ import type { Counter, Gauge, Logger, Metrics } from "../telemetry/telemetry.ts"
 import { type Acl, Permission } from "./acl.ts";
 import { AclIndex } from "./acl-index.ts";
 import { ACLS } from "./acl-store.ts";
-import { AclResource, type Authorizer, nameOf, Operation, type StatedVerdict, type Who } from "./authorizer.ts";
+import { AclResource, type Authorizer, nameOf, Operation, type StatedVerdict, type User, type Who } from "./authorizer.ts";
 import { GROUPS_IGNORED, isGroup, UNKNOWN_GROUPS } from "./sasl/token-groups.ts";
 import { TenantBoundary } from "./tenants/tenant-boundary.ts";
 import { VerdictCache } from "./verdict-cache.ts";
@@ -96,7 +96,7 @@ export class AclAuthorizer implements Authorizer {
     return this.#current().findStated(this.#toCounted(who), operation, type, name, isLiteral);
   }
 
-  findTenant(who: Pick<Who, "principal">): Tenant | undefined {
+  findTenant(who: User): Tenant | undefined {
     return this.#boundary.findTenant(who);
   }
 

@@ -1,5 +1,5 @@
 /** The authorizer interface: may a client do an operation on a resource? `api/permissions.ts` lists the checks of each API. */
-import { type Tenant, tryReadTenantName } from "../metadata/maps/tenants.ts";
+import { type Tenant, tryReadMemberTenant, tryReadTenantName } from "../metadata/maps/tenants.ts";
 
 /** AclOperation, as on the wire. */
 export const Operation = {
@@ -33,9 +33,24 @@ export function nameOf(table: Readonly<Record<string, number>>, value: number): 
 /** The one resource of type CLUSTER. */
 export const CLUSTER_NAME = "kafka-cluster";
 
-export interface Who {
+export interface User {
   /** "User:alice"; "User:ANONYMOUS" without a login. */
   readonly principal: string;
+  /** Set by `resolveUser` for a connection. A user of one request may omit it, so read it only with `getTenantName`. */
+  readonly tenantName?: string;
+}
+
+/** A connection calls it once, when its principal is known. Re-authentication cannot change the principal. */
+export function resolveUser(principal: string): Required<User> {
+  return { principal, tenantName: getTenantName({ principal }) };
+}
+
+/** `shop` for `User:shop.alice`, also while no such tenant exists. Empty: the user cannot be a member of any tenant. */
+export function getTenantName({ principal, tenantName }: User): string {
+  return tenantName ?? tryReadMemberTenant(principal) ?? "";
+}
+
+export interface Who extends User {
   /** IP address, without a port. */
   readonly host: string;
   /** The groups of its token as principals, such as "Group:kafka-admins". Undefined: its login has none. See also `UNKNOWN_GROUPS`. */
@@ -72,7 +87,7 @@ export interface Authorizer {
    */
   findStated(who: Who, operation: Operation, type: AclResource, name: string, isLiteral?: boolean): StatedVerdict;
   /** The tenant whose member `who` is. It may be closed. A member has no permission on the cluster, and outside it reads only shared topics. */
-  findTenant(who: Pick<Who, "principal">): Tenant | undefined;
+  findTenant(who: User): Tenant | undefined;
   /** The tenants in which `who` may do everything, and manages users and ACLs. */
   listAdministered(who: Who): readonly Tenant[];
 }

@@ -98,7 +98,7 @@ export class Quotas {
 
   /** Whether requests must be timed. */
   get limitsRequestTime(): boolean {
-    return !this.#refresh().requestTime.isEmpty || this.tenants.limitsRequestTime;
+    return this.tenants.limitsRequestTime || !this.#refresh().requestTime.isEmpty;
   }
 
   /** Counts the time that a request has taken. See `countProduced`. As in Kafka, no throttle time is longer than a window. */
@@ -124,7 +124,7 @@ export class Quotas {
   /** Before anything is read for a Fetch. A client above its quota gets nothing, and its connection waits. */
   getFetchRoom(client: QuotaClient): FetchRoom {
     const own = this.#getOwnFetchRoom(client);
-    const pacer = client.relayed === undefined ? this.tenants.find(client.connection.principal)?.pacer : undefined;
+    const pacer = client.relayed === undefined ? this.tenants.find(client.connection)?.pacer : undefined;
     const rate = pacer?.getRate("fetch");
     if (rate === undefined) return own;
     const tenantMs = this.#countForTenant("fetch", client, 0);
@@ -171,7 +171,7 @@ export class Quotas {
 
   /** No connection is paused, because its next request waits at the pacer. */
   #countForTenant(quota: TenantQuota, client: QuotaClient, amount: number): number {
-    const use = this.tenants.find(client.connection.principal);
+    const use = this.tenants.find(client.connection);
     if (use === undefined || client.relayed !== undefined) return 0;
     const { pacer, counts } = use;
     counts[quota].amount += amount;

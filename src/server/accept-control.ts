@@ -10,7 +10,13 @@ import type { Clock, TimerHandle } from "../base/clock.ts";
 import { hostOf } from "../base/ip-address.ts";
 import { RateMeter } from "../base/rates/rate-meter.ts";
 import type { AcceptLimits, ListenerAcceptLimits } from "../config/accept-limits.ts";
-import type { FullLimit } from "./tenant-connections.ts";
+
+/** A limit that is reached. */
+export interface FullLimit {
+  readonly connections: number;
+  /** Undefined: the limit is that of the whole broker. */
+  readonly listener?: string;
+}
 
 interface ListenerState {
   connections: number;

@@ -9,6 +9,7 @@
  *
  * Neighbours: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-line` (order of requests), `output-queue` (bytes to send).
  */
+
 import { ClientActivity } from "../api/applications/client-activity.ts";
 import type { ConnectionView } from "../api/handler.ts";
 import { assert } from "../base/assert.ts";
@@ -19,6 +20,7 @@ import type { ConnectionEvents, ConnectionMeter, TransportConnection } from "../
 import { messageOf } from "../base/trouble.ts";
 import { findTurnBytes } from "../base/turns.ts";
 import type { Output } from "../protocol/writer.ts";
+import { resolveUser } from "../security/authorizer.ts";
 import type { PrincipalMapping } from "../security/principal-mapping.ts";
 import { POOLED_CHUNK_BYTES } from "./chunk-pool.ts";
 import type { Rejection, RoutedRequest } from "./dispatcher.ts";
@@ -61,6 +63,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   readonly remoteAddress: string;
   readonly host: string;
   principal = "User:ANONYMOUS";
+  tenantName = "";
   groups: readonly string[] | undefined;
   readonly login: Login | undefined;
   readonly activity: ClientActivity;
@@ -71,9 +74,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   /** The last one that a request has named. */
   clientId: string | null = null;
   rack: string | undefined;
-  namePrefix = "";
   usesStoredNames: boolean;
 
+  /** The prefix of the user's tenant. It cannot get stale, because the connections of a tenant end when it is created or closed. */
+  private tenantPrefix = "";
   private readonly transport: TransportConnection;
   private readonly isHttpUser: boolean;
   private readonly meter: ConnectionMeter | undefined;
@@ -132,7 +136,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.isHttpUser = identity.principal !== undefined;
     this.usesStoredNames = this.isHttpUser;
     if (identity.principal === undefined) this.meter = shared.traffic?.meterClient(transport, this);
-    else [this.principal, this.groups] = [identity.principal, identity.groups];
+    else this.setPrincipal(identity.principal);
+    this.groups = identity.groups;
     const { logins, limits, clock } = shared;
     const place = { listener: listenerName, host: this.host, isTls: asked?.isTls === true };
     this.login =
@@ -178,9 +183,20 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   /** The broker serves from now on. */
   startServing(): void {
+    // The client may have shown its certificate before the broker knew the tenants.
+    this.setPrincipal(this.principal);
     this.servedSinceMs = this.shared.clock.monotonicMs();
     this.setPause(PAUSE_STARTING, false);
     this.cut();
+  }
+
+  setPrincipal(principal: string): void {
+    Object.assign(this, resolveUser(principal));
+    this.tenantPrefix = this.shared.findNamePrefix?.(this) ?? "";
+  }
+
+  get namePrefix(): string {
+    return this.usesStoredNames ? "" : this.tenantPrefix;
   }
 
   get closed(): AbortSignal {
@@ -196,7 +212,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.endAttempt?.();
     const subject = this.transport.peerSubject;
     const name = subject === undefined ? undefined : this.toName?.(subject);
-    if (name !== undefined) this.principal = `User:${name}`;
+    if (name !== undefined) this.setPrincipal(`User:${name}`);
     const objection = this.shared.logins.findObjection?.(this.principal);
     if (objection === undefined && (name !== undefined || subject === undefined)) {
       failures.rememberSuccess(this.host);
@@ -320,7 +336,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private cutOne(): boolean {
     const chunk = this.chunks[0];
     if (chunk === undefined || this.isHeldUp() || !this.mayTakeMore()) return false;
-    const step = this.cutter.step(chunk, this.throttle.isPaced(this.principal));
+    const step = this.cutter.step(chunk, this.throttle.isPaced(this));
     switch (step.kind) {
       case "more":
         this.dropChunk();
@@ -331,8 +347,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
         return false;
       }
       case "claim":
-        if (this.throttle.mayBegin(this.principal, step.bytes, chunk, this.cutter.position))
-          return this.claim(step.bytes, this.beginGathering);
+        if (this.throttle.mayBegin(this, step.bytes, chunk, this.cutter.position)) return this.claim(step.bytes, this.beginGathering);
         this.leaveChunk();
         return false;
       case "frame":
@@ -542,7 +557,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
 
   /** From here on the connection is like any other. */
   private loggedIn(principal: string): void {
-    this.principal = principal;
+    this.setPrincipal(principal);
     this.cutter.maxFrameBytes = this.shared.limits.maxFrameBytes;
     this.releaseHeld();
     this.gate.connections.delete(this);

@@ -22,7 +22,6 @@ import { newSaslAuthenticateRequest, type SaslAuthenticateResponse, saslAuthenti
 import { Reader } from "../protocol/reader.ts";
 import { ScratchWriter } from "../protocol/scratch-writer.ts";
 import type { Output, WrittenError } from "../protocol/writer.ts";
-import type { Who } from "../security/authorizer.ts";
 import { NO_MESSAGE } from "../security/sasl/exchange.ts";
 import type { Arrival } from "../storage/wal/confirmations.ts";
 import type { Counter, Histogram, Metrics } from "../telemetry/telemetry.ts";
@@ -74,8 +73,6 @@ export class Dispatcher {
   readonly #metrics: Metrics;
   readonly #largeResponses = new LargeResponses();
   readonly #scratch = new ScratchWriter(KEPT_WRITER_BYTES);
-  /** Empty: the client is no member of a tenant. */
-  findTenantPrefix: (who: Who) => string = () => "";
 
   constructor(clock: Clock, metrics: Metrics) {
     this.#clock = clock;
@@ -201,10 +198,8 @@ export class Dispatcher {
 
   #openBody(request: RoutedRequest, connection: ConnectionView): Reader {
     const reader = new Reader(request.frame, request.bodyAt);
-    // The tenant may be created after the login. Its connections end before it is removed.
-    connection.namePrefix = connection.usesStoredNames === true ? "" : connection.namePrefix || this.findTenantPrefix(connection);
-    reader.namePrefix = connection.namePrefix;
-    request.namePrefix = connection.namePrefix;
+    request.namePrefix = connection.namePrefix ?? "";
+    reader.namePrefix = request.namePrefix;
     return reader;
   }
 

@@ -25,6 +25,7 @@ import { Turns } from "../base/turns.ts";
 import type { LastingCondition } from "../base/waits/lasting-condition.ts";
 import type { AcceptLimits } from "../config/accept-limits.ts";
 import type { ListenerConfig } from "../config/config.ts";
+import { resolveUser } from "../security/authorizer.ts";
 import { parsePrincipalRules } from "../security/principal-mapping.ts";
 import type { LoginRefusal, Mechanisms } from "../security/sasl/exchange.ts";
 import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
@@ -204,7 +205,7 @@ export class KafkaServer {
         countClose: (reason) => this.closes.get(reason)?.add(1),
       },
       admit: (connection) => this.#admit(connection),
-      findCrowding: (principal, listener) => this.tenantConnections.findRefusal(principal, listener),
+      findCrowding: (principal, listener) => this.tenantConnections.findRefusal(resolveUser(principal).tenantName, listener),
       logClosed: (connection, cause) => this.logClosed(connection, cause),
       handlerFailed: (connection, request, error) => this.handlerFailed(connection, request, error),
       forget: (connection) => this.forget(connection),
@@ -274,8 +275,8 @@ export class KafkaServer {
   }
 
   /** Before `startServing`. The Kafka clients of members use short names. */
-  renameForTenants(findPrefix: Dispatcher["findTenantPrefix"]): void {
-    this.dispatcher.findTenantPrefix = findPrefix;
+  renameForTenants(findPrefix: ServerShared<Connection>["findNamePrefix"]): void {
+    this.shared.findNamePrefix = findPrefix;
   }
 
   limitTenants(tenants: ServerShared<Connection>["tenants"]): void {
@@ -320,8 +321,10 @@ export class KafkaServer {
   }
 
   /** Tenants have changed. Ends the connections that may not log in now, and those of new members, whose names have another meaning now. */
-  endMemberLogins(isNewMember: (principal: string) => boolean): void {
-    const ended = [...this.connections].filter(({ principal }) => isNewMember(principal) || this.findObjection(principal) !== undefined);
+  endMemberLogins(createdTenants: ReadonlySet<string>): void {
+    const ended = [...this.connections].filter(
+      ({ principal, tenantName }) => createdTenants.has(tenantName) || this.findObjection(principal) !== undefined,
+    );
     if (ended.length === 0) return;
     this.closes.get("tenant")?.add(ended.length);
     for (const connection of ended) connection.terminate();

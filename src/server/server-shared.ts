@@ -4,6 +4,7 @@ import type { Applications } from "../api/applications/applications.ts";
 import type { ConnectionFault } from "../api/applications/connection-reasons.ts";
 import type { BufferPool } from "../base/buffer-pool.ts";
 import type { Clock } from "../base/clock.ts";
+import type { User } from "../security/authorizer.ts";
 import type { LoginRefusal } from "../security/sasl/exchange.ts";
 import type { TenantQuotas } from "../security/tenants/tenant-quotas.ts";
 import type { Counter } from "../telemetry/telemetry.ts";
@@ -75,6 +76,8 @@ export interface ServerShared<Connection> {
   readonly traffic?: Pick<ZoneTraffic, "meterClient" | "clientZones"> | undefined;
   /** Undefined until the broker has read the metadata log. */
   tenants?: Pick<TenantQuotas, "findPacer"> | undefined;
+  /** The prefix of the user's tenant, or empty. Undefined until the broker has read the metadata log. */
+  findNamePrefix?: ((user: User) => string) | undefined;
   /** For frames that span chunks. */
   readonly frameBuffers: BufferPool;
   readonly chunkPool: ChunkPool;

@@ -8,33 +8,27 @@
 
 import type { Tenant } from "../metadata/maps/tenants.ts";
 import type { LoginRefusal } from "../security/sasl/exchange.ts";
+import type { FullLimit } from "./accept-control.ts";
 
 interface Counted {
-  readonly principal: string;
+  /** As in `User`. */
+  readonly tenantName: string;
   readonly listenerName: string;
   readonly lastActiveMs: number;
 }
 
-/** A limit that is reached. */
-export interface FullLimit {
-  readonly connections: number;
-  /** Undefined: the limit is that of the whole broker. */
-  readonly listener?: string;
-}
-
 export class TenantConnections<Connection extends Counted> {
-  findTenant: (principal: string) => Tenant | undefined = () => undefined;
+  findTenant: (name: string) => Tenant | undefined = () => undefined;
   readonly #findFull: (listener: string) => FullLimit | undefined;
   readonly #byTenant = new Map<string, Set<Connection>>();
-  readonly #tenants = new Map<Connection, string>();
 
   constructor(findFull: (listener: string) => FullLimit | undefined) {
     this.#findFull = findFull;
   }
 
-  /** Why the principal cannot have another connection now. */
-  findRefusal(principal: string, listener: string): LoginRefusal | undefined {
-    const tenant = this.findTenant(principal);
+  /** Why a member of this tenant cannot have another connection now. */
+  findRefusal(tenantName: string, listener: string): LoginRefusal | undefined {
+    const tenant = this.findTenant(tenantName);
     if (tenant === undefined) return undefined;
     const { name, limits } = tenant;
     if ((this.#byTenant.get(name)?.size ?? 0) >= (limits.connections ?? Number.POSITIVE_INFINITY))
@@ -48,14 +42,10 @@ export class TenantConnections<Connection extends Counted> {
 
   /** For each connection whose principal is known. Returns the connection to close, which may be this one. */
   admit(connection: Connection): (LoginRefusal & { readonly closed: Connection }) | undefined {
-    const { principal, listenerName } = connection;
-    const refusal = this.findRefusal(principal, listenerName);
+    const { tenantName, listenerName } = connection;
+    const refusal = this.findRefusal(tenantName, listenerName);
     if (refusal !== undefined) return { closed: connection, ...refusal };
-    const own = this.findTenant(principal)?.name;
-    if (own !== undefined) {
-      this.#byTenant.getOrInsertComputed(own, () => new Set()).add(connection);
-      this.#tenants.set(connection, own);
-    }
+    if (this.findTenant(tenantName) !== undefined) this.#byTenant.getOrInsertComputed(tenantName, () => new Set()).add(connection);
     const full = this.#findFull(listenerName);
     const largest = full && this.#byTenant.keys().find((name) => this.#holdsMost(name, full, 0));
     if (full === undefined || largest === undefined) return undefined;
@@ -65,12 +55,9 @@ export class TenantConnections<Connection extends Counted> {
   }
 
   forget(connection: Connection): void {
-    const tenant = this.#tenants.get(connection);
-    if (tenant === undefined) return;
-    this.#tenants.delete(connection);
-    const left = this.#byTenant.get(tenant);
+    const left = this.#byTenant.get(connection.tenantName);
     left?.delete(connection);
-    if (left?.size === 0) this.#byTenant.delete(tenant);
+    if (left?.size === 0) this.#byTenant.delete(connection.tenantName);
   }
 
   #holdsMost(tenant: string, full: FullLimit, added: number): boolean {

@@ -1,10 +1,12 @@
 /** Decides whether a connection may read its next request, or is throttled by a client quota or by its tenant's limits. */
+
 import type { TimerHandle } from "../base/clock.ts";
 import { fetchApi } from "../protocol/messages/fetch.ts";
 import { produceApi } from "../protocol/messages/produce.ts";
 import { saslAuthenticateApi } from "../protocol/messages/sasl-authenticate.ts";
 import { saslHandshakeApi } from "../protocol/messages/sasl-handshake.ts";
 import { shareFetchApi } from "../protocol/messages/share-fetch.ts";
+import type { User } from "../security/authorizer.ts";
 import type { TenantPacer, TenantQuota } from "../security/tenants/tenant-pacer.ts";
 import type { ServerShared } from "./server-shared.ts";
 
@@ -35,8 +37,8 @@ export class Throttle {
   }
 
   /** Each request must then pass `mayBegin`. */
-  isPaced(principal: string): boolean {
-    return this.#hasTurn || this.#waitsAt !== undefined || this.#shared.tenants?.findPacer(principal) !== undefined;
+  isPaced(user: User): boolean {
+    return this.#hasTurn || this.#waitsAt !== undefined || this.#shared.tenants?.findPacer(user) !== undefined;
   }
 
   /** A longer pause replaces a shorter one. */
@@ -53,9 +55,9 @@ export class Throttle {
   }
 
   /** For a frame of `bytes`, which begins with its API key at `chunk[at]`. After true, the frame must be taken. */
-  mayBegin(principal: string, bytes: number, chunk: Uint8Array, at: number): boolean {
+  mayBegin(user: User, bytes: number, chunk: Uint8Array, at: number): boolean {
     if (this.isWaiting) return false;
-    const pacer = this.#hasTurn ? undefined : this.#shared.tenants?.findPacer(principal);
+    const pacer = this.#hasTurn ? undefined : this.#shared.tenants?.findPacer(user);
     this.#hasTurn = false;
     // The first byte of every served key is 0. If the chunk ends after it, the request counts as Produce.
     const quota = findQuota(chunk[at + 1] ?? produceApi.key);

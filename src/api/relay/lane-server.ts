@@ -9,6 +9,7 @@ import { fetchApi } from "../../protocol/messages/fetch.ts";
 import { type ProduceRequest, type ProduceResponse, produceApi } from "../../protocol/messages/produce.ts";
 import { Reader } from "../../protocol/reader.ts";
 import { Writer } from "../../protocol/writer.ts";
+import { resolveUser } from "../../security/authorizer.ts";
 import type { LaneClient, LaneRequest } from "../../zones/lanes/lane-messages.ts";
 import type { LaneHandler } from "../../zones/lanes/owner-lane.ts";
 import type { Relay } from "../../zones/relay.ts";
@@ -52,7 +53,16 @@ export class LaneServer implements LaneHandler {
     this.#parts = parts;
     this.#clientId = clientId;
     const software = { clientSoftwareName: "unknown", clientSoftwareVersion: "unknown" };
-    this.#connection = { id: -1, principal, host, listenerName, remoteAddress: host, ...software, closed, pauseReading: () => {} };
+    this.#connection = {
+      id: -1,
+      ...resolveUser(principal),
+      host,
+      listenerName,
+      remoteAddress: host,
+      ...software,
+      closed,
+      pauseReading: () => {},
+    };
     this.#polls = new PollServer(parts.services, parts.relay, parts.shipper);
     closed.addEventListener("abort", () => this.endWait());
   }

@@ -13,7 +13,7 @@ import { TENANTS, toTenantPrefix, tryReadMemberTenant, tryReadTenantName } from 
 import { type Acl, PatternType, Permission, WILDCARD } from "../acl.ts";
 import { AclIndex } from "../acl-index.ts";
 import { ACLS, OFFERED, readAcls } from "../acl-store.ts";
-import { AclResource, Operation, type Who } from "../authorizer.ts";
+import { AclResource, getTenantName, Operation, type User, type Who } from "../authorizer.ts";
 import { tryReadPrincipalTenant } from "./tenant-acls.ts";
 
 export type SharingSource = MapSource & FormatSource;
@@ -89,10 +89,10 @@ function findShared(source: SharingSource, reader: string | undefined, grants: G
 
 /** For a member and a topic outside its tenant. A DENY that is not between two tenants is the caller's to check. */
 export function mayUseShared(source: SharingSource, who: Who, operation: Operation, topic: string, grants: Grants = "all"): boolean {
-  const reader = tryReadMemberTenant(who.principal);
+  const reader = getTenantName(who);
   const shared = isSharedOperation(operation) ? findShared(source, reader, grants) : undefined;
   if (shared === undefined || !isOpen(source, tryReadTenantName(topic))) return false;
-  const asker = { principal: who.principal, host: who.host, groups: [toAllMembers(reader!), ...(who.groups ?? [])] };
+  const asker = { principal: who.principal, host: who.host, groups: [toAllMembers(reader), ...(who.groups ?? [])] };
   return shared.index.judge(asker, operation, AclResource.TOPIC, topic) === "allowed";
 }
 
@@ -131,14 +131,12 @@ export function listSharedTopics(
 }
 
 /** The tenants that share something with this member, in order of name. */
-export function listOwners(
-  source: SharingSource,
-  { principal, groups = [] }: Pick<Who, "principal" | "groups">,
-  grants: Grants = "all",
-): string[] {
-  const reader = tryReadMemberTenant(principal);
+export function listOwners(source: SharingSource, who: User & Pick<Who, "groups">, grants: Grants = "all"): string[] {
+  const reader = getTenantName(who);
   const shared = findShared(source, reader, grants);
   if (shared === undefined) return [];
-  const owners = [principal, toAllMembers(reader!), ...groups].flatMap((each) => [...(shared.ownersByPrincipal.get(each) ?? [])]);
+  const owners = [who.principal, toAllMembers(reader), ...(who.groups ?? [])].flatMap((each) => [
+    ...(shared.ownersByPrincipal.get(each) ?? []),
+  ]);
   return [...new Set(owners)].filter((owner) => isOpen(source, owner)).sort();
 }

@@ -4,8 +4,8 @@
  * Without tenants, a check costs one comparison.
  */
 
-import { listTenants, TENANTS, type Tenant, tryReadMemberTenant, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
-import { AclResource, Operation, type Who } from "../authorizer.ts";
+import { listTenants, TENANTS, type Tenant, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
+import { AclResource, getTenantName, Operation, type User, type Who } from "../authorizer.ts";
 import { isSharedWith, mayUseShared, type SharingSource } from "./shared-topics.ts";
 
 /** "undecided": the ACLs decide. */
@@ -27,9 +27,9 @@ export class TenantBoundary {
   }
 
   /** The tenant whose member `who` is. It may be closed. */
-  findTenant({ principal }: Pick<Who, "principal">): Tenant | undefined {
-    const { byName } = this.#read(this.#metadata.image);
-    return byName.size === 0 ? undefined : byName.get(tryReadMemberTenant(principal) ?? "");
+  findTenant(who: User): Tenant | undefined {
+    const name = getTenantName(who);
+    return name === "" ? undefined : this.#read(this.#metadata.image).byName.get(name);
   }
 
   /** A member administers no other tenant than its own, whichever groups it is in. A closed tenant has no administrators. */
@@ -56,11 +56,7 @@ export class TenantBoundary {
     if (type !== AclResource.TOPIC) return false;
     const { image } = this.#metadata;
     if (mayUseShared(image, who, operation, name)) return true;
-    return (
-      operation === Operation.DESCRIBE &&
-      isSharedWith(image, tryReadMemberTenant(who.principal), name) &&
-      this.listAdministered(who).length > 0
-    );
+    return operation === Operation.DESCRIBE && isSharedWith(image, getTenantName(who), name) && this.listAdministered(who).length > 0;
   }
 }
 

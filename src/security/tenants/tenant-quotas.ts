@@ -2,10 +2,12 @@
  * The rates of all tenants on this broker, and their metrics. What counts is the traffic of a tenant's members, whichever users, client ids
  * and connections they have. Other users have their own quotas, also on a tenant's topics.
  */
+
 import type { Clock } from "../../base/clock.ts";
 import type { MapSource } from "../../metadata/maps/metadata-map.ts";
-import { listLiveTenants, TENANTS, type TenantLimits, tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
+import { listLiveTenants, TENANTS, type TenantLimits } from "../../metadata/maps/tenants.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
+import { getTenantName, type User } from "../authorizer.ts";
 import { TENANT_QUOTAS, TenantPacer, type TenantQuota } from "./tenant-pacer.ts";
 
 /** The limit for each metric. */
@@ -41,15 +43,15 @@ export class TenantQuotas {
     return this.#refresh(this.#metadata.image).limitsRequestTime;
   }
 
-  /** Undefined: the principal is no member. */
-  find(principal: string): TenantUse | undefined {
-    const uses = this.#getUses();
-    return uses.size === 0 ? undefined : uses.get(tryReadMemberTenant(principal) ?? "");
+  /** Undefined: the user is no member. */
+  find(user: User): TenantUse | undefined {
+    const name = getTenantName(user);
+    return name === "" ? undefined : this.#getUses().get(name);
   }
 
-  /** Undefined: the requests of this principal never wait. */
-  findPacer(principal: string): TenantPacer | undefined {
-    const use = this.find(principal);
+  /** Undefined: the requests of this user never wait. */
+  findPacer(user: User): TenantPacer | undefined {
+    const use = this.find(user);
     if (use === undefined) return undefined;
     const { produceBytesPerSecond, fetchBytesPerSecond, requestPercentage } = use.limits;
     return (produceBytesPerSecond ?? fetchBytesPerSecond ?? requestPercentage) === undefined ? undefined : use.pacer;

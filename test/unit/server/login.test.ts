@@ -14,7 +14,7 @@ import {
   type TestResponse,
 } from "./fakes.ts";
 
-const users = new Set(["alice", "bob"]);
+const users = new Set(["alice", "bob", "shop.carol"]);
 
 /** One message: the name of the user. */
 class NameExchange implements SaslExchange {
@@ -184,6 +184,33 @@ describe("a listener with a login", () => {
     await server.clock.advance(100);
     await server.clock.settle();
     expect(other.socket.state).toBe("closed");
+  });
+});
+
+describe("the tenant of a connection", () => {
+  test("is resolved at the login, and neither requests nor a re-authentication resolve it again", async () => {
+    const server = makeSecured(5000);
+    const asked: unknown[] = [];
+    server.shared.findNamePrefix = ({ tenantName }) => {
+      asked.push(tenantName);
+      return `${tenantName}.`;
+    };
+    const { ask, connection } = server.connect();
+    expect([connection.tenantName, connection.namePrefix]).toEqual(["", ""]);
+    const logIn = () => ask([17, "NAME"], [36, "shop.carol"], [SERIAL_KEY, ""]);
+    for (const _ of ["first", "again"]) expect(await logIn()).toEqual(["chosen", "done 5000", "User:shop.carol"]);
+    expect([asked, connection.namePrefix]).toEqual([["shop"], "shop."]);
+    connection.usesStoredNames = true;
+    expect([connection.tenantName, connection.namePrefix]).toEqual(["shop", ""]);
+  });
+
+  test("gives its prefix to a client that was known before the broker had read the tenants", () => {
+    const server = makeSecured();
+    const { connection } = server.connect();
+    connection.setPrincipal("User:shop.carol");
+    server.shared.findNamePrefix = ({ tenantName }) => `${tenantName}.`;
+    connection.startServing();
+    expect(connection.namePrefix).toBe("shop.");
   });
 });
 

@@ -1,10 +1,13 @@
 /** Which connections a tenant may have, with and without a limit. */
+
 import { expect, test } from "bun:test";
-import { type TenantLimits, tryReadMemberTenant } from "../../../src/metadata/maps/tenants.ts";
+import type { TenantLimits } from "../../../src/metadata/maps/tenants.ts";
+import { resolveUser } from "../../../src/security/authorizer.ts";
 import { TenantConnections } from "../../../src/server/tenant-connections.ts";
 
 interface Open {
   readonly principal: string;
+  readonly tenantName: string;
   readonly listenerName: string;
   readonly lastActiveMs: number;
 }
@@ -16,10 +19,7 @@ function start(max: number, limits: TenantLimits = {}, listener?: string) {
     const connections = [...open].filter(({ listenerName }) => (listener ?? listenerName) === listenerName).length;
     return connections < max ? undefined : { connections, ...(listener && { listener }) };
   });
-  tenants.findTenant = (principal) => {
-    const name = tryReadMemberTenant(principal);
-    return name === undefined ? undefined : { name, admins: [], limits, isClosed: false };
-  };
+  tenants.findTenant = (name) => (name === "" ? undefined : { name, admins: [], limits, isClosed: false });
   const close = (connection: Open): void => {
     open.delete(connection);
     tenants.forget(connection);
@@ -27,7 +27,7 @@ function start(max: number, limits: TenantLimits = {}, listener?: string) {
   let nowMs = 0;
   /** Returns the user whose connection was closed. */
   const connect = (user: string, listenerName = "A"): string | undefined => {
-    const connection = { principal: `User:${user}`, listenerName, lastActiveMs: nowMs++ };
+    const connection = { ...resolveUser(`User:${user}`), listenerName, lastActiveMs: nowMs++ };
     open.add(connection);
     const closed = tenants.admit(connection)?.closed;
     if (closed !== undefined) close(closed);

@@ -53,7 +53,7 @@ async function startBroker(limits: TenantLimits, { requestMs = 0, batchBytes = 1
   await setLimits(limits);
   const connect = (user: string) => {
     const { connection, socket } = server.connect();
-    connection.principal = `User:${user}`;
+    connection.setPrincipal(`User:${user}`);
     const frame = (key: number) => frameOf(key, 1, 0, new Uint8Array(REQUEST_BYTES - 10 - user.length), user);
     const send = (key: number, count = 1) => connection.data(Buffer.concat(Array(count).fill(frame(key))));
     return { connection, socket, frame, send };

@@ -5,7 +5,7 @@ import { TENANTS, type Tenant } from "../../../../src/metadata/maps/tenants.ts";
 import { PatternType, Permission } from "../../../../src/security/acl.ts";
 import { AclAuthorizer } from "../../../../src/security/acl-authorizer.ts";
 import { ACLS, storedResourceName } from "../../../../src/security/acl-store.ts";
-import { AclResource, CLUSTER_NAME, Operation, type Who } from "../../../../src/security/authorizer.ts";
+import { AclResource, CLUSTER_NAME, Operation, resolveUser, type Who } from "../../../../src/security/authorizer.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
 import { NO_METRICS, RecordingLogger } from "../../support/recording-telemetry.ts";
 
@@ -29,7 +29,8 @@ function start(settings: Partial<AuthorizerSettings> = {}) {
   };
   const listReadable = (who: Who) =>
     ["shop.a", "shop.b", "bank.a", "shopping.a", "shop", "a"].filter((name) => authorizer.isAllowed(who, Operation.READ, TOPIC, name));
-  return { authorizer, put, allow, listReadable };
+  const release = (name: string) => void metadata.alterConfigs([TENANTS.change(metadata.image, name, [[name, undefined]])]);
+  return { authorizer, put, release, allow, listReadable };
 }
 
 test.each([{ superUsers: new Set(["User:shop.bob"]) }, { isLogOnly: true }, { isAllowedWithoutAcl: true }])(
@@ -42,6 +43,20 @@ test.each([{ superUsers: new Set(["User:shop.bob"]) }, { isLogOnly: true }, { is
     expect([may(USER, "User:shop.a"), may(USER, "User:bank.a"), may(CLUSTER, CLUSTER_NAME)]).toEqual([true, false, false]);
   },
 );
+
+test("a connection that has resolved its tenant follows the tenant's creation, closing and release", () => {
+  const { authorizer, put, release, listReadable } = start({ isAllowedWithoutAcl: true });
+  const who = { ...resolveUser("User:shopping.bob"), host: "10.0.0.1" };
+  const read = () => [authorizer.findTenant(who)?.name, listReadable(who).join(" ")];
+  const outsider = [undefined, "shop.a shop.b bank.a shopping.a shop a"];
+  expect(read()).toEqual(outsider);
+  put("shopping", {});
+  expect(read()).toEqual(["shopping", "shopping.a"]);
+  put("shopping", { isClosed: true });
+  expect(read()).toEqual(["shopping", ""]);
+  release("shopping");
+  expect(read()).toEqual(outsider);
+});
 
 test("ACLs decide inside a tenant, and for ordinary users", () => {
   const { allow, listReadable } = start();
