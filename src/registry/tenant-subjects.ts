@@ -8,13 +8,21 @@
  */
 
 import { TOPIC_NAME_SYNTAX } from "../config/topics/topic-names.ts";
-import { findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix, tryReadTenantName } from "../metadata/maps/tenants.ts";
+import {
+  findTenant,
+  findTenantOfMember,
+  findTenantOfName,
+  TENANTS,
+  toTenantPrefix,
+  tryReadSubjectTenant,
+  tryReadTenantName,
+} from "../metadata/maps/tenants.ts";
 import { toShortName, toStoredName } from "../protocol/tenants/name-prefix.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
 import { Operation } from "../security/authorizer.ts";
 import { listOwners, mayUseShared, type SharingSource } from "../security/tenants/shared-topics.ts";
 import type { Caller } from "./cluster/registry-call.ts";
-import type { RegistryState } from "./state/registry-state.ts";
+import type { RegistryState, Version } from "./state/registry-state.ts";
 import { getMode } from "./state/settings.ts";
 
 const TOPIC_SUBJECT = new RegExp(`^(${TOPIC_NAME_SYNTAX})-(?:key|value)$`);
@@ -57,8 +65,12 @@ export class TenantSubjects {
   }
 
   findTenant(subject: string): string | undefined {
-    const { context, name } = splitSubject(subject);
-    return context === DEFAULT_CONTEXT ? this.findTenantOfTopic(toResource(name)) : TENANTS.get(this.#image, context.slice(1))?.name;
+    return this.findTenantOfVersion({ subject, tenantName: tryReadSubjectTenant(qualify(subject, DEFAULT_CONTEXT)) });
+  }
+
+  findTenantOfVersion({ subject, tenantName }: Pick<Version, "subject" | "tenantName">): string | undefined {
+    if (findTenant(this.#image, tenantName) === undefined) return undefined;
+    return getContext(subject) !== DEFAULT_CONTEXT || isNamedAfterTopic(subject) ? tenantName : undefined;
   }
 
   listTenants(): string[] {

@@ -117,7 +117,7 @@ export class TopicSchemas {
   /** As the topic's readers find it. A schema of another tenant is never chosen. */
   #choose(id: SchemaId, own: string): Version | undefined {
     const all = this.#findAll(id);
-    const ofTenant = (tenant: string | undefined) => all.filter(({ subject }) => this.#names.findTenant(subject) === tenant);
+    const ofTenant = (tenant: string | undefined) => all.filter((each) => this.#names.findTenantOfVersion(each) === tenant);
     const usable = [...ofTenant(this.#tenant), ...ofTenant(undefined)];
     return (
       usable.findLast(({ subject }) => subject === own) ??

@@ -46,8 +46,8 @@ function findById(request: RouteRequest): Found {
 /** For a member, no other schema exists. Others may write a tenant's topic with schemas that belong to no tenant. */
 function findForTenant(request: RouteRequest, all: readonly Version[], tenant: string, meant: string): Found {
   const { names } = request;
-  const own = all.filter(({ subject }) => names.findTenant(subject) === tenant);
-  const usable = own.length > 0 || names.member !== undefined ? own : all.filter(({ subject }) => names.findTenant(subject) === undefined);
+  const own = all.filter((each) => names.findTenantOfVersion(each) === tenant);
+  const usable = own.length > 0 || names.member !== undefined ? own : all.filter((each) => names.findTenantOfVersion(each) === undefined);
   // After "not found", clients ask again without the subject.
   if (usable.length === 0 && all.length > 0 && names.member === undefined) {
     throw new RegistryError("FORBIDDEN", `Schema ${request.parameter} belongs to another tenant than subject ${quote(meant)}.`);
@@ -65,7 +65,7 @@ const isShared = (request: RouteRequest, version: Version): boolean =>
 /** For a record of another tenant's topic. After "not found", a client would ask again without the subject, and might get its own schema. */
 function findShared(request: RouteRequest, all: readonly Version[], meant: string): Found {
   const { names, parameter } = request;
-  const ofOwner = all.filter(({ subject }) => names.findTenant(subject) === names.findTenant(meant));
+  const ofOwner = all.filter((each) => names.findTenantOfVersion(each) === names.findTenant(meant));
   const exact = ofOwner.filter(({ subject }) => subject === meant);
   const versions = (exact.length > 0 ? exact : ofOwner).filter((version) => isShared(request, version));
   if (versions.length > 0) return expectReadable(request, versions, () => true);
@@ -91,7 +91,7 @@ function findForReader(request: RouteRequest, all: readonly Version[], meant: st
   if (own.some(({ subject }) => subject === meant)) return findForTenant(request, own, names.member!, meant);
   const [accepted, shared] = [all.filter((each) => isAccepted(request, each)), all.filter((each) => isShared(request, each))];
   const [counted, owners] = own.length + accepted.length > 0 ? [accepted, names.acceptedOwners] : [shared, names.owners];
-  const ofRecords = all.filter(({ subject }) => !isNamedAfterTopic(subject) && owners.includes(names.findTenant(subject) ?? ""));
+  const ofRecords = all.filter((each) => !isNamedAfterTopic(each.subject) && owners.includes(names.findTenantOfVersion(each) ?? ""));
   const first = own[0] ?? counted[0];
   // Equal references may name different schemas in two contexts.
   const isSame = ({ subject, content }: Version): boolean =>

@@ -6,7 +6,7 @@
 import { findFirstIndex } from "../../base/collections/lists.ts";
 import type { JsonObject } from "../../base/text/json.ts";
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
-import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { tryReadSubjectTenant } from "../../metadata/maps/tenants.ts";
 import { DecodeError } from "../../protocol/codec-error.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../../schema/subject-names.ts";
 import { computeContentGuid, digestContent } from "./guids.ts";
@@ -23,6 +23,8 @@ import {
 /** One version of a subject. */
 export interface Version extends SchemaValue {
   readonly subject: string;
+  /** The result of `tryReadSubjectTenant`. `TenantSubjects` says whether that tenant exists and has the subject. */
+  readonly tenantName: string | undefined;
   readonly version: number;
   readonly guid: string;
   /** False: its record has none, and `guid` is the one that Confluent's registry computes. */
@@ -191,15 +193,12 @@ export class RegistryState {
       setting ? subject.length + JSON.stringify(setting).length + VERSION_OVERHEAD_BYTES : 0;
     const growthBytes = measure(value) - measure(this.getSetting(kind, subject));
     this.settingBytes += growthBytes;
-    this.#countForTenant(subject, growthBytes);
+    this.#countForTenant(tryReadSubjectTenant(subject), growthBytes);
     if (value === null) this.#settings[kind].delete(subject);
     else this.#settings[kind].set(subject, value);
   }
 
-  #countForTenant(subject: string, growthBytes: number): void {
-    const context = getContext(subject);
-    const tenant =
-      context !== DEFAULT_CONTEXT ? context.slice(1) : /-(?:key|value)$/.test(subject) ? tryReadTenantName(subject) : undefined;
+  #countForTenant(tenant: string | undefined, growthBytes: number): void {
     if (tenant === undefined) return;
     const bytes = this.getTenantBytes(tenant) + growthBytes;
     if (bytes === 0) this.#tenantBytes.delete(tenant);
@@ -224,9 +223,22 @@ export class RegistryState {
     const hasStoredGuid = value.guid !== undefined;
     const guid = value.guid === digest ? digest : (value.guid ?? computeContentGuid(content));
     this.highestId = Math.max(this.highestId, id);
-    const name = this.getVersions(subject)[0]?.subject ?? subject;
+    const { subject: name, tenantName } = this.getVersions(subject)[0] ?? { subject, tenantName: tryReadSubjectTenant(subject) };
     const [isForeign, sizeBytes] = [value.guid !== digest, recordBytes + VERSION_OVERHEAD_BYTES];
-    this.#put({ subject: name, version, id, guid, hasStoredGuid, digest, content, isDeleted, unknownFields, isForeign, sizeBytes });
+    this.#put({
+      subject: name,
+      tenantName,
+      version,
+      id,
+      guid,
+      hasStoredGuid,
+      digest,
+      content,
+      isDeleted,
+      unknownFields,
+      isForeign,
+      sizeBytes,
+    });
   }
 
   #put(added: Version): void {
@@ -273,7 +285,7 @@ export class RegistryState {
   #index(change: "add" | "delete", version: Version): void {
     this.versionCount += change === "add" ? 1 : -1;
     this.sizeBytes += change === "add" ? version.sizeBytes : -version.sizeBytes;
-    this.#countForTenant(version.subject, change === "add" ? version.sizeBytes : -version.sizeBytes);
+    this.#countForTenant(version.tenantName, change === "add" ? version.sizeBytes : -version.sizeBytes);
     this.#byId[change](version.id, version);
     this.#byGuid[change](version.digest, version);
     if (version.guid !== version.digest) this.#byGuid[change](version.guid, version);

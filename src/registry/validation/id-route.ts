@@ -74,7 +74,7 @@ function readQuestion(request: RouteRequest): Question {
   if (!request.permissions.isBroker) throw new RegistryError("NO_SUCH_ROUTE", "HTTP 404 Not Found");
   const [topic = "", part, strategy] = ["topic", "part", "strategy"].map((name) => getText(request, name));
   const tenant = request.names.findTenantOfTopic(topic);
-  const isUsable = ({ subject }: Version): boolean => [undefined, tenant].includes(request.names.findTenant(subject));
+  const isUsable = (version: Version): boolean => [undefined, tenant].includes(request.names.findTenantOfVersion(version));
   if (tenant === undefined) return { part, strategy, prefixes: [`${topic}-`], scope: "", isUsable };
   const scope = qualify("", toTenantContext(tenant));
   return { part, strategy, prefixes: [`${scope}${topic.slice(toTenantPrefix(tenant).length)}-`, `${topic}-`], scope, isUsable };

@@ -2,7 +2,9 @@
  * Limits an import to one team if the target has tenants. Every tenant inherits the settings of the whole registry, so those of the source
  * become the settings of the imported contexts and subjects.
  */
+
 import type { JsonObject } from "../../../base/text/json.ts";
+import { tryReadSubjectTenant } from "../../../metadata/maps/tenants.ts";
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
 import { getContextScope, qualifyReference } from "../registry-client.ts";
 import type { RegistryCopy, Settings, StoredVersion } from "./read-registry.ts";
@@ -29,9 +31,9 @@ export const MAX_SHARED_ID = 2 ** 31 - 2 ** 24;
 const toScope = (tenant: string): string => `:.${tenant}:`;
 const toName = (subject: string): string => subject.slice(getContextScope(subject).length);
 
-/** As `TenantSubjects` of the registry decides it. */
+/** In the default context, a tenant has only subjects with the characters of a topic's name. */
 export function findTenant(subject: string, tenants: readonly string[]): string | undefined {
-  const name = (/^:\.([^:]+):/.exec(subject) ?? /^(\w+)\.[\w.-]*-(?:key|value)$/.exec(subject))?.[1];
+  const name = getContextScope(subject) !== "" || /^[\w.-]+$/.test(subject) ? tryReadSubjectTenant(subject) : undefined;
   return tenants.find((tenant) => tenant === name);
 }
 
