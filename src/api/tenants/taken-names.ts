@@ -1,19 +1,20 @@
-/** Finds existing Iceberg tables and schema subjects whose names begin with the prefix of a tenant that is being created. */
+/** Finds existing Iceberg tables and schema subjects whose names begin with the prefix of a tenant that is being created or deleted. */
 
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { findTableInTheWay } from "../../metadata/maps/tenant-tables.ts";
+import { toTenantPrefix, tryReadSubjectTenant } from "../../metadata/maps/tenants.ts";
 import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 import { refuse } from "../own/tenant-checks.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "config" | "links" | "metadata" | "registry">;
+type RegistryServices = Pick<ApiServices, "config" | "metadata" | "registry">;
+type Services = RegistryServices & Pick<ApiServices, "links">;
 
 /** A link may be in the way too. With `adopts`, the tenant gets the subjects. It cannot get a table without its topic. */
 export async function findTakenName(services: Services, tenant: string, adopts: boolean): Promise<TenantAnswer | undefined> {
-  const { metadata, registry, config } = services;
   const ofLink = await services.links.commands.findTenantObstacle(tenant);
   if (ofLink !== undefined) return refuse(ofLink.code, ofLink.message, ofLink.remedy ?? "");
-  const found = findTableInTheWay(metadata.image, tenant);
+  const found = findTableInTheWay(services.metadata.image, tenant);
   if (found !== undefined) {
     const remedy = "Choose another name, or give that topic another weir.table.name and rebuild its table with `weir table drop`.";
     return refuse(
@@ -22,21 +23,46 @@ export async function findTakenName(services: Services, tenant: string, adopts: 
       remedy,
     );
   }
-  if (adopts || metadata.image.getTopic(SCHEMAS_TOPIC) === undefined || !config.getBoolean("schema.registry.enable")) return undefined;
-  for (const prefix of [`:.${tenant}:`, `${tenant}.`]) {
-    const target = `/subjects?deleted=true&subjectPrefix=${prefix}`;
-    const { status, body } = await registry.ask({ method: "GET", target, body: new Uint8Array() }, "broker");
-    if (status !== 200)
-      return refuse(
-        "registry-unavailable",
-        `The schema registry cannot list the subjects ${prefix}*.`,
-        "Try again, or add --adopt --accept-conflicts.",
-      );
-    const subjects: readonly string[] = JSON.parse(Buffer.from(body).toString());
-    const subject = subjects.find((each) => each.startsWith(":") || /-(?:key|value)$/.test(each));
-    if (subject === undefined) continue;
-    const remedy = "Choose another name, or give such subjects to the tenant with --adopt.";
-    return refuse("tenant-prefix-used", `The subject ${JSON.stringify(subject)} would belong to the tenant.`, remedy);
+  if (adopts) return undefined;
+  const first = await findFirstSubject(services, tenant);
+  if (first === undefined) return undefined;
+  if ("failure" in first) return refuse("registry-unavailable", first.failure, "Try again, or add --adopt --accept-conflicts.");
+  const remedy = "Choose another name, or give such subjects to the tenant with --adopt.";
+  return refuse("tenant-prefix-used", `The subject ${JSON.stringify(first.subject)} would belong to the tenant.`, remedy);
+}
+
+export function hasRegistry({ metadata, config }: RegistryServices): boolean {
+  return metadata.image.getTopic(SCHEMAS_TOPIC) !== undefined && config.getBoolean("schema.registry.enable");
+}
+
+/**
+ * Yields the registry's list for the tenant's context, and then that for its prefix in the default context.
+ * Soft-deleted entries count, because their ids are still in records.
+ */
+export async function* readSubjectLists<Entry>(
+  services: RegistryServices,
+  tenant: string,
+  route: "/subjects?" | "/schemas?aliases=true&",
+): AsyncGenerator<{ readonly entries: readonly Entry[] } | { readonly failure: string }> {
+  if (!hasRegistry(services)) return;
+  for (const prefix of [`:.${tenant}:`, toTenantPrefix(tenant)]) {
+    const target = `${route}deleted=true&subjectPrefix=${prefix}`;
+    const { status, body } = await services.registry.ask({ method: "GET", target, body: new Uint8Array() }, "broker");
+    yield status === 200
+      ? { entries: JSON.parse(Buffer.from(body).toString()) }
+      : { failure: `The schema registry cannot list the subjects ${prefix}*.` };
+  }
+}
+
+/** The tenant need not exist. Undefined: no subject has its name. */
+export async function findFirstSubject(
+  services: RegistryServices,
+  tenant: string,
+): Promise<{ readonly subject: string } | { readonly failure: string } | undefined> {
+  for await (const list of readSubjectLists<string>(services, tenant, "/subjects?")) {
+    if ("failure" in list) return list;
+    const subject = list.entries.find((each) => tryReadSubjectTenant(each) === tenant);
+    if (subject !== undefined) return { subject };
   }
   return undefined;
 }

@@ -1,6 +1,5 @@
 /** Finds what keeps a tenant from being deleted, and removes what a later one would inherit. Groups are not in the metadata log, so the client looks for those. */
 
-import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { listLinks } from "../../metadata/links/link-maps.ts";
 import { findObstacle } from "../../metadata/maps/tenant-rules.ts";
 import { type Tenant, toTenantPrefix } from "../../metadata/maps/tenants.ts";
@@ -8,14 +7,15 @@ import type { TenantAnswer } from "../../protocol/tenants/tenant-call.ts";
 import { readAcls } from "../../security/acl-store.ts";
 import { refuse } from "../own/tenant-checks.ts";
 import type { ApiServices } from "../services.ts";
+import { findFirstSubject, hasRegistry } from "./taken-names.ts";
 
 type Services = Pick<ApiServices, "config" | "logger" | "metadata" | "registry">;
 
 const REMEDY = "Delete its topics with --purge, its groups, subjects, users, ACLs and delegation tokens, and remove its OAuth clients.";
 
 /** Undefined: the tenant is empty. */
-export async function findContents({ metadata, registry, config }: Services, tenant: Tenant): Promise<TenantAnswer | undefined> {
-  const { image } = metadata;
+export async function findContents(services: Services, tenant: Tenant): Promise<TenantAnswer | undefined> {
+  const { image } = services.metadata;
   const { name, clients: [client] = [] } = tenant;
   const has = (what: string) => refuse("tenant-not-empty", `The tenant ${name} is not empty. It has ${what}.`, REMEDY);
   // Its tokens would become those of an ordinary user.
@@ -31,21 +31,16 @@ export async function findContents({ metadata, registry, config }: Services, ten
   const isOwn = (text: string): boolean => text.replace(/^(?:User|Group):/, "").startsWith(prefix);
   const acl = Iterator.from(readAcls(image)).find(({ resourceName, principal }) => isOwn(resourceName) || isOwn(principal));
   if (acl !== undefined) return has(`an ACL of ${JSON.stringify(acl.principal)} on ${JSON.stringify(acl.resourceName)}`);
-  if (image.getTopic(SCHEMAS_TOPIC) === undefined || !config.getBoolean("schema.registry.enable")) return undefined;
-  for (const start of [`:.${name}:`, prefix]) {
-    const target = `/subjects?deleted=true&subjectPrefix=${start}`;
-    const { status, body } = await registry.ask({ method: "GET", target, body: new Uint8Array() }, "broker");
-    if (status !== 200) return refuse("registry-unavailable", `The schema registry cannot list the subjects ${start}*.`, "Try again.");
-    const subjects: readonly string[] = JSON.parse(Buffer.from(body).toString());
-    const subject = subjects.find((each) => each.startsWith(":") || /-(?:key|value)$/.test(each));
-    if (subject !== undefined) return has(`the subject ${JSON.stringify(subject)}, which must be deleted permanently`);
-  }
-  return undefined;
+  const first = await findFirstSubject(services, name);
+  if (first === undefined) return undefined;
+  if ("failure" in first) return refuse("registry-unavailable", first.failure, "Try again.");
+  return has(`the subject ${JSON.stringify(first.subject)}, which must be deleted permanently`);
 }
 
 /** A failure does not stop the deletion, because a registry that a link copies is read-only for as long as the link runs. */
-export async function deleteRegistrySettings({ metadata, registry, config, logger }: Services, name: string): Promise<void> {
-  if (metadata.image.getTopic(SCHEMAS_TOPIC) === undefined || !config.getBoolean("schema.registry.enable")) return;
+export async function deleteRegistrySettings(services: Services, name: string): Promise<void> {
+  if (!hasRegistry(services)) return;
+  const { registry, logger } = services;
   const request = { method: "DELETE", target: `/contexts/.${name}?recursive=true`, body: new Uint8Array() };
   const { status, body } = await registry.ask(request, "broker");
   if (status === 200) return;

@@ -2,7 +2,6 @@
 import { readSchemaChoice, readTableMode, toSchemaSetting } from "../../../config/tables/topic-table.ts";
 import { getTopicValue } from "../../../config/topic-settings.ts";
 import { RECORD_PARTS } from "../../../config/topics/record-parts.ts";
-import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
 import type { ImageView, TopicView } from "../../../metadata/cluster-metadata.ts";
 import { TENANTS, type Tenant, toTenantPrefix } from "../../../metadata/maps/tenants.ts";
 import { OwnResourceType } from "../../../metadata/own-resources.ts";
@@ -14,6 +13,7 @@ import { readAcls } from "../../../security/acl-store.ts";
 import { AclResource } from "../../../security/authorizer.ts";
 import type { SharingSource } from "../../../security/tenants/shared-topics.ts";
 import type { ApiServices } from "../../services.ts";
+import { readSubjectLists } from "../taken-names.ts";
 
 type Services = Pick<ApiServices, "config" | "metadata" | "registry">;
 
@@ -39,7 +39,7 @@ export async function planSubjects(services: Services, tenant: Tenant): Promise<
     ...checkChoices(topic, before, after),
     ...(topic.name.startsWith(prefix) ? checkStrategies(topic, scope) : []),
   ]);
-  const listed = await tryListVersions(services, [scope, prefix]);
+  const listed = await tryListVersions(services, tenant.name);
   if (listed === undefined) return { conflicts: [...ofSettings, UNAVAILABLE] };
   const isOwn = (subject: string): boolean => after.findTenant(subject) === tenant.name;
   const own = listed.filter(({ subject }) => isOwn(subject));
@@ -68,15 +68,11 @@ function withTenant(image: ImageView, tenant: Tenant): SharingSource {
   };
 }
 
-/** Soft-deleted versions count, because their ids are still in records. */
-async function tryListVersions({ metadata, config, registry }: Services, prefixes: readonly string[]): Promise<Listed[] | undefined> {
-  if (metadata.image.getTopic(SCHEMAS_TOPIC) === undefined || !config.getBoolean("schema.registry.enable")) return [];
-  const lists: Listed[][] = [];
-  for (const prefix of prefixes) {
-    const target = `/schemas?deleted=true&aliases=true&subjectPrefix=${prefix}`;
-    const { status, body } = await registry.ask({ method: "GET", target, body: new Uint8Array() }, "broker");
-    if (status !== 200) return undefined;
-    lists.push(JSON.parse(Buffer.from(body).toString()));
+async function tryListVersions(services: Services, tenant: string): Promise<Listed[] | undefined> {
+  const lists: (readonly Listed[])[] = [];
+  for await (const list of readSubjectLists<Listed>(services, tenant, "/schemas?aliases=true&")) {
+    if ("failure" in list) return undefined;
+    lists.push(list.entries);
   }
   return lists.flat();
 }
