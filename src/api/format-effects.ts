@@ -42,7 +42,7 @@ const RULES: readonly Rule[] = [
       [...image.getFinalizedFeatures()].flatMap(([name, level]) => (needsQueuesFormat(name) && level > 0 ? `${name}=${level}` : [])),
   },
   {
-    feature: "tenants",
+    feature: "groupAcls",
     code: "group-acls-apply",
     message: "gives groups their permissions. These entries have no effect below it, and then allow or deny",
     list: (image, config) => [

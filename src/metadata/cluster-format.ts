@@ -78,11 +78,12 @@ export const FORMAT_LEVELS = {
    * An older release cannot open such a bucket, so it could neither recover those WALs nor read those objects.
    */
   clouds: 15,
-  /**
-   * Cluster format 16 allows tenants, and ACLs for groups of users. An older release would not confine users to their tenant, and would
-   * ignore a DENY rule for a group.
-   */
+  /** Cluster format 16 allows tenants. An older release would not confine users to their tenant. */
   tenants: 16,
+  /** Cluster format 16 allows ACLs for groups of users. An older release would ignore a DENY rule for a group. */
+  groupAcls: 16,
+  /** A broker that can read cluster format 16 keeps the Iceberg table of a deleted topic. An older release drops it as the controller. */
+  keptTables: 16,
   /**
    * Cluster format 16 lets a topic's Iceberg table name a schema registry subject, for decoding records that carry no schema id. An older
    * release would write the rows of such records without the schema's columns.

@@ -133,7 +133,7 @@ export class AclAuthorizer implements Authorizer {
   }
 
   #findNamedGroups({ groups: all }: Who): NamedGroups | undefined {
-    if (all === undefined || !allows(this.#deps.metadata.image, "tenants")) return undefined;
+    if (all === undefined || !allows(this.#deps.metadata.image, "groupAcls")) return undefined;
     const index = this.#current();
     const known = this.#namedGroups.get(all);
     if (known !== undefined) return known;
@@ -146,7 +146,7 @@ export class AclAuthorizer implements Authorizer {
 
   #areGroupsIgnored(): boolean {
     const { metadata, settings } = this.#deps;
-    return !allows(metadata.image, "tenants") && (this.#index.groups.size > 0 || [...settings.superUsers].some(isGroup));
+    return !allows(metadata.image, "groupAcls") && (this.#index.groups.size > 0 || [...settings.superUsers].some(isGroup));
   }
 
   #reportIgnoredGroups(): void {

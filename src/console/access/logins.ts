@@ -83,7 +83,7 @@ export class Logins {
   findGroupsWarning({ groups }: Login): string | null {
     const { authorizer, metadata } = this.#services;
     if (groups === undefined || !authorizer.isEnabled) return null;
-    if (!allows(metadata.image, "tenants")) return GROUPS_IGNORED;
+    if (!allows(metadata.image, "groupAcls")) return GROUPS_IGNORED;
     return groups.includes(UNKNOWN_GROUPS) ? SOME_UNKNOWN : null;
   }
 

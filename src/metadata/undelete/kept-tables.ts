@@ -46,7 +46,7 @@ export function findKeepingObstacle(
 ): string | undefined {
   const early = image.brokers().find(({ nodeId }) => {
     const member = image.getMember(nodeId);
-    return member !== undefined && !image.isGone(nodeId) && !allows(member, "tenants");
+    return member !== undefined && !image.isGone(nodeId) && !allows(member, "keptTables");
   });
   if (early === undefined || !topicIds.some((id) => TABLE_BINDINGS.getText(image, id) !== undefined)) return undefined;
   return `Broker ${early.nodeId} runs a release before 0.2.0, which drops the tables of deleted topics.`;

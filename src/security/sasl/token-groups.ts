@@ -15,7 +15,7 @@ export const UNKNOWN_GROUPS = "(unknown)";
 export const MAX_GROUPS = 500;
 const MAX_NAME_BYTES = 200;
 
-export const GROUPS_IGNORED = `Groups have no effect yet. ${describeFormatNeed("tenants", "An ACL for a group")}`;
+export const GROUPS_IGNORED = `Groups have no effect yet. ${describeFormatNeed("groupAcls", "An ACL for a group")}`;
 
 /** Why groups are unknown. */
 const GAPS = {

@@ -344,7 +344,7 @@ describe("groups", () => {
 
   test("they count from their cluster format on, and the log says so before", () => {
     const { authorizer, metadata, logger } = authorizerOf([], { superUsers: new Set(["Group:root"]) });
-    metadata.image = { ...imageOf([ALLOWED]), formatLevel: FORMAT_LEVELS.tenants - 1 };
+    metadata.image = { ...imageOf([ALLOWED]), formatLevel: FORMAT_LEVELS.groupAcls - 1 };
     const logins = [inGroups("Group:staff"), inGroups("Group:root")];
     const ask = () => logins.map((who) => authorizer.isAllowed(who, Operation.READ, TOPIC, "t"));
     expect(ask()).toEqual([false, false]);

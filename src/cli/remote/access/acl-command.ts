@@ -65,7 +65,7 @@ async function warnOfGroups({ client, warn }: BrokerSession, acls: readonly Acl[
   if (!acls.some(({ principal }) => isGroup(principal))) return;
   // Kafka has no format. The ACLs are stored, so a question that fails does not fail the command.
   const format = await client.retrying(async () => askBroker(await client.any(), FORMAT_CALL, null)).catch(ignoreTrouble);
-  if (format && !allows({ formatLevel: format.level }, "tenants")) warn(GROUPS_IGNORED);
+  if (format && !allows({ formatLevel: format.level }, "groupAcls")) warn(GROUPS_IGNORED);
 }
 
 export async function showAcls(

@@ -54,7 +54,7 @@ export async function changeAcls(
     .filter(({ host }) => parseAclHost(host) === "none")
     .map(({ host }) => `The host ${JSON.stringify(host)} matches no client. Use an IP address or a network such as 10.0.0.0/8.`);
   const addsGroup = kind === "add" && changed.some(({ principal }) => isGroup(principal));
-  if (addsGroup && !allows(scope.services.metadata.image, "tenants")) warnings.push(GROUPS_IGNORED);
+  if (addsGroup && !allows(scope.services.metadata.image, "groupAcls")) warnings.push(GROUPS_IGNORED);
   if (!dryRun && changed.length > 0) await (kind === "add" ? createAcls : deleteAcls)(scope.kafka, changed);
   return { acls: changed.map(toRow), ownLoss, warnings };
 }
