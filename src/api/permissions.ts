@@ -10,10 +10,14 @@
  *
  * Connections between brokers do not come here: they have a protocol of their own and are outside ACLs.
  */
+
 import { assert } from "../base/assert.ts";
+import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../protocol/config-resource.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
+import { asksForOtherTenants } from "../protocol/tenants/name-prefix.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, isOutsideTenant, Operation, type Who } from "../security/authorizer.ts";
+import { mayUseShared } from "../security/tenants/shared-topics.ts";
 import type { ApiError } from "./answers.ts";
 import { type ApiHandler, factsOf } from "./handler.ts";
 
@@ -271,6 +275,36 @@ export function isAllowed(
 
 export function isAllowedOnCluster(asked: Asked, context: Asker, right: Right, isQuiet = false): boolean {
   return isAllowed(asked, context, right, CLUSTER_NAME, isQuiet);
+}
+
+type AskedWithImage = Asked & { readonly metadata: Pick<ClusterMetadata, "image"> };
+
+/**
+ * Whether a topic is in the client's list of all topics. For a topic that is shared with a tenant, `right` is not enough, because an offered
+ * grant gives it, and so does being an administrator. `weir` and the console use stored names. They list offered topics too, so that people
+ * can find them.
+ */
+export function mayList(
+  asked: AskedWithImage,
+  context: Asker & { readonly connection: { readonly namePrefix?: string } },
+  right: Right,
+  name: string,
+): boolean {
+  if (!isAllowed(asked, context, right, name, true)) return false;
+  const { connection } = context;
+  return !connection.namePrefix || name.startsWith(connection.namePrefix) || isAccepted(asked, connection, name);
+}
+
+/** As `mayList`, for a pattern that the broker matches. One with `__tenant` asks for offered topics as a name does. */
+export function mayMatch(asked: AskedWithImage, context: Asker, right: Right, pattern: string, name: string): boolean {
+  if (!isAllowed(asked, context, right, name, true)) return false;
+  const { connection } = context;
+  if (!isOutsideTenant(asked.authorizer, connection, name) || isAccepted(asked, connection, name)) return true;
+  return asksForOtherTenants(pattern) && mayUseShared(asked.metadata.image, connection, READ, name);
+}
+
+function isAccepted({ metadata }: AskedWithImage, who: Who, name: string): boolean {
+  return mayUseShared(metadata.image, who, DESCRIBE, name, "accepted");
 }
 
 /** For records: internal topics need a permission on the cluster besides the topic's own. */

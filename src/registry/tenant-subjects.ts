@@ -17,7 +17,7 @@ import {
   tryReadSubjectTenant,
   tryReadTenantName,
 } from "../metadata/maps/tenants.ts";
-import { toShortName, toStoredName } from "../protocol/tenants/name-prefix.ts";
+import { asksForOtherTenants, toShortName, toStoredName } from "../protocol/tenants/name-prefix.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
 import { Operation } from "../security/authorizer.ts";
 import { listOwners, mayUseShared, type SharingSource } from "../security/tenants/shared-topics.ts";
@@ -97,9 +97,10 @@ export class TenantSubjects {
     return caller !== "broker" && mayUseShared(this.#image, caller, Operation.DESCRIBE, this.toResourceName(subject), "accepted");
   }
 
-  /** For a subject of one of `owners`, in a list that has not asked for other tenants. `weir` and the console list offered ones too. */
-  isListed(subject: string): boolean {
-    return this.#hasStoredNames || this.isAccepted(subject);
+  /** For the list of the names that begin with `prefix`. It has offered subjects if it asks for other tenants, or is for `weir` or the console. */
+  isListed(subject: string, prefix: string): boolean {
+    if (!this.isOutside(subject)) return true;
+    return this.isOfOwner(subject) && (asksForOtherTenants(prefix) || this.#hasStoredNames || this.isAccepted(subject));
   }
 
   isInTenantContext(subject: string): boolean {

@@ -33,10 +33,9 @@ import { findEndpoint } from "../answers.ts";
 import { listAuthorized, listClusterOperations } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { visitAll } from "../listings/split-work.ts";
-import { isAllowed, isAllowedOnCluster, PERMISSIONS } from "../permissions.ts";
+import { isAllowed, isAllowedOnCluster, mayList, PERMISSIONS } from "../permissions.ts";
 import { routeReplicas } from "../relay/client-routes.ts";
 import type { ApiServices } from "../services.ts";
-import { isListed } from "../tenants/listed-topics.ts";
 import { Replicas } from "../topics/replicas.ts";
 import { planTopic } from "../topics/topic-creation.ts";
 
@@ -104,7 +103,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
   #describeAll(request: MetadataRequest, image: ImageView, context: RequestContext): LazyList<TopicAnswer> {
     const replicas = new Replicas(image, this.services);
     return lazyList(image.topics(), (topic) =>
-      isAllowed(this.services, context, PERMISSIONS[3].topic, topic.name, true) && isListed(this.services, context, topic.name)
+      mayList(this.services, context, PERMISSIONS[3].topic, topic.name)
         ? this.#describeTopic(request, replicas, topic, context)
         : undefined,
     );

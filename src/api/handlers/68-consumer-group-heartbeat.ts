@@ -17,9 +17,8 @@ import {
 import type { ApiError } from "../answers.ts";
 import { clientHostOf, type ErrorFields, groupErrorCode, isBlank, isConsumerProtocolServed, withMessage } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
-import { isAllowed, PERMISSIONS, refusalOf } from "../permissions.ts";
+import { isAllowed, mayMatch, PERMISSIONS, refusalOf } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { mayMatch } from "../tenants/listed-topics.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "config" | "groups" | "metadata" | "zoneTraffic">;
 
@@ -83,8 +82,7 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
     const asker = { connection: { principal, host, groups }, apiName: context.apiName };
     return {
       key: JSON.stringify([principal, host, groups]),
-      mayMatch: (pattern, name) =>
-        isAllowed(this.services, asker, PERMISSIONS[68].topic, name, true) && mayMatch(this.services, asker.connection, pattern, name),
+      mayMatch: (pattern, name) => mayMatch(this.services, asker, PERMISSIONS[68].topic, pattern, name),
     };
   }
 

@@ -21,9 +21,8 @@ import { AclResource } from "../../security/authorizer.ts";
 import { listAuthorized } from "../authorized-operations.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { runSplit, visitAll } from "../listings/split-work.ts";
-import { isAllowed, PERMISSIONS } from "../permissions.ts";
+import { isAllowed, mayList, PERMISSIONS } from "../permissions.ts";
 import type { ApiServices } from "../services.ts";
-import { isListed } from "../tenants/listed-topics.ts";
 import { Replicas } from "../topics/replicas.ts";
 
 type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "metadata">;
@@ -65,7 +64,7 @@ export class DescribeTopicPartitionsHandler extends BaseHandler<
     let left = Math.max(Math.min(config.getNumber("max.request.partition.size.limit"), request.responsePartitionLimit), 1);
     await visitAll(clock, context, await runSplit(clock, context, sortInSteps([...names])), (name) => {
       if (isAll && response.nextCursor !== null) return;
-      const mayDescribe = isAllowed(this.services, context, right, name, isAll) && (!isAll || isListed(this.services, context, name));
+      const mayDescribe = isAll ? mayList(this.services, context, right, name) : isAllowed(this.services, context, right, name);
       if (!mayDescribe && !isAll) refused.push(name);
       if (!mayDescribe || response.nextCursor !== null) return;
       const first = cursor !== null && name === from ? cursor.partitionIndex : 0;

@@ -1,5 +1,4 @@
 /** A stored schema as the REST API shows it, and the filters that its lists share. */
-import { asksForOtherTenants } from "../../protocol/tenants/name-prefix.ts";
 import type { SchemaForm, SchemaType } from "../../schema/schema.ts";
 import { getContext, qualify, splitSubject } from "../../schema/subject-names.ts";
 import type { Version } from "../state/registry-state.ts";
@@ -72,10 +71,7 @@ export function readPrefixFilter(request: RouteRequest): (subject: string) => bo
   const prefix = request.query.get("subjectPrefix") ?? (request.subject === "" ? ":*:" : "");
   if (request.names.member !== undefined && !/^:\.[^:]/.test(prefix)) {
     const start = prefix.replace(/^:[*.]:/, "");
-    const { names } = request;
-    const isKnown = (subject: string): boolean =>
-      !names.isOutside(subject) || (names.isOfOwner(subject) && (asksForOtherTenants(start) || names.isListed(subject)));
-    return (subject) => isKnown(subject) && splitSubject(showSubject(request, subject)).name.startsWith(start);
+    return (subject) => request.names.isListed(subject, start) && splitSubject(showSubject(request, subject)).name.startsWith(start);
   }
   if (prefix.startsWith(":*:")) return (subject) => splitSubject(subject).name.startsWith(prefix.slice(":*:".length));
   const qualified = qualify(prefix, request.context);
