@@ -8,6 +8,11 @@ import type { StreamId } from "../storage/types.ts";
 /** A link that does not exist yet has no cluster id. */
 export type SourceAddress = Pick<Link, "name" | "from" | "tenant"> & { readonly sourceClusterId?: string };
 
+/** A client that `Sources.open` has made can be reused for every address with the same key. */
+export function toSourceKey({ name, from, sourceClusterId, tenant }: SourceAddress): string {
+  return JSON.stringify([name, from, sourceClusterId, tenant]);
+}
+
 export interface Sources {
   /**
    * A client with connections of its own, which the caller closes. It does not retry. Each of its connections is checked for the source's

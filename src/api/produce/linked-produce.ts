@@ -11,14 +11,15 @@
  *   Batches that are at the source already cannot be stopped. Without a producer id they are retried too, so that their last copies are in order.
  * - Producer ids: see `metadata/links/early-producer-ids.ts`.
  */
+
 import { Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { Forward, Forwarder } from "../../link/forward/forwarder.ts";
 import { type ForwardOutcome, isFailure, notWritten, unknown } from "../../link/forward/source-answers.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { mayNameLink } from "../../metadata/links/copy-refusals.ts";
 import { findSubstituteId } from "../../metadata/links/early-producer-ids.ts";
 import { findCopy, LEADER_EPOCH_DISTANCE, LINKS } from "../../metadata/links/link-maps.ts";
-import { findTenantOfName } from "../../metadata/maps/tenants.ts";
 import { patchProducerId } from "../../partition/batch/batch-layout.ts";
 import { type BatchRules, readBatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
@@ -272,7 +273,7 @@ export function findLinkRefusal({ metadata }: Services, { name, topicId }: Topic
   const [copy, promote] = [`The topic ${name} is a copy that the link ${link} writes`, `\`weir link promote ${link} --topic ${name}\``];
   const isForwarded = state !== "stopped" && LINKS.get(metadata.image, link)?.forwards === true;
   if (isForwarded && !isTransactional) return undefined;
-  if (findTenantOfName(metadata.image, name) !== undefined) {
+  if (!mayNameLink(metadata.image, name)) {
     return `The topic ${name} is a copy, and takes no ${isForwarded ? "transactions" : "writes"}. Produce to its source, or ask an operator to promote it.`;
   }
   if (state === "stopped") return `${copy}, and the copy has stopped. \`weir link status ${link}\` shows the reason and the remedy.`;
@@ -296,9 +297,9 @@ const newLine = (): Line => ({
 
 const isLinked = ({ batch }: PendingAppend): boolean => batch.linked !== undefined;
 
-/** A reason may name the link or the addresses of its source, which tenants do not learn. */
+/** A reason may name the link or the addresses of its source. */
 function describeFailure({ metadata }: Services, { name }: TopicView, reason: string): string {
-  const shown = findTenantOfName(metadata.image, name) === undefined ? reason : "operators see why with `weir link status`";
+  const shown = mayNameLink(metadata.image, name) ? reason : "operators see why with `weir link status`";
   return `The linked topic ${name} cannot take the batch now: ${shown}.`;
 }
 

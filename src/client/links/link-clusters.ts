@@ -45,13 +45,16 @@ export async function readCheckedStatus({ views, readStatus }: LinkClusters): Pr
   throw refusal("wrong-source", message, "name the source in bootstrap.servers of --from-config");
 }
 
+export function choosesTopic({ topicPatterns, excludePatterns, tenant }: LinkStatus, topic: string): boolean {
+  return isChosen({ topics: topicPatterns, excludes: excludePatterns, tenant }, topic);
+}
+
 /** The ordinary topics of this cluster that the link chooses and its source lacks. */
 export async function findOwnTopics(clusters: LinkClusters, status: LinkStatus, patterns: readonly string[]): Promise<Finding[]> {
-  const choice = { topics: status.topicPatterns, excludes: status.excludePatterns, tenant: status.tenant };
   const isOfOthers = (topic: string): boolean => status.otherTenants?.some((tenant) => topic.startsWith(`${tenant}.`)) === true;
   // In this order, so a topic that is created at the source and copied meanwhile is not among them.
   const here = (await clusters.views.copy.listTopics()).filter(
-    (topic) => isChosen(choice, topic) && !isOfOthers(topic) && matchesAny(patterns, topic),
+    (topic) => choosesTopic(status, topic) && !isOfOthers(topic) && matchesAny(patterns, topic),
   );
   const known = new Set([...(await clusters.views.source.listTopics()), ...(await clusters.listLinkedTopics())]);
   const message = "only this cluster has the topic, so the source lacks its records";

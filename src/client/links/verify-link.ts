@@ -9,7 +9,7 @@ import { unlessTrouble } from "../../base/trouble.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";
 import { SCHEMAS_TOPIC } from "../../config/topics/topic-names.ts";
 import { type LinkedTopicStatus, type LinkStatus, SETTING_LOWERED } from "../../protocol/links/link-reports.ts";
-import { isChosen, matchesAny } from "../../protocol/links/topic-patterns.ts";
+import { matchesAny } from "../../protocol/links/topic-patterns.ts";
 import type { DescribedConfig } from "../admin/configs.ts";
 import { type Both, isCompacted, type LogBounds } from "./cluster-view.ts";
 import { compareAcls } from "./compare-acls.ts";
@@ -17,7 +17,15 @@ import { compareGroups } from "./compare-groups.ts";
 import { compareLogs, findGap, type LogComparison } from "./compare-logs.ts";
 import { compareSettings } from "./compare-settings.ts";
 import { type Finding, Findings, settle } from "./findings.ts";
-import { findOwnTopics, isLinked, isSwitched, type LinkClusters, noTopicMatches, readCheckedStatus } from "./link-clusters.ts";
+import {
+  choosesTopic,
+  findOwnTopics,
+  isLinked,
+  isSwitched,
+  type LinkClusters,
+  noTopicMatches,
+  readCheckedStatus,
+} from "./link-clusters.ts";
 import { matchReturned } from "./match-returned.ts";
 import { readPromoted } from "./return-link.ts";
 
@@ -103,10 +111,10 @@ class Verifier {
   /** The source is asked which topics it has, because a link that has fallen behind does not know. */
   async #chooseTopics(): Promise<{ readonly status: LinkStatus; readonly topics: readonly LinkedTopicStatus[] }> {
     const { views, clock, readStatus } = this.#clusters;
-    const { name, topicPatterns, excludePatterns, tenant } = await readCheckedStatus(this.#clusters);
+    const checked = await readCheckedStatus(this.#clusters);
+    const { name } = checked;
     const isWanted = (topic: string): boolean => matchesAny(this.#request.topics, topic);
-    const choice = { topics: topicPatterns, excludes: excludePatterns, tenant };
-    const wanted = (await views.source.listTopics()).filter((topic) => isWanted(topic) && isChosen(choice, topic));
+    const wanted = (await views.source.listTopics()).filter((topic) => isWanted(topic) && choosesTopic(checked, topic));
     const listWaiting = ({ topics }: LinkStatus): readonly string[] => {
       const known = new Set(topics.filter(({ state }) => state !== "waiting").map(({ topic }) => topic));
       return wanted.filter((topic) => !known.has(topic));

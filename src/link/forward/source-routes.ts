@@ -9,7 +9,7 @@ import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { keepTrouble } from "../../base/trouble.ts";
 import { formatPlace, type Place } from "../../client/client-connection.ts";
 import type { Link } from "../../metadata/links/link-maps.ts";
-import type { Sources } from "../link-ports.ts";
+import { type Sources, toSourceKey } from "../link-ports.ts";
 import { isFailure, notWritten } from "./source-answers.ts";
 import { type ChannelBatch, SourceChannel } from "./source-channel.ts";
 import { SourceLeaders } from "./source-leaders.ts";
@@ -92,7 +92,7 @@ export class SourceRoutes {
   #findSource(link: Link): Source | string {
     const { sources, clock } = this.#options;
     if (this.#tasks.isClosed) return "the broker is stopping";
-    const key = `${link.name} ${link.sourceClusterId} ${link.from} ${link.tenant}`;
+    const key = toSourceKey(link);
     try {
       const open = (): Source => ({ leaders: new SourceLeaders(sources.open(link), clock), queues: new Map(), usedMs: 0 });
       const source = this.#sources.getOrInsertComputed(key, open);

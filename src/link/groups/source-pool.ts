@@ -2,7 +2,7 @@
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import type { Link } from "../../metadata/links/link-maps.ts";
-import type { Sources } from "../link-ports.ts";
+import { type Sources, toSourceKey } from "../link-ports.ts";
 
 const IDLE_MS = 3_000;
 
@@ -25,7 +25,7 @@ export class SourcePool {
 
   /** After a failure the next user gets a new client, which reads the link's file again. */
   async use<Result>(link: Link, work: (source: KafkaClient) => Promise<Result>): Promise<Result> {
-    const key = JSON.stringify([link.name, link.from, link.sourceClusterId, link.tenant]);
+    const key = toSourceKey(link);
     const pooled = this.#pooled.getOrInsertComputed(key, () => ({ client: this.#sources.open(link), users: 0 }));
     const forget = (): void => void (this.#pooled.get(key) === pooled && this.#pooled.delete(key));
     const close = (): void => {

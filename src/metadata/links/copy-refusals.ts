@@ -11,12 +11,14 @@ const REMEDIES = {
 
 export type CopyOperation = keyof typeof REMEDIES;
 
-/**
- * Returns how an error message about the topic refers to its cluster link. Only operators may see links, so the message about a tenant's
- * topic says "a link" and omits the name.
- */
+/** Whether a message about the topic may name its cluster link or that link's source. Tenants learn neither, because links are for operators. */
+export function mayNameLink(source: ConfigSource, topic: string): boolean {
+  return findTenantOfName(source, topic) === undefined;
+}
+
+/** Returns how an error message about the topic refers to its cluster link. */
 export function nameLink(source: ConfigSource, topic: string, link: string): string {
-  return findTenantOfName(source, topic) === undefined ? `the link ${link}` : "a link";
+  return mayNameLink(source, topic) ? `the link ${link}` : "a link";
 }
 
 /** Returns an error message if the operation is not allowed because a cluster link copies the topic. Returns undefined otherwise. */
