@@ -30,7 +30,7 @@ export async function makeConsoleApp(
   // The default router first tries to compile all routes into one regular expression, within the first request.
   const app = new Hono<ApiEnv>({ router: new TrieRouter() });
   // A request that fails before its authentication has no user.
-  app.onError((error, { var: { user } }) => answerProblem(error, services, user && services.authorizer.findTenant(user)));
+  app.onError((error, { var: { user } }) => answerProblem(error, services, user));
   app.route(API_PATH, api);
   await rest();
   app.use(nameRegistryUrl(url));

@@ -1,11 +1,12 @@
 /** Turns an error of an HTTP route into a response: a status, and JSON with a stable code, a message and perhaps a remedy. */
+
 import { HTTPException } from "hono/http-exception";
 import { nameAddressedBrokers } from "../../api/http-user-addresses.ts";
 import { AssertionFailure } from "../../base/assert.ts";
 import { stackOf, Trouble } from "../../base/trouble.ts";
 import { hasTimedOut, KafkaTrouble } from "../../client/client-troubles.ts";
 import { findMemberRemedy } from "../../client/member-remedies.ts";
-import type { Tenant } from "../../metadata/maps/tenants.ts";
+import type { User } from "../../security/authorizer.ts";
 import type { ConsoleServices } from "../console-services.ts";
 
 export class ApiProblem extends Error {
@@ -51,9 +52,12 @@ export function remedyOf(trouble: Trouble): { readonly remedy?: string } {
   return trouble instanceof KafkaTrouble && trouble.plainRemedy !== undefined ? { remedy: trouble.plainRemedy } : {};
 }
 
-/** `tenant`: the user is its member, and gets a remedy that it can follow. */
-export function toProblem(error: unknown, services: Pick<ConsoleServices, "logger" | "onBug">, tenant?: Tenant): ApiProblem {
+type Services = Pick<ConsoleServices, "authorizer" | "logger" | "onBug">;
+
+/** If `user` is a member of a tenant, it gets a remedy that it can follow. */
+export function toProblem(error: unknown, services: Services, user?: User): ApiProblem {
   const problem = toUsualProblem(error, services);
+  const tenant = user && services.authorizer.findTenant(user);
   if (tenant === undefined) return problem;
   const { status, code, message, field, headers } = problem;
   // A member cannot see the cluster's health, to which the usual remedy refers.
@@ -88,7 +92,7 @@ function toUsualProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices,
   return new ApiProblem(500, "internal-error", "this request failed", { remedy: "the broker's log has the reason, at request.failed" });
 }
 
-export function answerProblem(error: unknown, services: Pick<ConsoleServices, "logger" | "onBug">, tenant?: Tenant): Response {
-  const { status, code, message, remedy, field, headers } = toProblem(error, services, tenant);
+export function answerProblem(error: unknown, services: Services, user?: User): Response {
+  const { status, code, message, remedy, field, headers } = toProblem(error, services, user);
   return Response.json({ code, message, remedy, field }, { status, headers });
 }

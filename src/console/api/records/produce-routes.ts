@@ -108,13 +108,7 @@ export function addProduceRoutes(api: ApiRouter, services: ConsoleServices, limi
     const writer = new RecordWriter({ services, limits, kafka, principal, topic, sequence });
     await writer.write(records);
     if (writer.failure === undefined) return context.json({ records: writer.outcomes, warnings }, 200);
-    const {
-      status,
-      code,
-      message,
-      remedy,
-      headers: more,
-    } = toProblem(writer.failure, services, services.authorizer.findTenant({ principal }));
+    const { status, code, message, remedy, headers: more } = toProblem(writer.failure, services, user);
     return context.json({ code, message, remedy, records: writer.outcomes }, (STATUSES[code] ?? status) as 400, more);
   });
 }
