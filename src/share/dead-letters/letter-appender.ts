@@ -6,7 +6,6 @@ import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { BATCH_HEADROOM_BYTES, buildPlainBatch, inBatches, type PlainRecord, recordBytes } from "../../coordinator/plain-batch.ts";
 import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
-import { findNamePrefix } from "../../metadata/maps/tenants.ts";
 import { type BatchRules, type CheckedBatch, type Decompress, validateFramedBatch } from "../../partition/batch/batch-validation.ts";
 import type { Compress } from "../../partition/batch/record-content.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
@@ -77,8 +76,7 @@ export class LetterAppender {
     if (!(log instanceof PartitionLog) || topic === undefined) throw notNow("the partition of the dead-letter topic has moved");
     if (!takesLetters(topic)) throw notNow(`the settings of topic ${topic.name} have changed`);
     const rules = topicRules.get(topic);
-    const prefix = findNamePrefix(metadata.image, source.groupId);
-    const fitted = letters.map((letter) => fitLetter(toLetterRecord(source, letter, prefix), rules));
+    const fitted = letters.map((letter) => fitLetter(toLetterRecord(source, letter, metadata.image), rules));
     const records = fitted.flatMap(({ record }) => record ?? []);
     for (const together of inBatches(records, rules.maxMessageBytes)) {
       const nowMs = clock.latestWallMs();

@@ -1,6 +1,10 @@
 /** A dead letter as a record, with the headers and words of Kafka 4.4 (KIP-1191). A copy has the source's key and value, and none of its headers. */
+
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
-import { toShortName } from "../../protocol/tenants/name-prefix.ts";
+import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
+import { findNamePrefix } from "../../metadata/maps/tenants.ts";
+import type { DecodedRecord } from "../../protocol/records.ts";
+import { toShortName, toStoredName } from "../../protocol/tenants/name-prefix.ts";
 import type { DeadLetterCause } from "../dead-letter-port.ts";
 
 export interface LetterSource {
@@ -31,14 +35,29 @@ export function countCopyBytes(copy: RecordCopy | undefined): number {
   return (copy?.key?.length ?? 0) + (copy?.value?.length ?? 0);
 }
 
-/** `prefix`: of the group's tenant, whose applications read short names. */
+const HEADER_PREFIX = "__dlq.errors.";
+
+/** The letters of a tenant's group have short names, because its applications read them. */
 export function toLetterRecord(
   { groupId, topic, partition }: LetterSource,
   { offset, deliveryCount, cause, copy }: Letter,
-  prefix = "",
+  image: ConfigSource,
 ): PlainRecord {
+  const prefix = findNamePrefix(image, groupId);
   const origin = { topic: toShortName(prefix, topic), partition, offset, group: toShortName(prefix, groupId) };
   const fields = { ...origin, "delivery.count": deliveryCount, message: MESSAGES[cause] };
-  const headers = Object.entries(fields).map(([name, value]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(String(value)) }));
+  const headers = Object.entries(fields).map(([name, value]) => ({ key: HEADER_PREFIX + name, value: Buffer.from(String(value)) }));
   return { key: copy?.key ?? null, value: copy?.value ?? null, headers };
+}
+
+/** The reverse of `toLetterRecord`, with stored names. Any producer can write a letter, so the caller must check each field. */
+export function readLetterOrigin(
+  { headers }: Pick<DecodedRecord, "headers">,
+  groupId: string,
+  image: ConfigSource,
+): Readonly<Record<"topic" | "group" | "partition" | "offset", string>> {
+  const read = (name: string): string => Buffer.from(headers.find(({ key }) => key === HEADER_PREFIX + name)?.value ?? []).toString();
+  const prefix = findNamePrefix(image, groupId);
+  const [topic, group] = [toStoredName(prefix, read("topic")), toStoredName(prefix, read("group"))];
+  return { topic, group, partition: read("partition"), offset: read("offset") };
 }

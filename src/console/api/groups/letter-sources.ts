@@ -6,10 +6,9 @@ import { readBounds } from "../../../client/admin/groups/partition-bounds.ts";
 import { type ConsumedRecord, Consumer } from "../../../client/consumer.ts";
 import type { TopicInfo } from "../../../client/kafka-client.ts";
 import { isTopicName } from "../../../config/topics/topic-names.ts";
-import { findNamePrefix } from "../../../metadata/maps/tenants.ts";
 import type { DecodedRecord, RecordInput } from "../../../protocol/records.ts";
-import { toStoredName } from "../../../protocol/tenants/name-prefix.ts";
 import { Operation } from "../../../security/authorizer.ts";
+import { readLetterOrigin } from "../../../share/dead-letters/letter-records.ts";
 import { mayOnTopic, type Scope } from "../scope.ts";
 
 const FETCH_BYTES = 64 * 1024;
@@ -42,13 +41,10 @@ export class LetterSources {
 
   /** Rejects with a Trouble if the user may not see the source, so that the letter is not passed over. */
   async resolve(letter: DecodedRecord): Promise<Return | Skip> {
-    const header = (name: string): string =>
-      Buffer.from(letter.headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value ?? []).toString();
-    // The letters of a tenant have short names.
-    const prefix = findNamePrefix(this.#scope.services.metadata.image, this.#groupId);
-    const [name, partitionText, offsetText] = [toStoredName(prefix, header("topic")), header("partition"), header("offset")];
+    const origin = readLetterOrigin(letter, this.#groupId, this.#scope.services.metadata.image);
+    const { topic: name, partition: partitionText, offset: offsetText } = origin;
     const isWellFormed = isTopicName(name) && /^\d{1,9}$/.test(partitionText) && /^\d{1,15}$/.test(offsetText);
-    if (!isWellFormed || toStoredName(prefix, header("group")) !== this.#groupId) return "foreign";
+    if (!isWellFormed || origin.group !== this.#groupId) return "foreign";
     const topic = await this.#tryReadTopic(name);
     const partition = Number(partitionText);
     if (topic === undefined || partition >= topic.partitions.length) return "gone";
