@@ -26,12 +26,13 @@ export async function planAdoption(services: Pick<ApiServices, "config" | "metad
   const { image } = services.metadata;
   const prefix = toTenantPrefix(tenant.name);
   const topics = [...image.topics()].filter(({ name }) => name.startsWith(prefix));
+  const acls = [...readAcls(image)];
   return joinPlans([
     planTopics(image, tenant, topics),
     ...topics.map((topic) => planTable(image, tenant.name, topic)),
-    await planSubjects(services, tenant),
+    await planSubjects(services, tenant, acls),
     planGroupSettings(image, prefix),
-    planPermissions(image, prefix),
+    planPermissions(image, acls, prefix),
   ]);
 }
 
@@ -107,11 +108,11 @@ function planGroupSettings(image: ImageView, prefix: string): Part {
   return { adopted: groups.filter((name) => name.startsWith(prefix)).map((name) => ({ kind: "group", name })), conflicts };
 }
 
-function planPermissions(image: ImageView, prefix: string): Part {
+function planPermissions(image: ImageView, allAcls: readonly Acl[], prefix: string): Part {
   const reaches = ({ resourceType, patternType, resourceName: name }: Acl): boolean =>
     NAMED_RESOURCES.includes(resourceType) &&
     (name.startsWith(prefix) || (patternType === PatternType.PREFIXED ? prefix.startsWith(name) : name === WILDCARD));
-  const acls = [...readAcls(image)].filter(reaches);
+  const acls = allAcls.filter(reaches);
   const allowed = acls.filter(({ permission }) => permission === Permission.ALLOW).map(({ principal }) => principal);
   const denied = acls.filter(({ permission }) => permission === Permission.DENY).map(({ resourceName }) => resourceName);
   const users = [...readQuotas(image)].flatMap(({ entity }) => entity.get("user") ?? []).filter((user) => user.startsWith(prefix));

@@ -8,8 +8,7 @@ import { OwnResourceType } from "../../../metadata/own-resources.ts";
 import { type AdoptionFinding, type AdoptionPlan, listSorted } from "../../../protocol/tenants/adoption.ts";
 import { TenantSubjects, toTenantContext } from "../../../registry/tenant-subjects.ts";
 import { qualify, trySplitVersion } from "../../../schema/subject-names.ts";
-import { PatternType } from "../../../security/acl.ts";
-import { readAcls } from "../../../security/acl-store.ts";
+import { type Acl, PatternType } from "../../../security/acl.ts";
 import { AclResource } from "../../../security/authorizer.ts";
 import type { SharingSource } from "../../../security/tenants/shared-topics.ts";
 import type { ApiServices } from "../../services.ts";
@@ -31,7 +30,7 @@ const UNAVAILABLE: AdoptionFinding = {
   remedy: "Try again.",
 };
 
-export async function planSubjects(services: Services, tenant: Tenant): Promise<Partial<AdoptionPlan>> {
+export async function planSubjects(services: Services, tenant: Tenant, acls: readonly Acl[]): Promise<Partial<AdoptionPlan>> {
   const { image } = services.metadata;
   const [prefix, scope] = [toTenantPrefix(tenant.name), qualify("", toTenantContext(tenant.name))];
   const [before, after] = [new TenantSubjects(image, "broker"), new TenantSubjects(withTenant(image, tenant), "broker")];
@@ -52,7 +51,7 @@ export async function planSubjects(services: Services, tenant: Tenant): Promise<
   };
   return {
     adopted: [...subjects].map((name) => ({ kind: "subject", name })),
-    conflicts: [...ofSettings, ...checkVersions(own, isOwn, prefix, scope), ...checkAcls(image, subjects, after)],
+    conflicts: [...ofSettings, ...checkVersions(own, isOwn, prefix, scope), ...checkAcls(acls, subjects, before, after)],
     warnings: outside.length === 0 ? [] : [warning],
   };
 }
@@ -135,9 +134,13 @@ function checkVersions(own: readonly Listed[], isOwn: (subject: string) => boole
 }
 
 /** A subject of the context follows the ACLs of `subject::.shop:NAME` now, and those of a name with the tenant's prefix afterwards. */
-function checkAcls(image: ImageView, subjects: ReadonlySet<string>, after: TenantSubjects): AdoptionFinding[] {
-  const acls = [...readAcls(image)].filter(({ resourceType }) => resourceType === AclResource.TOPIC);
-  const before = new TenantSubjects(image, "broker");
+function checkAcls(
+  allAcls: readonly Acl[],
+  subjects: ReadonlySet<string>,
+  before: TenantSubjects,
+  after: TenantSubjects,
+): AdoptionFinding[] {
+  const acls = allAcls.filter(({ resourceType }) => resourceType === AclResource.TOPIC);
   return [...subjects].flatMap((subject) => {
     const [was, would] = [before.toResourceName(subject), after.toResourceName(subject)];
     if (was === would) return [];
