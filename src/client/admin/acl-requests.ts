@@ -10,7 +10,7 @@ import { TENANT_CALL, type TenantReport } from "../../protocol/tenants/tenant-ca
 import { type Acl, type AclFilter, type AclPattern, PatternType, Permission } from "../../security/acl.ts";
 import { describe } from "../../security/acl-text.ts";
 import { AclResource, Operation } from "../../security/authorizer.ts";
-import { expandRole, findMissingType, type RoleName } from "../../security/roles.ts";
+import { expandRole, findMissingType, listRevocations, type RoleName } from "../../security/roles.ts";
 import { isGroup } from "../../security/sasl/token-groups.ts";
 import { findPrincipalTenant } from "../../security/tenants/assigned-names.ts";
 import { tryReadSharing } from "../../security/tenants/shared-topics.ts";
@@ -73,7 +73,7 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
 }
 
 /** Undefined: the principal is in no tenant that this client sees, or the server has no tenants. */
-export async function findRoleTenant(client: KafkaClient, principal: string): Promise<string | undefined> {
+async function findRoleTenant(client: KafkaClient, principal: string): Promise<string | undefined> {
   if (!isGroup(principal)) return findVisibleTenant(client, tryReadPrincipalTenant(principal));
   const tenants = await listVisibleTenants(client);
   const tenant = findPrincipalTenant(tenants, principal);
@@ -109,6 +109,17 @@ export async function findMissingScope(
   const areOwned = sharings.every((sharing) => visible.has(sharing!.owner));
   // An administrator who accepts a share sees only the reader.
   return areOwned || sharings.every((sharing) => visible.has(sharing!.reader)) ? undefined : missing;
+}
+
+/** The reverse of `planGrant`. The result picks the ACLs to remove from those that the principal holds. */
+export async function planRevocation(
+  client: KafkaClient,
+  role: RoleName,
+  principal: string,
+  scope: readonly AclPattern[],
+): Promise<(held: readonly Acl[]) => readonly Acl[]> {
+  const tenant = await findRoleTenant(client, principal);
+  return (held) => listRevocations(role, scope, held, tenant);
 }
 
 /** The ACLs of a role (`security/roles.ts`). They depend on whether the principal is inside a tenant. */

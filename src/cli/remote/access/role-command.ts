@@ -1,12 +1,12 @@
 /** `weir acl grant`, `revoke` and `roles`: permissions by the name of a role, which stands for ACLs (`security/roles.ts`). */
 
 import { invalidValue, usage } from "../../../base/trouble.ts";
-import { deleteAcls, everythingOf, findAcls, findMissingScope, findRoleTenant, planGrant } from "../../../client/admin/acl-requests.ts";
+import { deleteAcls, everythingOf, findAcls, findMissingScope, planGrant, planRevocation } from "../../../client/admin/acl-requests.ts";
 import { OTHER_TENANT } from "../../../protocol/tenants/name-prefix.ts";
 import { type Acl, type AclPattern, PatternType, toPrincipal } from "../../../security/acl.ts";
 import { describe } from "../../../security/acl-text.ts";
 import { AclResource } from "../../../security/authorizer.ts";
-import { findForeignType, findMissingType, listRevocations, ROLE_NAMES, type RoleName, summarizeRoles } from "../../../security/roles.ts";
+import { findForeignType, findMissingType, ROLE_NAMES, type RoleName, summarizeRoles } from "../../../security/roles.ts";
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { addAndReport, renderAcls } from "./acl-command.ts";
@@ -53,7 +53,9 @@ export async function revokeRole({ client, output, print }: BrokerSession, roleN
   const scope = listScope(role, words);
   const all: Acl[] = [];
   for (const principal of listPrincipals(words)) {
-    const acls = listRevocations(role, scope, await findAcls(client, [everythingOf(principal)]), await findRoleTenant(client, principal));
+    const held = await findAcls(client, [everythingOf(principal)]);
+    const pickRevoked = await planRevocation(client, role, principal, scope);
+    const acls = pickRevoked(held);
     const removed: readonly Acl[] = acls.length === 0 ? [] : await deleteAcls(client, acls);
     all.push(...removed);
     if (output === "json") continue;

@@ -2,11 +2,11 @@
 
 import { createRoute } from "@hono/zod-openapi";
 import { groupInTurns } from "../../../base/collections/in-turns.ts";
-import { everythingOf, findAcls, findMissingScope, findRoleTenant, planGrant } from "../../../client/admin/acl-requests.ts";
+import { everythingOf, findAcls, findMissingScope, planGrant, planRevocation } from "../../../client/admin/acl-requests.ts";
 import { startListing } from "../../../client/start-listing.ts";
 import { type AclPattern, PatternType } from "../../../security/acl.ts";
 import { AclResource, nameOf } from "../../../security/authorizer.ts";
-import { findForeignType, listRevocations, summarizeRoles } from "../../../security/roles.ts";
+import { findForeignType, summarizeRoles } from "../../../security/roles.ts";
 import { type ApiRouter, answers, body, PageQuery, PROBLEMS, pageOf } from "../api-router.ts";
 import { searchPage, sortBy } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
@@ -75,10 +75,10 @@ export function addRoleRoutes(api: ApiRouter): void {
     async (context) => {
       const edit = context.req.valid("json");
       const scope = toScope(edit);
-      const tenant = await findRoleTenant(context.var.kafka, edit.principal);
+      const pickRevoked = await planRevocation(context.var.kafka, edit.role, edit.principal, scope);
       const change = await changeAcls(context.var, { kind: "remove", dryRun: edit.dryRun }, (present) => {
         const held = present.filter(({ principal }) => principal === edit.principal);
-        return listRevocations(edit.role, scope, held, tenant);
+        return pickRevoked(held);
       });
       return context.json(change, 200);
     },
