@@ -10,6 +10,7 @@ import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { ignoreTrouble, Trouble } from "../../base/trouble.ts";
 import { EARLIEST, LATEST } from "../../client/consumer.ts";
 import type { Link, LinkStop } from "../../metadata/links/link-maps.ts";
+import { toLinkPrefix } from "../../metadata/links/link-scope.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import { toProblem } from "../link-problems.ts";
@@ -71,7 +72,7 @@ export class LinkCopier implements FetcherOwner {
   }
 
   setLink(link: Link): void {
-    const hasMoved = link.from !== this.#link.from || link.tenant !== this.#link.tenant;
+    const hasMoved = link.from !== this.#link.from || toLinkPrefix(link) !== toLinkPrefix(this.#link);
     this.#link = link;
     if (!hasMoved) return;
     this.#closeQuestions();

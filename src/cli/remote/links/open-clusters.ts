@@ -5,7 +5,7 @@ import { askLinks } from "../../../client/links/ask-links.ts";
 import { ClientView } from "../../../client/links/cluster-view.ts";
 import { chooseComparedAcls } from "../../../client/links/compare-acls.ts";
 import { isLinked, type LinkClusters, refusal } from "../../../client/links/link-clusters.ts";
-import { toTenantPrefix } from "../../../metadata/maps/tenants.ts";
+import { toLinkPrefix } from "../../../metadata/links/link-scope.ts";
 import { loadAddon } from "../../../native/load-addon.ts";
 import type { LinkStatus } from "../../../protocol/links/link-reports.ts";
 import { LOG_EVERY_MS, makeProgress } from "../../progress.ts";
@@ -21,8 +21,9 @@ export interface SourceRequest {
 const OPTION = "--from-config";
 
 /** The source is read as the link reads it. */
-function toSourceNames({ tenant }: LinkStatus) {
-  return tenant === undefined ? {} : { namePrefix: toTenantPrefix(tenant), usesShortNames: true };
+function toSourceNames(status: LinkStatus) {
+  const namePrefix = toLinkPrefix(status);
+  return namePrefix === "" ? {} : { namePrefix, usesShortNames: true };
 }
 
 export async function withClusters<Value>(
