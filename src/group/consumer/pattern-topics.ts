@@ -6,25 +6,39 @@
 
 import { isSameList } from "../../base/collections/lists.ts";
 import { compilePattern, type InvalidPattern } from "../../base/linear-pattern.ts";
+import type { ImageView } from "../../metadata/cluster-metadata.ts";
+import { findTenantOfName, toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { asksForOtherTenants, toShortName } from "../../protocol/tenants/name-prefix.ts";
-import type { Grants } from "../../security/tenants/shared-topics.ts";
+import { type Grants, listSharedTopics } from "../../security/tenants/shared-topics.ts";
 import type { ConsumerGroup } from "./consumer-group.ts";
 import type { GroupChange, Refusal, ResolvedPattern } from "./consumer-group-types.ts";
 import type { PatternMatches } from "./pattern-matches.ts";
 
 const REFRESH_AT_MOST_EVERY_MS = 10_000;
 
-export interface PatternContext {
+export interface PatternContext extends PatternScope {
   /** Wall clock, ms. */
   readonly nowMs: number;
   readonly patternRefreshIntervalMs: number;
   /** Rises when topics come, go or grow. */
   readonly topicsVersion: number;
   readonly patterns: Pick<PatternMatches, "find" | "isReady">;
+}
+
+/** The topics that the patterns of one group can match. */
+interface PatternScope {
   /** The prefix of the group's tenant, or empty. */
   readonly namePrefix: string;
   /** The topics that other tenants share with that tenant. */
   listSharedTopics(grants: Grants): readonly string[];
+}
+
+export function findPatternScope(image: ImageView, groupId: string): PatternScope {
+  const tenant = findTenantOfName(image, groupId)?.name;
+  return {
+    namePrefix: tenant === undefined ? "" : toTenantPrefix(tenant),
+    listSharedTopics: (grants) => listSharedTopics(image, tenant, grants),
+  };
 }
 
 export interface PatternUpdate {

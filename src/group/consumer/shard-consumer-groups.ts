@@ -5,8 +5,6 @@
  */
 
 import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
-import { findNamePrefix, tryReadTenantName } from "../../metadata/maps/tenants.ts";
-import { listSharedTopics } from "../../security/tenants/shared-topics.ts";
 import { ClassicGroup } from "../classic/classic-group.ts";
 import type { GroupHost } from "../classic/group-host.ts";
 import { encodeGroup, encodeGroupTombstone } from "../group-records.ts";
@@ -43,6 +41,7 @@ import {
 import { type PlanContext, planHeartbeat, planRemoval, planStaticLeave, proposeTargets } from "./consumer-heartbeat.ts";
 import { canDowngrade, describeDowngraded, downgradesByJoin, migrationPolicyOf, planUpgrade } from "./group-conversion.ts";
 import type { PatternMatches } from "./pattern-matches.ts";
+import { findPatternScope } from "./pattern-topics.ts";
 import { eachAssigned } from "./topic-partitions.ts";
 
 export interface ConsumerGroupsOptions extends ShardGroupsOptions {
@@ -77,7 +76,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
     const { groupId, pattern = "" } = request;
     const { patterns, image } = this.options;
     // What a pattern matches may take long to find among many topics: others are served meanwhile.
-    const finding = pattern === "" ? undefined : patterns.prepare(pattern, findNamePrefix(image(), groupId));
+    const finding = pattern === "" ? undefined : patterns.prepare(pattern, findPatternScope(image(), groupId).namePrefix);
     if (finding !== undefined) await finding;
     return this.#beat(request);
   }
@@ -302,8 +301,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
       patternRefreshIntervalMs: config.getNumber("group.consumer.regex.refresh.interval.ms"),
       topicsVersion: topicsVersion(),
       patterns,
-      namePrefix: findNamePrefix(image, groupId),
-      listSharedTopics: (grants) => listSharedTopics(image, tryReadTenantName(groupId), grants),
+      ...findPatternScope(image, groupId),
       defaultAssignor: this.#defaultAssignor,
       maxSize: config.getNumber("group.consumer.max.size"),
       heartbeatIntervalMs: this.setting(groupId, "consumer.heartbeat.interval.ms"),
