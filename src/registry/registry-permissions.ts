@@ -5,12 +5,14 @@
  * Protobuf serializers register each import under its path. So an ALLOW for WRITE on the literal resource `subject:*.proto` lets its
  * holder read and register every subject that ends in `.proto`, unless an ACL denies that on the subject.
  */
+
 import { toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { PROTO_IMPORTS } from "../security/acl.ts";
 import { AclResource, type Authorizer, CLUSTER_NAME, nameOf, Operation, type Who } from "../security/authorizer.ts";
+import type { SharingSource } from "../security/tenants/shared-topics.ts";
 import type { Caller } from "./cluster/registry-call.ts";
 import { quote, RegistryError } from "./registry-error.ts";
-import type { TenantSubjects } from "./tenant-subjects.ts";
+import { TenantSubjects } from "./tenant-subjects.ts";
 
 /** Any one of the operations allows the action. Kafka's READ, WRITE, DELETE and ALTER include DESCRIBE. */
 const OPERATIONS = {
@@ -34,12 +36,14 @@ const IMPORT_OPERATIONS: Partial<Record<Action, readonly Operation[]>> = {
 const API_NAME = "SchemaRegistry";
 
 export class RegistryPermissions {
+  /** The subjects as the same caller names them. */
+  readonly names: TenantSubjects;
   readonly #authorizer: Authorizer;
   readonly #caller: Caller;
-  readonly #names: TenantSubjects;
 
-  constructor(authorizer: Authorizer, caller: Caller, names: TenantSubjects) {
-    this.#names = names;
+  /** `hasStoredNames`: as in `RegistryRequest`. */
+  constructor(authorizer: Authorizer, image: SharingSource, caller: Caller, hasStoredNames = false) {
+    this.names = new TenantSubjects(image, caller, hasStoredNames);
     this.#authorizer = authorizer;
     this.#caller = caller;
   }
@@ -51,9 +55,9 @@ export class RegistryPermissions {
   /** A "no" is not logged. */
   may(action: Action, subject: string): boolean {
     const caller = this.#caller;
-    if (this.#names.isOutside(subject)) return this.#mayAsReader(action, subject);
+    if (this.names.isOutside(subject)) return this.#mayAsReader(action, subject);
     if (caller === "broker" || !this.#authorizer.isEnabled) return true;
-    const name = this.#names.toResourceName(subject);
+    const name = this.names.toResourceName(subject);
     if (this.#mayAsImport(caller, action, subject)) return true;
     return OPERATIONS[action].some((operation) => this.#authorizer.isAllowed(caller, operation, AclResource.TOPIC, name, true));
   }
@@ -65,7 +69,7 @@ export class RegistryPermissions {
     this.demandInside(subject);
     if (caller === "broker" || !this.#authorizer.isEnabled) return;
     const operations = OPERATIONS[action];
-    const name = this.#names.toResourceName(subject);
+    const name = this.names.toResourceName(subject);
     // With authorizer.log.only a quiet question is always answered with yes, and the missing ACL would not be logged.
     const isStated = (operation: Operation): boolean =>
       this.#authorizer.findStated(caller, operation, AclResource.TOPIC, name) === "allowed";
@@ -79,7 +83,7 @@ export class RegistryPermissions {
 
   /** For a subject or a context. The rejection is the same whoever has it. Throws a RegistryError. */
   demandInside(subject: string): void {
-    const [caller, names] = [this.#caller, this.#names];
+    const [caller, names] = [this.#caller, this.names];
     if (caller === "broker" || !names.isOutside(subject)) return;
     // For the audit log.
     this.#authorizer.isAllowed(caller, Operation.DESCRIBE, AclResource.TOPIC, names.toResourceName(subject), false, API_NAME);
@@ -92,7 +96,7 @@ export class RegistryPermissions {
 
   /** Whether `scope` is the context of a tenant that the caller administers. */
   administers(scope: string): boolean {
-    const [caller, tenant] = [this.#caller, this.#names.findTenant(scope)];
+    const [caller, tenant] = [this.#caller, this.names.findTenant(scope)];
     return caller !== "broker" && this.#authorizer.listAdministered(caller).some(({ name }) => name === tenant);
   }
 
@@ -100,7 +104,7 @@ export class RegistryPermissions {
   demandContext(scope: string, what: string): void {
     this.demandInside(scope);
     if (this.administers(scope)) return;
-    const { member } = this.#names;
+    const { member } = this.names;
     if (member === undefined) this.demandCluster(what);
     else throw new RegistryError("FORBIDDEN", `Only an administrator of the tenant ${member} may ${what}.`);
   }
@@ -110,13 +114,13 @@ export class RegistryPermissions {
     const caller = this.#caller;
     if (caller === "broker") return;
     if (this.#authorizer.isAllowed(caller, Operation.ALTER_CONFIGS, AclResource.CLUSTER, CLUSTER_NAME, false, API_NAME)) return;
-    const remedy = this.#names.member === undefined ? "" : " No member of a tenant has that, so ask an operator of the cluster.";
+    const remedy = this.names.member === undefined ? "" : " No member of a tenant has that, so ask an operator of the cluster.";
     throw new RegistryError("FORBIDDEN", `${quote(caller.principal)} may not ${what}. That needs ALTER_CONFIGS on the cluster.${remedy}`);
   }
 
   /** A member lists and reads the subjects of the topics that are shared with it. */
   #mayAsReader(action: Action, subject: string): boolean {
-    const [caller, names] = [this.#caller, this.#names];
+    const [caller, names] = [this.#caller, this.names];
     if (caller === "broker" || (action !== "list" && action !== "read") || !names.isOfOwner(subject)) return false;
     return this.#authorizer.findStated(caller, OPERATIONS[action][0], AclResource.TOPIC, names.toResourceName(subject)) === "allowed";
   }
@@ -125,7 +129,7 @@ export class RegistryPermissions {
     const operations = IMPORT_OPERATIONS[action];
     if (operations === undefined || !subject.endsWith(".proto")) return false;
     const authorizer = this.#authorizer;
-    const [tenant, name] = [this.#names.findTenant(subject), this.#names.toResourceName(subject)];
+    const [tenant, name] = [this.names.findTenant(subject), this.names.toResourceName(subject)];
     const imports = (tenant === undefined ? "" : toTenantPrefix(tenant)) + PROTO_IMPORTS;
     if (authorizer.findStated(caller, Operation.WRITE, AclResource.TOPIC, imports, true) !== "allowed") return false;
     return operations.every((operation) => authorizer.findStated(caller, operation, AclResource.TOPIC, name) !== "denied");

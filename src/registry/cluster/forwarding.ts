@@ -81,10 +81,11 @@ export class Forwarding {
     const { clock, authorizer, metadata } = this.#options;
     const caller = who === "broker" ? who : { principal: who.principal, host: who.host, groups: who.groups };
     const startedMs = clock.monotonicMs();
-    const names = new TenantSubjects(metadata.image, caller);
+    const permissions = new RegistryPermissions(authorizer, metadata.image, caller);
+    const { names } = permissions;
     const request = { method, target, body, caller, ...(names.member !== undefined && hasStoredNames && { hasStoredNames }) };
     const found = method === "GET" ? this.#getLasting().peek(this.#toKey(request)) : undefined;
-    const known = found !== undefined && new RegistryPermissions(authorizer, caller, names).may("read", found.subject) ? found : undefined;
+    const known = found !== undefined && permissions.may("read", found.subject) ? found : undefined;
     if (known !== undefined && startedMs - known.keptAtMs < TRUSTED_MS) return known.answer;
     const failures: Trouble[] = [];
     // The response to a registration repeats its schema.

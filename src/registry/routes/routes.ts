@@ -6,7 +6,6 @@ import { quote, RegistryError } from "../registry-error.ts";
 import type { RegistryOptions } from "../registry-options.ts";
 import { RegistryPermissions } from "../registry-permissions.ts";
 import type { RegistryStore } from "../state/registry-store.ts";
-import { TenantSubjects } from "../tenant-subjects.ts";
 import { VALIDATION_ROUTES } from "../validation/id-route.ts";
 import { expectRoom, type RouteRequest, type Routes, refuseMistyped, Written } from "./route.ts";
 import { SCHEMA_ROUTES } from "./schema-routes.ts";
@@ -84,8 +83,8 @@ export async function answerRequest(
   openStore: () => Promise<RegistryStore>,
 ): Promise<RegistryAnswer & { readonly subject?: string | undefined }> {
   const queryAt = target.includes("?") ? target.indexOf("?") : target.length;
-  const names = new TenantSubjects(metadata.image, caller, hasStoredNames);
-  const permissions = new RegistryPermissions(authorizer, caller, names);
+  const permissions = new RegistryPermissions(authorizer, metadata.image, caller, hasStoredNames);
+  const { names } = permissions;
   const { run, written, ...path } = findRoute(method, target.slice(0, queryAt), names.home);
   permissions.demandInside(qualify("", path.context));
   const query = new URLSearchParams(target.slice(queryAt));

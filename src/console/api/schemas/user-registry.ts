@@ -2,14 +2,13 @@
 
 import type { AskRegistry } from "../../../client/registry/registry-client.ts";
 import { type Action, RegistryPermissions } from "../../../registry/registry-permissions.ts";
-import { TenantSubjects } from "../../../registry/tenant-subjects.ts";
 import { toWho } from "../../users/http-user.ts";
 import type { UserScope } from "../scope.ts";
 
 /** For what a page offers. The registry checks each request itself. */
 export function makePermissions({ services, user }: UserScope) {
-  const names = new TenantSubjects(services.metadata.image, toWho(user), true);
-  const permissions = new RegistryPermissions(services.authorizer, toWho(user), names);
+  const permissions = new RegistryPermissions(services.authorizer, services.metadata.image, toWho(user), true);
+  const { names } = permissions;
   return {
     may: (action: Action, subject: string): boolean => permissions.may(action, names.read(subject)),
     administersContext: (): boolean => permissions.administers(names.read("")),
