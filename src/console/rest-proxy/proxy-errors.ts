@@ -40,7 +40,7 @@ export class ProxyError extends ApiProblem {
 
 export const invalid = (message: string): ProxyError => new ProxyError(ProxyCodes.INVALID, message);
 
-export function toProxyError(error: unknown, services: Pick<ConsoleServices, "logger" | "onBug">): ProxyError {
+export function toProxyError(error: unknown, services: Pick<ConsoleServices, "authorizer" | "logger" | "onBug">): ProxyError {
   if (error instanceof ProxyError) return error;
   const { status, code, message, remedy, headers } = toProblem(error, services);
   const isRetriable = error instanceof Trouble && (status === 503 || code === "outcome-unknown");

@@ -17,7 +17,15 @@ import { fakeConfig } from "../support/fake-config.ts";
 const NONE: ReadonlyMap<string, string> = new Map();
 
 function topic(configs: ReadonlyMap<string, string>): TopicView {
-  return { name: "t", topicId: "AAAAAAAAAAAAAAAAAAAADg", partitionCount: 1, replicationFactor: 1, configs, isInternal: false };
+  return {
+    name: "t",
+    tenantName: undefined,
+    topicId: "AAAAAAAAAAAAAAAAAAAADg",
+    partitionCount: 1,
+    replicationFactor: 1,
+    configs,
+    isInternal: false,
+  };
 }
 
 /** Notes which names are asked for. */

@@ -123,7 +123,7 @@ export class ApiHarnessOver<Held extends Storage> {
   readonly connectionEnds: number[] = [];
   readonly readingPauses: number[] = [];
   /** A test may change who asks. */
-  readonly connection: ConnectionView & { principal: string };
+  readonly connection: ConnectionView & { principal: string; namePrefix?: string };
 
   constructor(
     settings: Readonly<Record<string, string>>,

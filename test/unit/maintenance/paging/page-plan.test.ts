@@ -47,7 +47,17 @@ function logOf(topicId: string, shape: string, own: Partial<PartitionState> = {}
     checkpoint,
   };
   const partitions = [{ ...partition, ...own }];
-  return { topicId, name: topicId, partitionCount: 1, replicationFactor: 1, isInternal: false, configs: new Map(), partitions, ...topic };
+  return {
+    topicId,
+    name: topicId,
+    tenantName: undefined,
+    partitionCount: 1,
+    replicationFactor: 1,
+    isInternal: false,
+    configs: new Map(),
+    partitions,
+    ...topic,
+  };
 }
 
 function forkedAt(rangeCount: number): Partial<TopicState> {
