@@ -24,7 +24,7 @@ import { readResponseHeader, writeRequestHeader } from "../protocol/messages/hea
 import { STORED_NAMES } from "../protocol/tenants/name-prefix.ts";
 import { logIn } from "./client-login.ts";
 import type { ClientLogin } from "./client-mechanisms.ts";
-import { connectionTrouble, RequestTimeout } from "./client-troubles.ts";
+import { ClosedEarly, connectionTrouble, RequestTimeout, TlsFailure } from "./client-troubles.ts";
 import { openReader, openWriter, prefixResponse, shortenRequest } from "./prefixed-names.ts";
 
 export interface Place {
@@ -281,7 +281,7 @@ export class ClientConnection {
     const events = {
       data: (chunk: Uint8Array) => this.#take(chunk),
       drained: () => this.#flush(),
-      ended: () => this.#end(this.#describeEnd()),
+      ended: () => this.#endByBroker(),
     };
     const connecting = transport.connect(this.place.host, this.place.port, events, tls);
     try {
@@ -294,7 +294,13 @@ export class ClientConnection {
         () => {},
       );
       if (error instanceof Trouble && error.code === "broker-unreachable") throw error;
-      throw connectionTrouble(formatPlace(this.place), `cannot connect: ${messageOf(error)}`);
+      // These are the runtime's words.
+      const said = messageOf(error);
+      throw connectionTrouble(
+        formatPlace(this.place),
+        `cannot connect: ${said}`,
+        /TLS|SSL|cert|handshake/i.test(said) ? new TlsFailure() : undefined,
+      );
     }
   }
 
@@ -392,7 +398,8 @@ export class ClientConnection {
       const isTlsAlert = bytes[0] === TLS_ALERT && bytes[1] === TLS_MAJOR_VERSION;
       const end = 4 + frameLength(bytes);
       if (end < 4 || end > MAX_ANSWER_BYTES) {
-        this.#end(isTlsAlert ? this.#describeEnd() : "the response is not from a Kafka broker");
+        if (isTlsAlert) this.#endByBroker();
+        else this.#end("the response is not from a Kafka broker");
         this.#socket?.terminate();
         return;
       }
@@ -435,14 +442,14 @@ export class ClientConnection {
   }
 
   /** A listener with TLS or a login closes the connection of who asks for something else first. */
-  #describeEnd(): string {
+  #endByBroker(): void {
     const { tls, login } = this.#options;
     const missing = [
       ...(tls === undefined && this.#answerCount <= (login === undefined ? 1 : 0) ? ["TLS"] : []),
       ...(login === undefined && this.#answerCount <= 1 ? ["authentication"] : []),
     ].join(" or ");
     const hint = missing !== "" ? ` (if its listener needs ${missing}, set security.protocol in --command-config)` : "";
-    return `the broker closed the connection${hint}`;
+    this.#end(`the broker closed the connection${hint}`, missing === "" ? undefined : new ClosedEarly());
   }
 
   #end(reason: string, cause?: Error): void {

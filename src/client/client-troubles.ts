@@ -98,9 +98,19 @@ export function connectionTrouble(place: string, detail: string, cause?: Error):
 /** The cause of a "broker-unreachable" whose broker has taken the request, and has not answered in time. */
 export class RequestTimeout extends Error {}
 
-export function hasTimedOut(error: unknown): boolean {
-  return error instanceof RequestTimeout || (error instanceof Error && hasTimedOut(error.cause));
+/** The cause of a "broker-unreachable" whose TLS handshake has failed. */
+export class TlsFailure extends Error {}
+
+/** The cause of a "broker-unreachable" whose broker has closed the connection so early that it may demand TLS or authentication. */
+export class ClosedEarly extends Error {}
+
+/** The cause of one of several addresses counts too. */
+export function hasCause(error: unknown, kind: new () => Error): boolean {
+  if (error instanceof AggregateError) return error.errors.some((each) => hasCause(each, kind));
+  return error instanceof kind || (error instanceof Error && hasCause(error.cause, kind));
 }
+
+export const hasTimedOut = (error: unknown): boolean => hasCause(error, RequestTimeout);
 
 /** The cluster answers, and one of its brokers does not. `cause`: the "broker-unreachable" of the way to it. */
 export function peerTrouble(who: string, cause: Trouble): Trouble {

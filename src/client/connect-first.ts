@@ -3,7 +3,7 @@ import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import type { Place } from "./client-connection.ts";
-import { connectionTrouble, hasTimedOut, RequestTimeout } from "./client-troubles.ts";
+import { connectionTrouble } from "./client-troubles.ts";
 
 /** For so long an address is the only new one that is tried. */
 const HEAD_START_MS = 500;
@@ -15,24 +15,22 @@ export async function connectFirst<Connection>(
   clock: Clock,
 ): Promise<Connection> {
   const outcome = Promise.withResolvers<{ readonly connection: Connection }>();
-  const failures: Promise<string>[] = [];
-  let timeout: RequestTimeout | undefined;
+  const failures: Promise<Trouble>[] = [];
   for (const place of places) {
-    const failure = Promise.withResolvers<string>();
+    const failure = Promise.withResolvers<Trouble>();
     failures.push(failure.promise);
     connect(place).then(
       (connection) => outcome.resolve({ connection }),
       (error: unknown) => {
-        if (hasTimedOut(error)) timeout = new RequestTimeout();
         // Any other failure would be the same at the next address.
-        if (error instanceof Trouble && error.code === "broker-unreachable") failure.resolve(error.message);
+        if (error instanceof Trouble && error.code === "broker-unreachable") failure.resolve(error);
         else outcome.reject(error);
       },
     );
     const first = await withDeadline(clock, HEAD_START_MS, Promise.race([outcome.promise, failure.promise]));
-    if (typeof first === "object") return first.connection;
+    if (first !== undefined && "connection" in first) return first.connection;
   }
   const last = await Promise.race([outcome.promise, Promise.all(failures)]);
   if ("connection" in last) return last.connection;
-  throw connectionTrouble("no bootstrap server responds", last.join("; "), timeout);
+  throw connectionTrouble("no bootstrap server responds", last.map(({ message }) => message).join("; "), new AggregateError(last));
 }

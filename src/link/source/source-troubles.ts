@@ -1,11 +1,10 @@
 /** Rewords the errors of the Kafka client for the status of a cluster link. The client words them for the command line. */
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { escapeControls, nonRetryable, Trouble } from "../../base/trouble.ts";
-import { hasTimedOut } from "../../client/client-troubles.ts";
+import { ClosedEarly, hasCause, hasTimedOut, TlsFailure } from "../../client/client-troubles.ts";
 
 const LOGIN_CODES = ["sasl-authentication-failed", "unsupported-sasl-mechanism", "illegal-sasl-state", "no-token"];
 const KERBEROS_CODES = ["kerberos-login-failed", "kerberos-unavailable"];
-const TLS_FAILURE = /cannot connect: .*(?:TLS|SSL|cert|handshake)/i;
 const CLOSED_HINT = / \(if its listener needs [^)]*\)/g;
 /** A source chooses a part of each message. */
 const MAX_MESSAGE_LENGTH = 1_000;
@@ -38,7 +37,7 @@ export function rewordForLink(trouble: Trouble, { nodeId, fileName }: Reacher): 
     return reword("source-login-refused", "cannot authenticate to the source", `${remedy} (${fileName})`);
   }
   if (trouble.code !== "broker-unreachable") return trouble;
-  if (TLS_FAILURE.test(detail)) {
+  if (hasCause(trouble, TlsFailure)) {
     const remedy = isUntrustedCertificate(detail)
       ? `set ssl.truststore.location in ${fileName} to the authority that has signed the source's certificate`
       : `check that the source's listener has TLS, that its certificate names its host, and the ssl.* settings of ${fileName}`;
@@ -46,9 +45,8 @@ export function rewordForLink(trouble: Trouble, { nodeId, fileName }: Reacher): 
   }
   if (hasTimedOut(trouble))
     return reword("source-slow", "gets no response from the source in time", "check the load of the source, and the network to it");
-  const remedy =
-    trouble.message.search(CLOSED_HINT) >= 0
-      ? `if the source needs TLS, a client certificate or SASL, put its address and those settings into ${fileName}`
-      : "check that the source is running, and that every broker here reaches the addresses that it advertises";
+  const remedy = hasCause(trouble, ClosedEarly)
+    ? `if the source needs TLS, a client certificate or SASL, put its address and those settings into ${fileName}`
+    : "check that the source is running, and that every broker here reaches the addresses that it advertises";
   return reword("source-unreachable", "cannot reach the source", remedy);
 }

@@ -86,3 +86,17 @@ test.each(Object.keys(FAILURES))("%s is worded for the status of a link", async 
   expect(trouble.code).toBe(code);
   expect(`${trouble.message} ${trouble.remedy}`).not.toMatch(/--command-config|--bootstrap-server/);
 });
+
+test("a source that closes the connection at once may need TLS or SASL, and one that refuses it does not", async () => {
+  const findRemedy = async (fields: Partial<FakeBroker>) => {
+    const rig = new SourceRig();
+    Object.assign(rig.at("kafka"), fields);
+    const failing = troubleOf(() => rig.sources.open({ ...OF_FILE, from: "kafka" }).metadata([]));
+    await rig.clock.settle();
+    rig.endConnections();
+    await rig.clock.advance(20_000);
+    return (await failing).remedy;
+  };
+  expect(await findRemedy({ isSilent: true })).toStartWith("if the source needs TLS");
+  expect(await findRemedy({ connectError: "ECONNREFUSED" })).toStartWith("check that the source is running");
+});
