@@ -8,16 +8,8 @@
  */
 
 import { TOPIC_NAME_SYNTAX } from "../config/topics/topic-names.ts";
-import {
-  findTenant,
-  findTenantOfMember,
-  findTenantOfName,
-  TENANTS,
-  toTenantPrefix,
-  tryReadSubjectTenant,
-  tryReadTenantName,
-} from "../metadata/maps/tenants.ts";
-import { asksForOtherTenants, toShortName, toStoredName } from "../protocol/tenants/name-prefix.ts";
+import { findTenant, findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix, tryReadTenantName } from "../metadata/maps/tenants.ts";
+import { asksForOtherTenants, toShortName, toStoredName, tryReadSubjectTenant } from "../protocol/tenants/name-prefix.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
 import { Operation } from "../security/authorizer.ts";
 import { listOwners, mayUseShared, type SharingSource } from "../security/tenants/shared-topics.ts";

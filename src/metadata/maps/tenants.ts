@@ -70,15 +70,6 @@ export function tryReadMemberTenant(principal: string): string | undefined {
   return tryReadTenantName(tryReadUserName(principal) ?? "");
 }
 
-/**
- * Returns the tenant name in a stored subject, such as `shop` for `:.shop:orders-value` and `shop.orders-value`. A tenant of that name
- * need not exist. It does not check that `shop.orders` is a valid topic name, which `TenantSubjects` also requires of a tenant's subject.
- */
-export function tryReadSubjectTenant(subject: string): string | undefined {
-  if (subject.startsWith(":.")) return /^:\.([^:]+)/.exec(subject)?.[1];
-  return /-(?:key|value)$/.test(subject) ? tryReadTenantName(subject) : undefined;
-}
-
 /** The lookup is cached, so `source` must be a finished image, or a draft in which no tenant has changed. */
 export function findTenant(source: ConfigSource, tenantName: string | undefined): Tenant | undefined {
   return tenantName === undefined ? undefined : TENANTS.get(source, tenantName);

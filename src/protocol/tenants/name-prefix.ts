@@ -47,3 +47,11 @@ export function toShortName(prefix: string, storedName: string): string {
   const isPlain = storedName.startsWith(prefix) ? !isSpelledOut(prefix, shortName) : !OF_A_TENANT.test(storedName);
   return isPlain ? shortName : OTHER_TENANT + storedName;
 }
+
+/**
+ * Returns the tenant name in a stored subject, such as `shop` for `:.shop:orders-value` and `shop.orders-value`. A tenant of that name
+ * need not exist. It does not check that `shop.orders` is a valid topic name, which `TenantSubjects` also requires of a tenant's subject.
+ */
+export function tryReadSubjectTenant(subject: string): string | undefined {
+  return (subject.startsWith(":.") ? /^:\.([^:]+)/ : /^([^.]+)\..*-(?:key|value)$/s).exec(subject)?.[1];
+}

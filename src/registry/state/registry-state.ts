@@ -6,8 +6,8 @@
 import { findFirstIndex } from "../../base/collections/lists.ts";
 import type { JsonObject } from "../../base/text/json.ts";
 import type { PlainRecord } from "../../coordinator/plain-batch.ts";
-import { tryReadSubjectTenant } from "../../metadata/maps/tenants.ts";
 import { DecodeError } from "../../protocol/codec-error.ts";
+import { tryReadSubjectTenant } from "../../protocol/tenants/name-prefix.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../../schema/subject-names.ts";
 import { computeContentGuid, digestContent } from "./guids.ts";
 import {

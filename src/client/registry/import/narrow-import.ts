@@ -4,8 +4,8 @@
  */
 
 import type { JsonObject } from "../../../base/text/json.ts";
-import { tryReadSubjectTenant } from "../../../metadata/maps/tenants.ts";
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
+import { tryReadSubjectTenant } from "../../../protocol/tenants/name-prefix.ts";
 import { getContextScope, qualifyReference } from "../registry-client.ts";
 import type { RegistryCopy, Settings, StoredVersion } from "./read-registry.ts";
 
