@@ -50,18 +50,15 @@ export class ShareGroupDescribeHandler extends BaseHandler<Services, ShareGroupD
     if (groupId === "") return newDescribedGroup({ groupId, errorCode: ErrorCodes.INVALID_GROUP_ID });
     const found = await groups.ask(groupId, ({ share }) => share.describe(groupId));
     if (isRefusal(found)) return newDescribedGroup({ groupId, ...describeRefusal(found) });
-    // Most members name the same topics, so the authorizer is asked once for each topic.
+    // Most members subscribe to the same topics, so the authorizer is asked once for each topic.
     const verdicts = new Map<string, boolean>();
     const isShown = (name: string): boolean =>
       verdicts.getOrInsertComputed(name, () => isAllowed(this.services, context, topic, name, true));
     const describing = collectSteps(found.members, (member) => this.#describeMember(member, image, isShown));
     const members = await runSplit(clock, context, describing);
     const assigned = members.values().flatMap(({ assignment }) => assignment.topicPartitions);
-    // The second check logs and counts the denial.
-    const mayDescribe = everyInSteps(
-      assigned,
-      ({ topicName }) => isShown(topicName) || isAllowed(this.services, context, topic, topicName),
-    );
+    // `isShown` logs no denial, and with authorizer.log.only it is true without an ACL.
+    const mayDescribe = everyInSteps(assigned, ({ topicName }) => isAllowed(this.services, context, topic, topicName));
     if (!(await runSplit(clock, context, mayDescribe))) {
       const errorMessage = "The group has described topic(s) that the client is not authorized to describe.";
       return newDescribedGroup({ groupId, errorCode: topic.refusal, errorMessage });

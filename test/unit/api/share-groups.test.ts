@@ -192,3 +192,20 @@ test("a topic without permissions is neither named nor changed, and changes are 
   const audited = h.logger.events.filter(({ event }) => event === "admin.action").map(({ message }) => message);
   expect(audited.at(-1)).toEndWith("g on secret-0");
 });
+
+test("with authorizer.log.only, describing a group logs the missing permission on an assigned topic", async () => {
+  const { h, beat, describe } = await start({
+    "authorizer.class.name": STANDARD_AUTHORIZER,
+    "authorizer.log.only": "true",
+    "super.users": "User:admin",
+  });
+  h.connection.principal = "User:admin";
+  await beat();
+  await beat({ memberEpoch: 2, subscribedTopicNames: null });
+  h.connection.principal = "User:ann";
+  expect(await describe()).toMatchObject({ errorCode: 0, members: [{ subscribedTopicNames: ["t"] }] });
+  expect(h.logger.events.filter(({ event }) => event === "acl.would-refuse")).toMatchObject([
+    { fields: { resourceName: "g" } },
+    { fields: { principal: "User:ann", operation: "DESCRIBE", resourceName: "t" } },
+  ]);
+});
