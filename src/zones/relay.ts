@@ -145,11 +145,11 @@ export class Relay {
     if (this.#forwarded.size > 0) await withDeadline(this.#options.clock, withinMs, Promise.allSettled(this.#forwarded));
   }
 
-  /** Ends all lanes at once. */
   getWarnings(): readonly Condition[] {
     return this.writer.getWarnings();
   }
 
+  /** Ends all lanes at once. */
   close(): void {
     this.#tasks.close();
     this.channels.close();
