@@ -8,10 +8,10 @@
  * higher cluster format (`cluster-format.ts`). For example, a partition's compaction progress is kind 13, and not another field of kind 8.
  */
 
+import { tryReadTenantName } from "../config/topics/tenant-names.ts";
 import { type ByteReader, ByteWriter } from "./byte-codec.ts";
 import type { HiddenState, TopicView } from "./cluster-metadata.ts";
 import { BYTES, FLAG, I64, type Layout, list, optional, readList, STRING, struct, UUID, VARINT, type ValueOf } from "./layout.ts";
-import { tryReadTenantName } from "./maps/tenants.ts";
 import { PAGE_NOTE } from "./pages/page-members.ts";
 import { type RangeEntry, RangeRun, type SegmentObject } from "./range-run.ts";
 import { CONFIGS, HIDDEN, LISTENER, MEMBER, RETENTION, WAL_POSITION } from "./record-parts.ts";

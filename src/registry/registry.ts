@@ -4,9 +4,10 @@
  * Neighbours: `cluster/forwarding.ts` takes a request to the owner of `_schemas`, and `cluster/owner.ts` answers it there.
  */
 
+import { tryReadTenantName } from "../config/topics/tenant-names.ts";
 import { SCHEMAS_TOPIC } from "../config/topics/topic-names.ts";
 import { findCopy } from "../metadata/links/link-maps.ts";
-import { findTenantOfMember, tryReadTenantName } from "../metadata/maps/tenants.ts";
+import { findTenantOfMember } from "../metadata/maps/tenants.ts";
 import { toTenantSchemasTopic } from "../metadata/registry-notes.ts";
 import { answerError, type RegistryAnswer, RegistryErrorCodes, type RegistryRequest } from "../protocol/registry-request.ts";
 import type { Counter } from "../telemetry/telemetry.ts";

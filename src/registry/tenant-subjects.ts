@@ -7,8 +7,9 @@
  * If the topic is shared, the members of other tenants call the subject `__tenant.shop.orders-value`, after the name of the topic.
  */
 
-import { TOPIC_NAME_SYNTAX } from "../config/topics/topic-names.ts";
-import { findTenant, findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix, tryReadTenantName } from "../metadata/maps/tenants.ts";
+import { tryReadSubjectTopic } from "../config/topics/record-parts.ts";
+import { tryReadTenantName } from "../config/topics/tenant-names.ts";
+import { findTenant, findTenantOfMember, findTenantOfName, TENANTS, toTenantPrefix } from "../metadata/maps/tenants.ts";
 import { asksForOtherTenants, toShortName, toStoredName, tryReadSubjectTenant } from "../protocol/tenants/name-prefix.ts";
 import { DEFAULT_CONTEXT, getContext, qualify, splitSubject } from "../schema/subject-names.ts";
 import { Operation } from "../security/authorizer.ts";
@@ -17,12 +18,10 @@ import type { Caller } from "./cluster/registry-call.ts";
 import type { RegistryState, Version } from "./state/registry-state.ts";
 import { getMode } from "./state/settings.ts";
 
-const TOPIC_SUBJECT = new RegExp(`^(${TOPIC_NAME_SYNTAX})-(?:key|value)$`);
-
 /** The topic resource whose ACLs a subject of this name follows. */
-const toResource = (name: string): string => TOPIC_SUBJECT.exec(name)?.[1] ?? `subject:${name}`;
+const toResource = (name: string): string => tryReadSubjectTopic(name) ?? `subject:${name}`;
 
-export const isNamedAfterTopic = (subject: string): boolean => TOPIC_SUBJECT.test(splitSubject(subject).name);
+export const isNamedAfterTopic = (subject: string): boolean => tryReadSubjectTopic(splitSubject(subject).name) !== undefined;
 
 export const toTenantContext = (tenant: string): string => `.${tenant}`;
 
@@ -165,7 +164,7 @@ export class TenantSubjects {
     if (tenant === undefined) return undefined;
     const [{ context, name }, prefix] = [splitSubject(subject), toTenantPrefix(tenant)];
     const short = context === DEFAULT_CONTEXT ? name.slice(prefix.length) : name;
-    if (!TOPIC_SUBJECT.test(short) || !TOPIC_SUBJECT.test(prefix + short)) return undefined;
+    if (tryReadSubjectTopic(short) === undefined || tryReadSubjectTopic(prefix + short) === undefined) return undefined;
     return context === DEFAULT_CONTEXT ? qualify(short, toTenantContext(tenant)) : prefix + short;
   }
 }

@@ -1,5 +1,7 @@
 /** The authorizer interface: may a client do an operation on a resource? `api/permissions.ts` lists the checks of each API. */
-import { type Tenant, tryReadMemberTenant, tryReadTenantName } from "../metadata/maps/tenants.ts";
+
+import { tryReadTenantName } from "../config/topics/tenant-names.ts";
+import { type Tenant, tryReadMemberTenant } from "../metadata/maps/tenants.ts";
 
 /** AclOperation, as on the wire. */
 export const Operation = {

@@ -5,7 +5,7 @@
  * `api/permissions.ts` says what each API needs; `test/unit/security/roles.test.ts` compares.
  */
 
-import { tryReadTenantName } from "../metadata/maps/tenants.ts";
+import { tryReadTenantName } from "../config/topics/tenant-names.ts";
 import { type Acl, type AclPattern, PatternType, Permission, PROTO_IMPORTS, WILDCARD } from "./acl.ts";
 import { AclResource, CLUSTER_NAME, Operation } from "./authorizer.ts";
 import { narrowToTenant } from "./tenants/tenant-acls.ts";

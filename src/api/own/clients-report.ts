@@ -7,7 +7,8 @@
  * Names that the asker may not describe are removed before the filters apply, so a filter cannot find them. Denials are not logged.
  */
 
-import { tryReadMemberTenant, tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
+import { tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
 import {
   type ApplicationFields,
   type ApplicationName,

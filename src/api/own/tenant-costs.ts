@@ -5,7 +5,8 @@
  */
 
 import { forEachInTurns } from "../../base/collections/in-turns.ts";
-import { listLiveTenants, type Tenant, tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
+import { listLiveTenants, type Tenant } from "../../metadata/maps/tenants.ts";
 import { type CostReportFields, GIGABYTE, perMonth } from "../../protocol/cost-report.ts";
 import { TENANT_COSTS_CALL, type TenantCostFields, type TenantCostReport } from "../../protocol/tenants/tenant-costs.ts";
 import { isAllowedOnCluster, PERMISSIONS, refusalOf } from "../permissions.ts";

@@ -9,6 +9,7 @@ import { planImport } from "../../client/registry/import/plan-import.ts";
 import { readSettings, readVersions, type Settings, type StoredVersion } from "../../client/registry/import/read-registry.ts";
 import { runImport } from "../../client/registry/import/registry-import.ts";
 import { getContextScope, type RegistryClient } from "../../client/registry/registry-client.ts";
+import { hasPartSuffix } from "../../config/topics/record-parts.ts";
 import type { Version } from "../../registry/state/registry-state.ts";
 import { showSetting } from "../../registry/state/settings.ts";
 import { toTenantContext } from "../../registry/tenant-subjects.ts";
@@ -36,7 +37,6 @@ interface Destination {
   readonly shortName: string;
 }
 
-const TOPIC_SUBJECT = /-(?:key|value)$/;
 const CONFLICTS_NAMED = 5;
 const NO_SETTINGS: Settings = { config: undefined, mode: undefined };
 const progress = (): void => {};
@@ -179,7 +179,7 @@ function moveSchemas(schemas: TopicSchemas, needed: readonly NeededSchema[], des
   };
   for (const [part, ofPart] of Map.groupBy(needed, (each) => each.part)) {
     // The records of a fork name the subjects of its source. In the target, those names may belong to an unrelated topic.
-    const ofTopics = ofPart.filter(({ version }) => TOPIC_SUBJECT.test(version.subject));
+    const ofTopics = ofPart.filter(({ version }) => hasPartSuffix(version.subject));
     ofTopics.sort((left, right) => Number(left.isOwn) - Number(right.isOwn) || left.version.version - right.version.version);
     const keepsNumbers = new Set(ofTopics.map(({ version }) => version.subject)).size === 1;
     for (const [at, { version, isOwn }] of ofTopics.entries())

@@ -5,6 +5,7 @@
 import { ignoreTrouble } from "../../base/trouble.ts";
 import { findDescribedValue } from "../../config/topic-settings.ts";
 import { RECORD_PARTS } from "../../config/topics/record-parts.ts";
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import type { RecordPart } from "../../schema/wire-format.ts";
 import { tryInTime } from "../admin/ask-brokers.ts";
 import { readConfigs, topicResource } from "../admin/configs.ts";
@@ -42,7 +43,7 @@ export async function findCopyWarnings(client: KafkaClient, copy: Copy): Promise
 
 /** A schema id has a meaning only inside one tenant, or outside all. */
 async function describeCrossing(client: KafkaClient, registry: RegistryClient, { source, name }: Copy, hasSubjects: boolean) {
-  const prefixes = [source, name].map((topic) => /^([^.]+)\./.exec(topic)?.[1]);
+  const prefixes = [source, name].map(tryReadTenantName);
   if (prefixes[0] === prefixes[1]) return undefined;
   const tenants = (await askTenants(client, { verb: "list" }).catch(ignoreTrouble)) ?? [];
   const [from, to] = prefixes.map((prefix) => tenants.find((tenant) => tenant.name === prefix)?.name);

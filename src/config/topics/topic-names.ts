@@ -29,6 +29,11 @@ export function isInternalTopicName(name: string): boolean {
   return INTERNAL_TOPICS.has(name);
 }
 
+/** Whether the text is not empty, and has only the characters of a topic's name. */
+export function hasLegalCharacters(text: string): boolean {
+  return LEGAL_CHARACTERS.test(text);
+}
+
 export function isTopicName(name: string): boolean {
   return findTopicNameError(name) === undefined;
 }
@@ -40,6 +45,6 @@ export function findTopicNameError(name: string): string | undefined {
   if (name.length > MAX_TOPIC_NAME_LENGTH) {
     return `Topic name is invalid: the length of '${name}' is longer than the max allowed length ${MAX_TOPIC_NAME_LENGTH}`;
   }
-  if (LEGAL_CHARACTERS.test(name)) return undefined;
+  if (hasLegalCharacters(name)) return undefined;
   return `Topic name is invalid: '${name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'`;
 }

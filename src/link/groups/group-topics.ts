@@ -1,6 +1,7 @@
 /** Decides which offsets of a consumer group a cluster link may copy now, and whether the group still depends on the source. */
 
 import { Trouble } from "../../base/trouble.ts";
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { isFollowed, listGroupStates } from "../../metadata/links/group-states.ts";
 import {
@@ -16,7 +17,6 @@ import {
   listLinkedTopics,
 } from "../../metadata/links/link-maps.ts";
 import { isInScope, listTopicPrefixes } from "../../metadata/links/link-scope.ts";
-import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { LinkedGroupStatus } from "../../protocol/links/link-reports.ts";
 import { isChosen } from "../../protocol/links/topic-patterns.ts";
 import { type ClusterCopies, isFollowing, type PartitionCopy } from "../link-ports.ts";

@@ -1,11 +1,12 @@
 /** For the dry run of a cluster link: where the tenants of the two clusters differ, and whether the source's topics fit into a tenant. */
 
 import type { KafkaClient, TopicInfo } from "../../client/kafka-client.ts";
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import { MAX_TOPIC_NAME_LENGTH } from "../../config/topics/topic-names.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
 import { findPartitionExcess } from "../../metadata/maps/tenant-rules.ts";
-import { TENANTS, tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { TENANTS } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { Acl } from "../../security/acl.ts";
 import { describeMissingTenants, readSourceTenants, tryReadMembership } from "../permissions/missing-tenants.ts";

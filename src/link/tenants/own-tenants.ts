@@ -1,11 +1,11 @@
 /** Finds the tenants that a link without `--tenant` may change (`metadata/links/link-scope.ts`), and keeps them in its entry. */
 import { Trouble } from "../../base/trouble.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import type { ClusterMetadata, ImageView } from "../../metadata/cluster-metadata.ts";
 import type { LinkEditor } from "../../metadata/links/link-edits.ts";
 import { LINKS, type Link } from "../../metadata/links/link-maps.ts";
 import { listOtherTenants, listTopicPrefixes } from "../../metadata/links/link-scope.ts";
-import { tryReadTenantName } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import type { PlannedLink } from "../link-services.ts";

@@ -1,6 +1,7 @@
 /** Decides whether an ACL or a quota would apply to one of some tenants. */
 import { isIdempotentWrite } from "../../client/links/tenant-permissions.ts";
-import { toTenantPrefix, tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
+import { toTenantPrefix } from "../../metadata/maps/tenants.ts";
 import { type Acl, PatternType, WILDCARD } from "../../security/acl.ts";
 import { AclResource } from "../../security/authorizer.ts";
 import type { QuotaEntity } from "../../security/quota-entity.ts";

@@ -8,6 +8,8 @@
  * A topic, a connection and a subject's version each carry a `tenantName`, which is read from their own name once. It never changes,
  * because that name never does. Whether such a tenant exists can change with every slot, so nothing keeps the result of `findTenant`.
  */
+
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import { OwnResourceType } from "../own-resources.ts";
 import { type ConfigSource, MetadataMap, type ResourceSource } from "./metadata-map.ts";
 
@@ -52,12 +54,6 @@ export const TENANTS = new MetadataMap<string, Tenant>({
 
 export function toTenantPrefix(tenant: string): string {
   return `${tenant}.`;
-}
-
-/** Returns the part of a stored name before the first dot, such as `shop` for `shop.orders`. A tenant of that name need not exist. */
-export function tryReadTenantName(storedName: string): string | undefined {
-  const dot = storedName.indexOf(".");
-  return dot > 0 ? storedName.slice(0, dot) : undefined;
 }
 
 /** Returns NAME for the principal `User:NAME`, and undefined for other kinds of principals. */

@@ -2,6 +2,9 @@
  * Adds and removes a tenant's prefix: its Kafka clients use short names, and everything behind the codecs uses the full, stored names.
  * Renaming is only convenience. Isolation comes from `security/tenants/tenant-boundary.ts`.
  */
+
+import { hasPartSuffix } from "../../config/topics/record-parts.ts";
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import { EMPTY, ownField } from "../own-tags.ts";
 
 /** In ApiVersions. The connection uses stored names from then on, also if it is a member's. */
@@ -53,5 +56,6 @@ export function toShortName(prefix: string, storedName: string): string {
  * need not exist. It does not check that `shop.orders` is a valid topic name, which `TenantSubjects` also requires of a tenant's subject.
  */
 export function tryReadSubjectTenant(subject: string): string | undefined {
-  return (subject.startsWith(":.") ? /^:\.([^:]+)/ : /^([^.]+)\..*-(?:key|value)$/s).exec(subject)?.[1];
+  if (subject.startsWith(":.")) return /^:\.([^:]+)/.exec(subject)?.[1];
+  return hasPartSuffix(subject) ? tryReadTenantName(subject) : undefined;
 }

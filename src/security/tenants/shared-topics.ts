@@ -7,9 +7,11 @@
  * The owner's grant is only offered until the reader accepts it. An offered topic is served to a client that names it. It is in no list
  * that an application could act on, so the pattern `.*` does not find it. Acceptance never changes a permission.
  */
+
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import { allows, type FormatSource } from "../../metadata/cluster-format.ts";
 import type { ConfigSource, MapSource } from "../../metadata/maps/metadata-map.ts";
-import { TENANTS, toTenantPrefix, tryReadMemberTenant, tryReadTenantName } from "../../metadata/maps/tenants.ts";
+import { TENANTS, toTenantPrefix, tryReadMemberTenant } from "../../metadata/maps/tenants.ts";
 import { type Acl, PatternType, Permission, WILDCARD } from "../acl.ts";
 import { AclIndex } from "../acl-index.ts";
 import { ACLS, OFFERED, readAcls } from "../acl-store.ts";

@@ -2,7 +2,9 @@
  * Which users and ACLs are inside a tenant, and so its administrators' to see and change. An ACL is inside if its resource and its principal
  * both are. So an operator's ACL for an outsider, for `User:*` or on a wider pattern is not.
  */
-import { toTenantPrefix, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
+
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
+import { toTenantPrefix, tryReadUserName } from "../../metadata/maps/tenants.ts";
 import { type Acl, type AclFilter, type AclPattern, matchesAcl, PatternType, PROTO_IMPORTS, WILDCARD } from "../acl.ts";
 import { AclResource } from "../authorizer.ts";
 

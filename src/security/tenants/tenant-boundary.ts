@@ -4,7 +4,8 @@
  * Without tenants, a check costs one comparison.
  */
 
-import { listTenants, TENANTS, type Tenant, tryReadTenantName, tryReadUserName } from "../../metadata/maps/tenants.ts";
+import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
+import { listTenants, TENANTS, type Tenant, tryReadUserName } from "../../metadata/maps/tenants.ts";
 import { AclResource, getTenantName, Operation, type User, type Who } from "../authorizer.ts";
 import { isSharedWith, mayUseShared, type SharingSource } from "./shared-topics.ts";
 

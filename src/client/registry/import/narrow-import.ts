@@ -4,6 +4,7 @@
  */
 
 import type { JsonObject } from "../../../base/text/json.ts";
+import { hasLegalCharacters } from "../../../config/topics/topic-names.ts";
 import { GLOBAL_SCOPE } from "../../../protocol/registry-request.ts";
 import { tryReadSubjectTenant } from "../../../protocol/tenants/name-prefix.ts";
 import { getContextScope, qualifyReference } from "../registry-client.ts";
@@ -33,7 +34,7 @@ const toName = (subject: string): string => subject.slice(getContextScope(subjec
 
 /** In the default context, a tenant has only subjects with the characters of a topic's name. */
 export function findTenant(subject: string, tenants: readonly string[]): string | undefined {
-  const name = getContextScope(subject) !== "" || /^[\w.-]+$/.test(subject) ? tryReadSubjectTenant(subject) : undefined;
+  const name = getContextScope(subject) !== "" || hasLegalCharacters(subject) ? tryReadSubjectTenant(subject) : undefined;
   return tenants.find((tenant) => tenant === name);
 }
 

@@ -4,6 +4,7 @@ import { forEachAtOnce } from "../../../base/collections/lists.ts";
 import { Turns } from "../../../base/turns.ts";
 import { RegistryRefusal, unlessRefused } from "../../../client/registry/answers.ts";
 import { RegistryClient } from "../../../client/registry/registry-client.ts";
+import { hasPartSuffix } from "../../../config/topics/record-parts.ts";
 import { findTenantOfName } from "../../../metadata/maps/tenants.ts";
 import { RegistryErrorCodes } from "../../../protocol/registry-request.ts";
 import type { UserScope } from "../scope.ts";
@@ -28,7 +29,7 @@ async function listNames(scope: UserScope, { topic, deleted }: SubjectQuery): Pr
 async function listOfTenantTopic(scope: UserScope, query: SubjectQuery, topic: string): Promise<string[]> {
   const permissions = makePermissions(scope);
   const own = (await listNames(scope, { ...query, topic: undefined })).filter(
-    (subject) => /-(?:key|value)$/.test(subject) && permissions.findTopic(subject) === topic,
+    (subject) => hasPartSuffix(subject) && permissions.findTopic(subject) === topic,
   );
   return [...new Set(own.map((subject) => topic + subject.slice(subject.lastIndexOf("-"))))].sort();
 }

@@ -7,7 +7,7 @@ import { sumTopics } from "../../../client/admin/topics/topic-summaries.ts";
 import type { KafkaClient } from "../../../client/kafka-client.ts";
 import { askBroker } from "../../../client/own-calls.ts";
 import { startListing } from "../../../client/start-listing.ts";
-import { tryReadTenantName } from "../../../metadata/maps/tenants.ts";
+import { tryReadTenantName } from "../../../config/topics/tenant-names.ts";
 import { DAY_STEPS, HISTORY_STEPS, type HistorySpan, STATS_CALL, STEP_MS } from "../../../protocol/stats-report.ts";
 import { addHistories } from "./add-histories.ts";
 import { addTopics, nameRates, round } from "./add-stats.ts";
