@@ -29,6 +29,8 @@ export class KafkaTrouble extends Trouble {
   missing: readonly Need[] = [];
   /** Set if the remedy is to ask an administrator. */
   wanted: WantedAccess | undefined;
+  /** The setting whose name or value was rejected. */
+  setting: string | undefined;
 
   constructor(options: TroubleFacts, plainRemedy: string | undefined, remedy = plainRemedy) {
     super({ ...options, ...(remedy === undefined ? {} : { remedy }) });
@@ -54,12 +56,12 @@ export function kafkaTrouble(code: number, subject: string | Task, said?: string
   const refusal = typeof subject === "string" || detail !== undefined ? undefined : explainRefusal(name, subject);
   if (refusal !== undefined) return denialTrouble({ ...facts, message: refusal.message }, { grant: refusal.grant, area }, refusal.missing);
   const { text = standard, remedy, commandRemedy, grant } = (info && PLAIN_ERRORS[info.name]) ?? {};
-  const message = joinPlainly(typeof subject === "string" ? subject : subject.failure, detail ?? text!);
+  const message = joinPlainly(typeof subject === "string" ? subject : subject.failure, detail?.text ?? text!);
   if (grant !== undefined) return denialTrouble({ ...facts, message }, { grant, area });
   // The password was right if the tenant is the cause.
   if (cause?.kind === "tenant-closed") return new KafkaTrouble({ ...facts, message }, undefined);
   if (cause?.kind === "tenant-connections") return new KafkaTrouble({ ...facts, message }, FEWER_CONNECTIONS);
-  return new KafkaTrouble({ ...facts, message }, remedy, commandRemedy);
+  return Object.assign(new KafkaTrouble({ ...facts, message }, remedy, commandRemedy), { setting: detail?.setting });
 }
 
 export function denialTrouble(facts: TroubleFacts, wanted: WantedAccess, missing: readonly Need[] = []): KafkaTrouble {

@@ -87,12 +87,18 @@ export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
 /** Sentences of brokers that say no more than the error's name. */
 const EMPTY_SENTENCES = /^(Authorization failed|The topic '.*' does not exist|Topic '.*' already exists|Group .* not found)$/s;
 
-type Rewording = readonly [RegExp, (...parts: string[]) => string];
+interface Reworded {
+  readonly text: string;
+  /** The setting whose name or value was rejected. */
+  readonly setting?: string;
+}
+
+type Rewording = readonly [RegExp, (...parts: string[]) => string | Reworded];
 
 /** Brokers answer in the sentences of Apache Kafka, which its tools and tests expect. The first match counts. */
 const SENTENCES: readonly Rewording[] = [
   [/^Invalid value (.*) for configuration ([\w.-]+): (.*)$/s, (value, name, why) => refuseValue(name, value, rewordRule(name, value, why))],
-  [/^Unknown topic config name: (.*)$/s, (name) => `topics have no setting ${name}`],
+  [/^Unknown topic config name: (.*)$/s, (setting) => ({ text: `topics have no setting ${setting}`, setting })],
   [/^Topic '.*' collides with existing topics?: (.*)$/, (other) => `the name differs from that of topic ${other} only in '.' and '_'`],
   [/^Topic already has (\d+) partition/, (count) => `it already has ${count}, so ask for a higher total`],
   [
@@ -103,8 +109,8 @@ const SENTENCES: readonly Rewording[] = [
   [/Compacted topic cannot accept message without key/, () => "the topic is compacted, so each record needs a key"],
 ];
 
-export function refuseValue(setting: string, value: string, why: string): string {
-  return `${setting} cannot be ${value === "" ? "empty" : JSON.stringify(value)}: ${why}`;
+export function refuseValue(setting: string, value: string, why: string): Required<Reworded> {
+  return { text: `${setting} cannot be ${value === "" ? "empty" : JSON.stringify(value)}: ${why}`, setting };
 }
 
 function rewordRule(name: string, value: string, why: string): string {
@@ -120,13 +126,15 @@ function rewordRule(name: string, value: string, why: string): string {
 }
 
 /** Undefined: the sentence adds nothing to the error's name. */
-export function rewordSentence(said: string): string | undefined {
+export function rewordSentence(said: string): Reworded | undefined {
   if (said === "" || EMPTY_SENTENCES.test(said)) return undefined;
   for (const [pattern, reword] of SENTENCES) {
     const match = pattern.exec(said);
-    if (match !== null) return reword(...match.slice(1));
+    if (match === null) continue;
+    const reworded = reword(...match.slice(1));
+    return typeof reworded === "string" ? { text: reworded } : reworded;
   }
-  return said;
+  return { text: said };
 }
 
 /** A subject that is only a name takes the place of "it": "topic orders does not exist". */

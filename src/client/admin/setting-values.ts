@@ -1,15 +1,24 @@
 /** Kafka's protocol has no units, so "3 days" becomes a number before a setting is sent. */
 
-import { nonRetryable } from "../../base/trouble.ts";
+import { Trouble } from "../../base/trouble.ts";
 import { parseSettingValue } from "../../base/units.ts";
 import { refuseValue } from "../plain-errors.ts";
 
-/** Throws Trouble "invalid-config". */
+/** A value that is rejected before a broker sees it. */
+export class InvalidSetting extends Trouble {
+  readonly setting: string;
+
+  constructor({ text, setting }: { readonly text: string; readonly setting: string }) {
+    super({ code: "invalid-config", message: text, retryable: false });
+    this.setting = setting;
+  }
+}
+
+/** Throws InvalidSetting. */
 export function toKafkaValue(name: string, text: string): string {
   const parsed = parseSettingValue(name, text);
   if ("text" in parsed) return parsed.text;
-  const message = refuseValue(name, text, parsed.problem);
-  throw nonRetryable("invalid-config", message);
+  throw new InvalidSetting(refuseValue(name, text, parsed.problem));
 }
 
 /** A warning for a retention such as 30, whose writer has probably meant days or hours. `text` is as it was typed. */

@@ -1,6 +1,8 @@
 /** Maps a Kafka error about a topic to the input field that caused it, so that a form can show the error there. */
 import { Trouble } from "../../../base/trouble.ts";
+import { InvalidSetting } from "../../../client/admin/setting-values.ts";
 import { MutationsThrottled } from "../../../client/admin/topic-changes.ts";
+import { KafkaTrouble } from "../../../client/client-troubles.ts";
 import type { ApiEnv } from "../api-router.ts";
 import { ApiProblem, remedyOf } from "../problems.ts";
 
@@ -13,11 +15,11 @@ export interface Inputs {
 
 export const NAME_FIELDS = { "topic-already-exists": "name", "invalid-topic-exception": "name" };
 
-/** Kafka names the setting only in its message, which may also quote a value that looks like another setting. */
-export function findFaultySetting(message: string, names: readonly string[]): string | undefined {
-  const refused = /(?:^|: )([\w.-]+) cannot be /.exec(message)?.[1];
-  const words = new Set(message.split(/[\s:,()]+/));
-  return names.find((name) => name === refused || message.endsWith(`no setting ${name}`)) ?? names.find((name) => words.has(name));
+/** A message may quote a value that looks like another setting. So it is searched for the names only if the error has no setting. */
+function findFaultySetting(error: Trouble, names: readonly string[]): string | undefined {
+  const refused = error instanceof KafkaTrouble || error instanceof InvalidSetting ? error.setting : undefined;
+  const words = new Set(error.message.split(/[\s:,()]+/));
+  return names.find((name) => name === refused) ?? names.find((name) => words.has(name));
 }
 
 export function explain(error: unknown, { fields = {}, settings = [] }: Inputs): unknown {
@@ -26,7 +28,7 @@ export function explain(error: unknown, { fields = {}, settings = [] }: Inputs):
   if (error instanceof MutationsThrottled) {
     return new ApiProblem(429, code, message, { headers: { "retry-after": String(Math.max(1, Math.ceil(error.waitMs / 1000))) } });
   }
-  const setting = code === "invalid-config" ? findFaultySetting(message, settings) : undefined;
+  const setting = code === "invalid-config" ? findFaultySetting(error, settings) : undefined;
   const field = setting === undefined ? fields[code] : `settings.${setting}`;
   const status = code === "topic-already-exists" ? 409 : 400;
   return field === undefined ? error : new ApiProblem(status, code, message, { field, ...remedyOf(error) });
