@@ -79,9 +79,11 @@ export function expectSuccess(
   subject: string | Task,
 ): void {
   if (result === undefined) throw kafkaTrouble(ErrorCodes.UNKNOWN_SERVER_ERROR, subject);
-  const { errorCode, errorMessage } = result;
-  if (errorCode !== ErrorCodes.NONE)
-    throw kafkaTrouble(errorCode, subject, errorMessage, false, ERROR_CAUSE.read(result) ?? tryReadOldCause(errorMessage));
+  if (result.errorCode !== ErrorCodes.NONE) throw kafkaTrouble(result.errorCode, subject, result.errorMessage, false, tryReadCause(result));
+}
+
+export function tryReadCause(result: Tagged & { readonly errorMessage?: string | null }): ErrorCause | undefined {
+  return ERROR_CAUSE.read(result) ?? tryReadOldCause(result.errorMessage);
 }
 
 /** The way to a broker: refused, silent, closed, or not speaking Kafka. Another try may go through. */

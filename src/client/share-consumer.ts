@@ -7,7 +7,7 @@ import { nonRetryable, Trouble } from "../base/trouble.ts";
 import type { BlockCodecs } from "../protocol/compression.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { newShareGroupHeartbeatRequest, shareGroupHeartbeatApi } from "../protocol/messages/share-group-heartbeat.ts";
-import { expectSuccess, kafkaTrouble } from "./client-troubles.ts";
+import { expectSuccess, kafkaTrouble, tryReadCause } from "./client-troubles.ts";
 import type { KafkaClient, TopicInfo } from "./kafka-client.ts";
 import { type AcknowledgeType, type DeliveredRecord, ShareSession } from "./share-session.ts";
 
@@ -84,7 +84,7 @@ export class ShareConsumer {
       return this.#heartbeat();
     }
     // If the format is too old, the broker's message names the remedy.
-    if (answer.errorCode === ErrorCodes.UNSUPPORTED_VERSION && answer.errorMessage?.includes("weir.format") !== true) throw sharingIsOff();
+    if (answer.errorCode === ErrorCodes.UNSUPPORTED_VERSION && tryReadCause(answer)?.kind !== "format-too-old") throw sharingIsOff();
     expectSuccess(answer, `share group ${groupId}`);
     this.#isTopicStale ||= answer.memberEpoch !== this.#epoch;
     this.#epoch = answer.memberEpoch;

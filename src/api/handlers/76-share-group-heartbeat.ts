@@ -5,7 +5,7 @@
  * partitions that are new to the group are assigned with a later heartbeat, when they have their state.
  */
 import { isRefusal, LEAVE_EPOCH } from "../../group/members/member-types.ts";
-import { getShareLevel } from "../../metadata/features.ts";
+import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newShareGroupHeartbeatResponse,
@@ -13,6 +13,7 @@ import {
   type ShareGroupHeartbeatResponse,
   shareGroupHeartbeatApi,
 } from "../../protocol/messages/share-group-heartbeat.ts";
+import { causeFieldOf } from "../answers.ts";
 import { clientHostOf, describeUnserved, groupErrorCode, isBlank, withMessage } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { isAllowed, PERMISSIONS } from "../permissions.ts";
@@ -30,7 +31,10 @@ export class ShareGroupHeartbeatHandler extends BaseHandler<Services, ShareGroup
 
   async handle(request: ShareGroupHeartbeatRequest, context: RequestContext): Promise<ShareGroupHeartbeatResponse> {
     const { metadata, groups } = this.services;
-    if (getShareLevel(metadata.image) === 0) return newShareGroupHeartbeatResponse(describeUnserved(metadata.image));
+    if (getShareLevel(metadata.image) === 0) {
+      const cause = findQueuesFormatError(metadata.image) === undefined ? undefined : ({ kind: "format-too-old" } as const);
+      return newShareGroupHeartbeatResponse({ ...describeUnserved(metadata.image), ...causeFieldOf(cause, this.api, context) });
+    }
     const errorCode = this.#findRefusal(request, context);
     if (errorCode !== undefined) return newShareGroupHeartbeatResponse({ errorCode });
     const errorMessage = findInvalid(request);

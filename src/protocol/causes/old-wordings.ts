@@ -25,6 +25,7 @@ export function tryReadOldCause(errorMessage: string | null | undefined): ErrorC
   if (message.startsWith("A tenant's administrator ")) return { kind: "tenant-rule" };
   const detail = /^Record \d+ of the batch is invalid\. (.*)$/s.exec(message)?.[1];
   if (detail !== undefined) return readOldRecordFault(detail);
+  if (message.includes("weir.format")) return { kind: "format-too-old" };
   // The last two are also the words of Apache Kafka.
   if (message.includes("Compacted topic cannot accept message without key")) return { kind: "key-missing" };
   const underlying = /Underlying error: ([A-Z_]+)$/.exec(message)?.[1];

@@ -52,6 +52,7 @@ test.each<[string | null, ErrorCause | undefined]>([
     "Unable to verify the partition has been added to the transaction. Underlying error: NOT_COORDINATOR",
     { kind: "transaction-unverified", underlying: "NOT_COORDINATOR" },
   ],
+  ["A share group or a streams group needs cluster format 9. Run `weir features upgrade weir.format=9`.", { kind: "format-too-old" }],
   ["Authentication failed: Invalid username or password", undefined],
   [null, undefined],
 ])("the error message %p has the cause %j", (message, cause) => {
