@@ -43,6 +43,8 @@ export type Decoded =
       readonly problem: string;
       readonly id: SchemaId | undefined;
       readonly outage?: Trouble;
+      /** The registry lacks the schema or one of its references, or was not asked after too many such ids. */
+      readonly isSchemaUnknown?: true;
       readonly chosen?: ChosenSchema;
     };
 
@@ -96,8 +98,13 @@ function isOutage(trouble: Trouble): boolean {
   return !["schema-invalid", "schema-too-costly", "invalid-subject"].includes(trouble.code);
 }
 
+function isMiss(trouble: Trouble): boolean {
+  return trouble === TOO_MANY_MISSES || ["schema-not-found", "subject-not-found", "version-not-found"].includes(trouble.code);
+}
+
 function toProblem(id: SchemaId, trouble: Trouble): Decoded {
-  return { kind: "problem", id, problem: `schema ${id}: ${trouble.message}`, ...(isOutage(trouble) ? { outage: trouble } : {}) };
+  const problem = `schema ${id}: ${trouble.message}`;
+  return { kind: "problem", id, problem, ...(isOutage(trouble) && { outage: trouble }), ...(isMiss(trouble) && { isSchemaUnknown: true }) };
 }
 
 /** Whether a search has probably missed the JSON of this part. Numbers and other binary data can begin as the id of a schema does. */
@@ -196,7 +203,8 @@ export class RecordCodec {
       if (byId.kind === "decoded") return plain.kind === "decoded" ? toChosenProblem(chosen, describeAmbiguity(byId.id!)) : byId;
       if (byId.outage !== undefined) return byId;
       // The user may lack the permission for that schema, or it is deleted.
-      return plain.kind === "problem" && isLikelyId(byId.id) ? { ...plain, problem: `${plain.problem} By its id, ${byId.problem}` } : plain;
+      if (plain.kind !== "problem" || !isLikelyId(byId.id)) return plain;
+      return { ...byId, ...plain, problem: `${plain.problem} By its id, ${byId.problem}` };
     });
   }
 

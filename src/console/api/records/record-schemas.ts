@@ -38,6 +38,10 @@ export const DecodedPart = z
     json: z.string().optional().describe("The decoded JSON as text, so that no number is rounded. It is absent if decoding failed."),
     isCut: z.boolean().optional(),
     problem: z.string().optional().describe("The reason why decoding failed."),
+    isSchemaUnknown: z
+      .boolean()
+      .optional()
+      .describe("It is true if the schema was not found, or was not looked up after many unknown ids."),
   })
   .openapi("DecodedPart", {
     description: "A decoded key or value. It needs `decode`, and a schema id in the record or a subject in the request.",

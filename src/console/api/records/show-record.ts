@@ -41,8 +41,11 @@ function showDecoded(record: ConsumedRecord, part: RecordPart, decoded: Decoded,
   if (decoded.kind === "problem" && decoded.id === 0) return undefined;
   const { chosen } = decoded;
   const named = chosen && { subject: chosen.subject, version: chosen.version, message: chosen.message };
-  // The registry's own sentence names the schema already.
-  if (decoded.kind === "problem") return { id: decoded.id, ...named, problem: decoded.problem.replace(/^schema \S+: (?=Schema )/, "") };
+  if (decoded.kind === "problem") {
+    // The registry's own sentence names the schema already.
+    const problem = decoded.problem.replace(/^schema \S+: (?=Schema )/, "");
+    return { id: decoded.id, ...named, problem, isSchemaUnknown: decoded.isSchemaUnknown };
+  }
   const { data, isCut } = showBytes(Buffer.from(decoded.json.slice(0, maxBytes + 1)), maxBytes)!;
   const split = decoded.type === "PROTOBUF" && chosen === undefined ? splitSchemaId(part, record[part]!, record.headers) : undefined;
   return {

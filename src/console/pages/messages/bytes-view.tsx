@@ -23,8 +23,6 @@ import { isJson, type JsonToken, layOutJson, toBytes, toHexDump, toText } from "
 const BLOCK_TOKENS = 600;
 const COLOURED_BLOCKS = 2;
 const DECODED = "Decoded";
-/** This is to be expected of a number, so it is not worth a word. */
-const NO_SUCH_SCHEMA = /not found|not looked up/;
 
 interface Format {
   readonly name: string;
@@ -121,10 +119,10 @@ export function BytesView({ name: part, topic, bytes, decoded, decoder, isGuess,
       <pre class="messages-bytes" tabIndex={0}>
         {content}
       </pre>
+      {/* An unknown schema is to be expected of a number, so it is not mentioned. */}
       {isGuess && hasFixedSize(decoder) && format === formats[0] && (
         <p class="muted small">
-          {format.name} is a guess from the bytes.{" "}
-          {problem && !NO_SUCH_SCHEMA.test(decoded!.problem!) && <>They could also name a schema. {problem}</>}
+          {format.name} is a guess from the bytes. {problem && !decoded?.isSchemaUnknown && <>They could also name a schema. {problem}</>}
         </p>
       )}
       {isCut && (

@@ -58,7 +58,7 @@ check("JSON is encoded by a subject, and decoded only on request", async () => {
   expect(records.map(({ decodedKey, decodedValue }) => [decodedKey?.json, decodedValue])).toEqual([
     ['"k-1"', { id: 1, type: "AVRO", json: '{"id":9007199254740993}', isCut: false }],
     [undefined, undefined],
-    [undefined, { id: 99, problem: expect.stringContaining("not found") }],
+    [undefined, { id: 99, problem: expect.stringContaining("not found"), isSchemaUnknown: true }],
     [undefined, { id: 1, problem: expect.stringContaining("schema 1") }],
   ]);
   expect(await broker.must<TopicRecord>("GET", "/topics/orders/records/0/0?decode=true")).toEqual(records[0]!);

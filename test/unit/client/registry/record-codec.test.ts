@@ -2,6 +2,7 @@ import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { type CodedRecord, RecordCodec } from "../../../../src/client/registry/record-codec.ts";
 import { RegistryClient } from "../../../../src/client/registry/registry-client.ts";
+import { showRecord } from "../../../../src/console/api/records/show-record.ts";
 import { makeInProcessDecoder } from "../../support/in-process-decoder.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { avro, TestRegistry } from "./test-registry.ts";
@@ -30,7 +31,7 @@ test("each record has its own result, in order", async () => {
     { kind: "plain" },
     { kind: "plain" },
     { kind: "problem", id, problem: expect.stringContaining(`schema ${id}: `) },
-    { kind: "problem", id: 999, problem: "schema 999: Schema 999 not found" },
+    { kind: "problem", id: 999, problem: "schema 999: Schema 999 not found", isSchemaUnknown: true },
     { kind: "problem", id: undefined, problem: "the header __value_schema_id holds no id" },
     { kind: "decoded", json: '{"a":9223372036854775807}', id, type: "AVRO" },
   ]);
@@ -110,4 +111,18 @@ test("plain Avro that begins like a schema id is decoded by the choice, unless t
     { kind: "plain" },
     { json: '{"a":1}', id },
   ]);
+});
+
+test("the HTTP API tells an unknown schema from a value that does not fit its schema", async () => {
+  const { client, codec } = open();
+  const { id } = await client.register("t-value", avro("A", { a: "long" }));
+  const records = [id, ...Array.from({ length: 40 }, (_, index) => 900 + index)].map((each) => record(prefix(each)));
+  const [unfit, ...unknown] = (await codec.decode("t", "value", records)).map((value, index) => {
+    const consumed = { ...records[index], partition: 0, offset: 0n, timestamp: 0n } as Parameters<typeof showRecord>[0];
+    return showRecord(consumed, true, { key: { kind: "plain" }, value }).decodedValue;
+  });
+  expect(unfit).toEqual({ id, problem: expect.any(String) });
+  expect(unknown.map((each) => each?.isSchemaUnknown)).toEqual(unknown.map(() => true));
+  expect(unknown[0]?.problem).toBe("Schema 900 not found");
+  expect(unknown.at(-1)?.problem).toContain("not looked up");
 });
