@@ -5,7 +5,7 @@
  * hear at all (credentials, clock) mean that the last request was *not applied*; "store-outcome-unknown" means it may have been. See
  * `ObjectStore.createOnce` for a request before it. For every other call all of them mean "try again".
  */
-import { messageOf, Trouble } from "../base/trouble.ts";
+import { messageOf, Trouble, type TroubleOptions } from "../base/trouble.ts";
 
 export interface StoreTroubleContext {
   /** "s3://bucket/prefix (endpoint)" or "file:DIR". */
@@ -119,10 +119,21 @@ const KINDS = {
 
 export type StoreTroubleCode = keyof typeof KINDS;
 
+/** Its message calls every store `object.store`. A process with several stores tells them apart by `store`. */
+export class StoreTrouble extends Trouble {
+  /** As in `StoreTroubleContext`. */
+  readonly store: string;
+
+  constructor(store: string, options: TroubleOptions) {
+    super(options);
+    this.store = store;
+  }
+}
+
 export function storeTrouble(code: StoreTroubleCode, context: StoreTroubleContext): Trouble {
   const kind: Kind = KINDS[code];
   const where = context.key === "" ? "" : ` ${context.key}`;
-  return new Trouble({
+  return new StoreTrouble(context.store, {
     code,
     message: `object.store ${context.store} ${kind.says}: ${context.operation}${where}: ${context.detail}`,
     remedy: context.remedy ?? kind.remedy,

@@ -6,6 +6,7 @@ import { invalidValue, mistake, Trouble } from "../../base/trouble.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { ObjectStore } from "../../objectstore/object-store.ts";
+import { StoreTrouble } from "../../objectstore/troubles.ts";
 import { type OutputForm, renderTable } from "../output.ts";
 import { LOG_EVERY_MS, makeProgress } from "../progress.ts";
 import { writeLine } from "../terminal.ts";
@@ -44,7 +45,8 @@ export function withBackup<T>({ url, profile, bufferBytes }: BackupPlace, body: 
   let description = place.name;
   const blame = (trouble: Trouble): Trouble => {
     const { code, message, remedy, retryable, exitCode } = trouble;
-    if (!message.startsWith(`object.store ${description} `)) return trouble;
+    // A store's description may add the endpoint to its name: "s3://bucket/prefix (endpoint)".
+    if (!(trouble instanceof StoreTrouble && `${trouble.store} `.startsWith(`${description} `))) return trouble;
     const advice = code === "store-full" ? FULL_REMEDY : remedy?.replaceAll("object.store", "the backup's URL");
     const corrected = advice === undefined ? {} : { remedy: advice };
     return new Trouble({ code, message: message.replace("object.store", "the backup"), ...corrected, retryable, exitCode });

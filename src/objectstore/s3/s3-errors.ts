@@ -7,7 +7,14 @@
 import { isUntrustedCertificate } from "../../base/tls-options.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { type CallFailure, classifyEnded, classifyNetworkError, classifyStatus, REDIRECTS } from "../http/failures.ts";
-import { describeError, getGeneralRemedy, type StoreTroubleCode, type StoreTroubleContext, storeTrouble } from "../troubles.ts";
+import {
+  describeError,
+  getGeneralRemedy,
+  StoreTrouble,
+  type StoreTroubleCode,
+  type StoreTroubleContext,
+  storeTrouble,
+} from "../troubles.ts";
 import { isDirectoryBucket, SDK_ONLY } from "./s3-bucket.ts";
 import { tryFindS3Cause } from "./s3-causes.ts";
 import { UNTRUSTED_STORE_REMEDY } from "./s3-trust.ts";
@@ -124,11 +131,11 @@ const DIRECT_REMEDY = `If this goes on, check that the store is up and reachable
 
 /** For what `classifyS3Error` has made of a request of `direct/s3-direct.ts`. */
 export function adviseOnDirectFailure(error: unknown): unknown {
-  if (!(error instanceof Trouble) || !DIRECT_FAILURES.has(error.code)) return error;
+  if (!(error instanceof StoreTrouble) || !DIRECT_FAILURES.has(error.code)) return error;
   const { code, message, retryable, exitCode, cause } = error;
   // Such as a source of credentials that is down.
   if (error.remedy !== getGeneralRemedy(code as StoreTroubleCode)) return error;
-  return new Trouble({ code, message, remedy: DIRECT_REMEDY, retryable, exitCode, cause });
+  return new StoreTrouble(error.store, { code, message, remedy: DIRECT_REMEDY, retryable, exitCode, cause });
 }
 
 /** A failure that did not come through the SDK, in the shape of the SDK's errors. One in the body of a success counts as a 500. */
