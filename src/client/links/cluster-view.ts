@@ -7,7 +7,6 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { PartitionData } from "../../protocol/messages/fetch.ts";
 import { produceApi } from "../../protocol/messages/produce.ts";
 import type { Acl } from "../../security/acl.ts";
-import { describe } from "../../security/acl-text.ts";
 import { everythingOf, findAcls } from "../admin/acl-requests.ts";
 import { type DescribedConfig, readConfigs, topicResource } from "../admin/configs.ts";
 import { commitOffsets, flattenCommitted, readCommitted } from "../admin/groups/committed-offsets.ts";
@@ -60,8 +59,8 @@ export interface ClusterView {
   /** Gives the offset of the batch. */
   append(topic: string, partition: number, batch: Uint8Array): Promise<number>;
   readSettings(topic: string): Promise<readonly DescribedConfig[]>;
-  /** In words. Empty without an authorizer. */
-  readAcls(): Promise<readonly string[]>;
+  /** Empty without an authorizer. */
+  readAcls(): Promise<readonly Acl[]>;
   listGroups(): Promise<readonly string[]>;
   countMembers(group: string): Promise<number>;
   readGroupOffsets(group: string): Promise<GroupOffsets>;
@@ -145,9 +144,9 @@ export class ClientView implements ClusterView {
     return this.#ask(() => readConfigs(this.#client, topicResource(topic)));
   }
 
-  async readAcls(): Promise<readonly string[]> {
+  async readAcls(): Promise<readonly Acl[]> {
     const finding = unlessTrouble(findAcls(this.#client, [everythingOf(null)]), "security-disabled");
-    return this.#toCompared((await finding.catch((error) => this.#fail(error))) ?? []).map(describe);
+    return this.#toCompared((await finding.catch((error) => this.#fail(error))) ?? []);
   }
 
   listGroups(): Promise<readonly string[]> {

@@ -1,7 +1,8 @@
-/** Compares the ACLs of a cluster link's two clusters, each in the words of `describe` in `admin/acl-requests.ts`. */
+/** Compares the ACLs of a cluster link's two clusters. */
 
 import type { LinkStatus } from "../../protocol/links/link-reports.ts";
-import type { Acl } from "../../security/acl.ts";
+import { type Acl, PatternType } from "../../security/acl.ts";
+import { describe } from "../../security/acl-text.ts";
 import { AclResource } from "../../security/authorizer.ts";
 import { tryReadAclTenant } from "../../security/tenants/tenant-acls.ts";
 import type { Both } from "./cluster-view.ts";
@@ -9,7 +10,7 @@ import type { Finding, Verdict } from "./findings.ts";
 import { isLinked, isSwitched } from "./link-clusters.ts";
 import { moveAclsIntoTenant } from "./tenant-permissions.ts";
 
-const getPrincipal = (acl: string): string => acl.slice(acl.indexOf(" ") + 1, acl.indexOf(" from "));
+const byDescription = (acls: readonly Acl[]): ReadonlyMap<string, Acl> => new Map(acls.map((acl) => [describe(acl), acl]));
 
 /** Of the source, the ACLs as the link stores them. Of this cluster, those that can concern the link's team. */
 export function chooseComparedAcls({ tenant, otherTenants = [] }: LinkStatus): Both<(acls: readonly Acl[]) => readonly Acl[]> {
@@ -27,19 +28,23 @@ export function chooseComparedAcls({ tenant, otherTenants = [] }: LinkStatus): B
  * An ACL that only one side has is a difference, with two exceptions that are noted. After a switch the operator may lock the source. And
  * this cluster may have users of its own, to which the source's ACLs say nothing.
  */
-export function compareAcls({ topics }: LinkStatus, { source, copy }: Both<readonly string[]>): Verdict {
+export function compareAcls({ topics }: LinkStatus, { source, copy }: Both<readonly Acl[]>): Verdict {
   const [differences, notes]: [Finding[], Finding[]] = [[], []];
   const switched = new Set(topics.filter(isSwitched).map(({ topic }) => topic));
   const isOver = switched.size > 0 && topics.filter(isLinked).every(isSwitched);
-  const mayBeLock = (acl: string): boolean => isOver || switched.has(/ on topic (\S+)$/i.exec(acl)?.[1] ?? "");
-  const principals = new Set(source.map(getPrincipal));
+  const mayBeLock = ({ resourceType, patternType, resourceName }: Acl): boolean =>
+    isOver || (resourceType === AclResource.TOPIC && patternType === PatternType.LITERAL && switched.has(resourceName));
+  const principals = new Set(source.map(({ principal }) => principal));
   if (source.length > 0) principals.add("User:*");
-  const [there, here] = [new Set(source), new Set(copy)];
-  for (const acl of there.difference(here))
-    (mayBeLock(acl) ? notes : differences).push({ code: "acl-missing", message: `only the source has the ACL ${acl}` });
-  for (const acl of here.difference(there)) {
-    const list = mayBeLock(acl) || !principals.has(getPrincipal(acl)) ? notes : differences;
-    list.push({ code: "acl-only-here", message: `only this cluster has the ACL ${acl}` });
+  const [there, here] = [byDescription(source), byDescription(copy)];
+  for (const [text, acl] of there) {
+    if (here.has(text)) continue;
+    (mayBeLock(acl) ? notes : differences).push({ code: "acl-missing", message: `only the source has the ACL ${text}` });
+  }
+  for (const [text, acl] of here) {
+    if (there.has(text)) continue;
+    const list = mayBeLock(acl) || !principals.has(acl.principal) ? notes : differences;
+    list.push({ code: "acl-only-here", message: `only this cluster has the ACL ${text}` });
   }
   return { differences, notes };
 }

@@ -6,6 +6,7 @@ import { loadAddon } from "../../../../src/native/load-addon.ts";
 import type { LinkedTopicStatus, LinkStatus } from "../../../../src/protocol/links/link-reports.ts";
 import { batchBaseOffset, batchLastOffsetDelta } from "../../../../src/protocol/record-batch.ts";
 import { type BatchOptions, buildBatch } from "../../../../src/protocol/records.ts";
+import type { Acl } from "../../../../src/security/acl.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
 
@@ -38,7 +39,7 @@ export class ScriptedCluster implements ClusterView {
   emptyPartitions = 0;
   topics = ["orders"];
   settings: Record<string, string> = { "cleanup.policy": "delete", "delete.retention.ms": "1000", "max.message.bytes": "1000000" };
-  acls: string[] = [];
+  acls: Acl[] = [];
   readonly groups = new Map<string, number>();
   members = 0;
   beforeFetch = (_offset: number): void => {};

@@ -2,10 +2,20 @@ import { describe, expect, test } from "bun:test";
 import { compareLogs } from "../../../../src/client/links/compare-logs.ts";
 import { returnTopics } from "../../../../src/client/links/return-link.ts";
 import { verifyLink } from "../../../../src/client/links/verify-link.ts";
+import { type Acl, PatternType, Permission } from "../../../../src/security/acl.ts";
+import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { batch, codecs, fail, makeStatus, marker, NOW_MS, OF_TRANSACTION, ScriptedSides } from "./scripted-sides.ts";
 
 const LOG = [batch(0, "a=1 b=1"), batch(2, "c=1 a=2 d=1"), batch(5, "e=1")];
-const acl = (user: string, topic = "orders"): string => `ALLOW User:${user} from *: READ on TOPIC ${topic}`;
+const acl = (user: string, topic = "orders"): Acl => ({
+  resourceType: AclResource.TOPIC,
+  resourceName: topic,
+  patternType: PatternType.LITERAL,
+  principal: `User:${user}`,
+  host: "*",
+  operation: Operation.READ,
+  permission: Permission.ALLOW,
+});
 const verify = (sides: ScriptedSides, sinceMs?: bigint) => verifyLink(sides, { topics: ["*"], sinceMs });
 
 /** "CODE@OFFSET" of all that keeps the verification from passing. */
@@ -170,6 +180,11 @@ describe("after a switch", () => {
     expect([passed, notes.map(({ code }) => code)]).toEqual([true, ["acl-missing", "acl-missing", "setting-differs"]]);
     sides.status = makeStatus([sides.status.topics[0]!, { topic: "other" }]);
     expect((await verifyLink(sides, { topics: ["orders"] })).differences).toMatchObject([{ message: expect.stringMatching(/other$/) }]);
+    sides.source.acls = [
+      { ...acl("ana"), resourceType: AclResource.GROUP },
+      { ...acl("ana"), patternType: PatternType.PREFIXED },
+    ];
+    expect((await verifyLink(sides, { topics: ["orders"] })).differences).toMatchObject([{ code: "acl-missing" }, { code: "acl-missing" }]);
   });
 
   test("a failed-over topic is compared up to its gap, and may have aborted what was open", async () => {
