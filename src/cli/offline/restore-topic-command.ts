@@ -26,6 +26,7 @@ import { openRegistry } from "../remote/schemas/open-registry.ts";
 import { type BackupPlace, choosePoint, describePartial, showTime, withBackup } from "./backup-session.ts";
 import { readChosenTime } from "./point-choice.ts";
 import { type RestoredSchemas, restoreSchemas } from "./restore-schemas.ts";
+import { describeSource, getSourcePoint } from "./restore-source.ts";
 import { describeSkippedInput } from "./skipped-input.ts";
 
 export interface RestoreTopicArguments {
@@ -54,8 +55,7 @@ export function runRestoreTopic(session: BrokerSession, where: BackupPlace, args
     const restore = new TopicRestore(session.client, name);
     const existing = await restore.describe();
     refuseTarget(existing, args);
-    const unfinished =
-      args.at === undefined ? await backup.tryRead(Number(/ point (\d+) /.exec(existing.source ?? "")?.[1] ?? 0)) : undefined;
+    const unfinished = args.at === undefined ? await backup.tryRead(getSourcePoint(existing.source)) : undefined;
     const point = unfinished ?? (await backup.find(await readChosenTime(choice, backup)));
     const image = await backup.loadImage(point);
     const source = { backup, point, world, topic: findTopic(image, point, args.topic) };
@@ -139,11 +139,6 @@ function findTopic(image: ClusterImage, { number, timeMs }: Point, name: string)
     message,
     "give the name with its tenant's prefix, or choose another point of `weir backup list` with --at",
   );
-}
-
-/** The cluster stores it while the restore is unfinished. */
-function describeSource({ backup, point, topic }: TopicSource): string {
-  return `topic ${topic.name} in point ${point.number} of cluster ${backup.clusterId} as of ${showTime(point.timeMs)}`;
 }
 
 interface RecordsStep {

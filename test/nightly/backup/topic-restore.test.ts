@@ -1,4 +1,4 @@
-// Watches: src/backup/restore src/partition/copies src/api/own/restore-request.ts src/cli/offline/restore-topic-command.ts
+// Watches: src/backup/restore src/partition/copies src/api/own/restore-request.ts src/cli/offline/restore-topic-command.ts src/cli/offline/restore-source.ts
 /** `weir restore --topic`: every kind of log comes from one cluster's backup into another cluster, and is compared with its original. */
 import { afterAll, beforeAll, expect } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
