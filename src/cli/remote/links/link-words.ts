@@ -27,10 +27,14 @@ export function renderProblem(label: string, { code, message, remedy }: LinkProb
   return `${escapeControls(`${label}: ${message.replace(/\.$/, "")}${advice} (${code})`)}\n`;
 }
 
+/** Puts the topic before a message that does not name it. */
+export function withTopic(message: string, topic: string | undefined): string {
+  return topic === undefined || message.includes(`topic ${topic}`) ? message : `topic ${topic}: ${message}`;
+}
+
 /** The line of a failure on stderr, for a command that goes on. */
 export function reportFailure(problem: LinkProblem, topic?: string): void {
-  const message =
-    topic === undefined || problem.message.includes(`topic ${topic}`) ? problem.message : `topic ${topic}: ${problem.message}`;
+  const message = withTopic(problem.message, topic);
   writeLine(2, escapeControls(renderTrouble(new Trouble({ ...problem, message, retryable: false }))));
 }
 
