@@ -189,7 +189,10 @@ interface Limit {
   readonly value: string | undefined;
 }
 
-/** Messages name a listener's own setting without its prefix. */
+/**
+ * Whether the message has the setting's key. A field of the Trouble would be less safe, because a check that forgot to set it would show the
+ * secret. Messages name a listener's own setting without its prefix.
+ */
 function isAbout({ message }: Trouble, key: string): boolean {
   return message.includes(key.replace(/^listener\.name\..*?\.(?=(?:ssl|sasl|connections)\.)/, ""));
 }

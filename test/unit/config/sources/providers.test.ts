@@ -1,6 +1,9 @@
 import { describe, expect, test } from "bun:test";
 import { describeBrokerConfigs } from "../../../../src/api/config-answers.ts";
+import { keepTrouble } from "../../../../src/base/trouble.ts";
+import { renderTrouble } from "../../../../src/cli/terminal.ts";
 import { LiveConfig } from "../../../../src/config/live-config.ts";
+import { SETTINGS } from "../../../../src/config/settings.ts";
 import { JAAS_KEY, load, PLAIN, plainOptionsOf, refusalOf, SASL, type Setup, warningsOf } from "../config-rig.ts";
 
 const PACKAGE = "org.apache.kafka.common.config.provider";
@@ -101,6 +104,20 @@ test.each(["num.partitions", "listeners", "super.users", "authorizer.class.name"
     expect(refusal).not.toMatch(/s3cret/i);
   },
 );
+
+// A value is hidden only if the message has its setting's key. This notices a message that is reworded without the key.
+test("no setting's own check shows what was resolved", () => {
+  const refusals = [...SETTINGS.keys()].flatMap((key) => {
+    try {
+      load({ ...withPassword("x", `${key}=${at("e:SECRET")}`), inMemory: !["wal", "object.store"].includes(key) });
+      return [];
+    } catch (error) {
+      return [`${key}: ${renderTrouble(keepTrouble(error))}`];
+    }
+  });
+  expect(refusals.filter((refusal) => /s3cret/i.test(refusal))).toEqual([]);
+  expect(refusals.filter((refusal) => refusal.includes("[hidden]")).length).toBeGreaterThan(100);
+});
 
 test("DescribeConfigs shows no resolved text and no credentials, and what clients set is never resolved", () => {
   const lines = [
