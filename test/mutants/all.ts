@@ -21,13 +21,13 @@ import { AVRO_RULES } from "./unit/avro.ts";
 import { BUCKET_SIDE_RULES } from "./unit/bucket-sides.ts";
 import { BUG_REPORT_RULES } from "./unit/bug-report.ts";
 import { CLUSTER_RULES } from "./unit/cluster.ts";
-import { COMPACTION_RULES } from "./unit/compaction.ts";
 import { DRAFT_RULES } from "./unit/drafts.ts";
 import { JOB_RULES } from "./unit/jobs.ts";
 import { JSON_SCHEMA_RULES } from "./unit/json-schema.ts";
 import { PAGE_RULES } from "./unit/pages.ts";
 import { PAGING_RULES } from "./unit/paging.ts";
 import { PROTOBUF_RULES } from "./unit/protobuf.ts";
+import { RARE_RULES } from "./unit/rare.ts";
 import { REGISTRY_RULES } from "./unit/registry.ts";
 import { RELAY_RULES } from "./unit/relays.ts";
 import { COPY_RULES } from "./unit/replicas.ts";
@@ -44,7 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PROTOBUF_RULES,
   ...RELAY_RULES,
   ...PAGING_RULES,
-  ...COMPACTION_RULES,
+  ...RARE_RULES,
   ...AVRO_RULES,
   ...REGISTRY_RULES,
   ...JSON_SCHEMA_RULES,

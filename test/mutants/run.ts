@@ -76,11 +76,12 @@ function tryWithTests(tree: TreeCopy, mutant: Mutant, tests: readonly string[]):
   if (values.report || performance.now() > endMs) return { name, verdict: "not yet", detail };
   // Bun's default of 5 s for one test is too short on a busy machine, and a test that times out would count as noticing the bug.
   const args = ["test", "--bail", "--timeout=60000", ...tests.map((path) => `./${path}`)];
-  const passes = (): boolean => tree.runBun(args, TESTS_TIMEOUT_MS).exitCode === 0;
+  const runTests = (): Bun.ReadableSyncSubprocess => tree.runBun(args, TESTS_TIMEOUT_MS);
   const key = tests.join(" ");
-  if (!passingTests.has(key) && !passes()) throw new ScriptFailure(`the tests fail without any planted bug: ${key}`);
+  if (!passingTests.has(key) && !runTests().success) throw new ScriptFailure(`the tests fail without any planted bug: ${key}`);
   passingTests.add(key);
-  return { name, verdict: tree.withBug(mutant, passes) ? "SURVIVED" : "noticed", detail };
+  const { success, exitedDueToTimeout } = tree.withBug(mutant, runTests);
+  return { name, verdict: success ? "SURVIVED" : "noticed", detail: exitedDueToTimeout ? `the tests did not end: ${detail}` : detail };
 }
 
 function tryWithSeeds(tree: TreeCopy, mutant: Mutant, search: SeedSearch): Result {

@@ -5,7 +5,7 @@ const ORPHAN_SWEEP = "src/controller/gc/orphan-sweep.ts";
 const CONTROLLER = "src/controller/controller.ts";
 
 /** The log does not tell a change that it holds from one that is asked for again. */
-const EACH_CHANGE_IS_NEW: readonly Edit[] = [
+export const EACH_CHANGE_IS_NEW: readonly Edit[] = [
   { file: CONTROLLER, find: "  if (sequence === asker.lastSequence) return", replace: "  if (sequence < 0) return" },
   { file: CONTROLLER, find: "  if (sequence !== asker.lastSequence + 1) return", replace: "  if (sequence < 0) return" },
   {
@@ -176,24 +176,6 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     find: "        if (signal.aborted) throw signal.reason;",
     replace:
       '        if (error instanceof Trouble && error.code === "store-outcome-unknown") return false as T;\n        if (signal.aborted) throw signal.reason;',
-  },
-  {
-    name: "change-made-twice-after-404",
-    scenario: "topics",
-    harm: "a PUT of unknown outcome whose slot is not there yet counts as not written, arrives late, and the log does not remember whose change it holds",
-    file: "src/metadata/log/slot-writer.ts",
-    find: "        if (signal.aborted) throw signal.reason;",
-    replace:
-      '        if (error instanceof Trouble && error.code === "store-outcome-unknown") return false as T;\n        if (signal.aborted) throw signal.reason;',
-    also: EACH_CHANGE_IS_NEW,
-  },
-  {
-    name: "floor-not-checked",
-    scenario: "topics",
-    harm: "a slot below the floor is taken for won",
-    file: "src/metadata/log/slot-writer.ts",
-    find: '    return slot >= lowest ? "won" : "lost";',
-    replace: '    return lowest >= 0 ? "won" : "lost";',
   },
   {
     name: "answered-before-certain",

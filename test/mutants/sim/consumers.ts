@@ -89,29 +89,12 @@ export const CONSUMER_MUTANTS: readonly Mutant[] = [
     replace: notWritten('change.kind === "group-epoch" && change.value !== undefined && change.value.epoch > 1'),
   },
   {
-    name: "heartbeat-answered-early",
-    scenario: "rebalances",
-    harm: "a member is told its epoch and partitions before the log has them",
-    file: GROUPS,
-    find: "    const failure = await this.commit(group, plan.changes, records, () => {\n      group.isMetadataStale = false;\n      this.hear(group, request);\n      const member",
-    replace:
-      "    const failure = undefined as GroupError | undefined;\n    void this.commit(group, plan.changes, records, () => {\n      group.isMetadataStale = false;\n      this.hear(group, request);\n      const member",
-  },
-  {
     name: "pending-revocation-not-loaded",
     scenario: "rebalances",
     harm: "a load forgets what members have still to give up",
     file: RECORDS,
     find: "    pendingRevocation: fromTopicPartitions(value.partitionsPendingRevocation, value.memberEpoch),",
     replace: "    pendingRevocation: fromTopicPartitions([], value.memberEpoch),",
-  },
-  {
-    name: "static-epoch-not-checked",
-    scenario: "rebalances",
-    harm: "a static member that has left for a while goes on under its old epoch",
-    file: HEARTBEAT,
-    find: "    return findEpochError(known, request) ?? { before: known, replaced: undefined };",
-    replace: "    return { before: known, replaced: undefined };",
   },
   {
     name: "replaced-static-not-fenced",

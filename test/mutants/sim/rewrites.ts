@@ -13,22 +13,6 @@ export const REWRITE_MUTANTS: readonly Mutant[] = [
     replace: "    await this.#moveStart(startOffset, 0);\n    const written = await this.#write();",
   },
   {
-    name: "log-cut-before-durable",
-    scenario: "groups",
-    harm: "a coordinator's log begins later when its state is on the way to the log, but not durable",
-    file: REWRITE,
-    find: "    if (!(await log.allDurable())) return;\n",
-    replace: "",
-    also: [
-      { find: "      if (!(await this.#log.allDurable())) return progress;\n", replace: "" },
-      { find: "      await clock.sleep(Math.max(MIN_PAUSE_MS, PAUSE_TIMES * tookMs));\n", replace: "" },
-      {
-        find: "    while (!this.#log.isClosed && log.stream.committedEndOffset < writtenEnd) await",
-        replace: "    if (writtenEnd < 0) await",
-      },
-    ],
-  },
-  {
     name: "log-cut-in-transaction",
     scenario: "crowded",
     harm: "a coordinator's log is cut off above the offsets of an open transaction",
@@ -43,14 +27,6 @@ export const REWRITE_MUTANTS: readonly Mutant[] = [
     file: "src/group/offsets/apply-offsets.ts",
     find: "    if (!isRestated) pending.outdate(groupId, at);",
     replace: "    pending.outdate(groupId, at);",
-  },
-  {
-    name: "changing-id-rewritten",
-    scenario: "crowded",
-    harm: "a transactional id whose change is on its way to the log is written anew as it was",
-    file: "src/transaction/transaction-state-records.ts",
-    find: " || entry.isBeingWritten",
-    replace: "",
   },
   {
     name: "idle-ids-alone-rewritten",

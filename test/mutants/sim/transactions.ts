@@ -163,14 +163,6 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     replace: '    void this.#store(entry, decided.next);\n    const failure = undefined;\n    if (failure !== "record-too-large"',
   },
   {
-    name: "listed-partitions-added-before-durable",
-    scenario: "crowded",
-    harm: "a partition is said to be in the transaction while the record that lists it is still being written",
-    file: "src/transaction/transaction-rules.ts",
-    find: '  if (entry.isPending) return refuse("concurrent-transactions");\n  entry.takeExpected(',
-    replace: "  if (entry.isPending) return DONE;\n  entry.takeExpected(",
-  },
-  {
     name: "expected-partitions-not-stored",
     scenario: "crowded",
     harm: "a transaction takes partitions of the one before, although its record does not list them",

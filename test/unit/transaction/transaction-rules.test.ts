@@ -127,3 +127,13 @@ test("partitions are added, are there already, or are refused; verification look
   ]);
   expect(verifyPartitions(entryIn("PrepareAbort"), request)).toBe(CONCURRENT);
 });
+
+test("a partition is not in the transaction while the record that lists it is being written", () => {
+  const entry = entryIn("Ongoing");
+  const partitions = [{ topic: "t", partition: 1 }];
+  const request = { transactionalId: "x", producerId: 7, producerEpoch: 5, partitions, transactionVersion: 2 } as const;
+  expect(nameOf(decideAdd(entry, { ...request, partitions: [at] }, NOW))).toBe("done");
+  expect(nameOf(decideAdd(entry, request, NOW))).toBe("Ongoing");
+  entry.noteGiven();
+  expect(nameOf(decideAdd(entry, request, NOW))).toBe(CONCURRENT);
+});

@@ -156,6 +156,27 @@ test("static members: the instance id is its owner's until that leaves, and come
   expect(countPartitions(second.owned)).toBe(4);
 });
 
+test("a static member that has left for a while cannot go on under its old epoch", async () => {
+  const harness = new ConsumerHarness();
+  harness.addTopic("t", 1);
+  const client = new ConsumerClient(harness, "a", { topics: ["t"] }, "i");
+  await settle([client]);
+  const heartbeat = { memberId: "a", memberEpoch: client.epoch, instanceId: "i" };
+  expect(await harness.send(heartbeat)).toMatchObject({ memberEpoch: client.epoch });
+  await client.leave(-2);
+  expect(await harness.send(heartbeat)).toMatchObject({ error: "fenced-member-epoch" });
+});
+
+test("a member learns its epoch and partitions only if the log has them", async () => {
+  const harness = new ConsumerHarness();
+  harness.addTopic("t", 1);
+  const write = Promise.withResolvers<"not-coordinator">();
+  harness.written = write.promise;
+  const answer = new ConsumerClient(harness, "a", { topics: ["t"] }).beat();
+  write.resolve("not-coordinator");
+  expect(await answer).toMatchObject({ error: "not-coordinator" });
+});
+
 test("an empty group's target is at its epoch, since nobody is left to make one", async () => {
   const harness = new ConsumerHarness();
   harness.addTopic("t", 1);

@@ -16,7 +16,7 @@ import { PatternMatches } from "../../../../src/group/consumer/pattern-matches.t
 import { ConsumerGroups } from "../../../../src/group/consumer/shard-consumer-groups.ts";
 import { TopicWatch } from "../../../../src/group/consumer/topic-watch.ts";
 import { declareGroupMetrics } from "../../../../src/group/group-metrics.ts";
-import type { GroupRecord } from "../../../../src/group/group-types.ts";
+import type { GroupError, GroupRecord } from "../../../../src/group/group-types.ts";
 import { recordTypeOf } from "../../../../src/protocol/coordinator-record.ts";
 import { fakeConfig } from "../../support/fake-config.ts";
 import { FakeMetadata } from "../../support/fake-metadata.ts";
@@ -33,6 +33,8 @@ export class ConsumerHarness {
   readonly settings: Readonly<Record<string, string>>;
   groups = new Map<string, AnyGroup>();
   served: ConsumerGroups;
+  /** Each write ends with this. */
+  written: Promise<GroupError | undefined> = Promise.resolve(undefined);
   #watch: TopicWatch;
 
   readonly #patternClock: Clock;
@@ -65,7 +67,7 @@ export class ConsumerHarness {
       write: (records, apply) => {
         this.log.push(...records);
         apply();
-        return Promise.resolve(undefined);
+        return this.written;
       },
       whenDurable: () => Promise.resolve(undefined),
     });
