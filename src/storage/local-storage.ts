@@ -10,7 +10,7 @@ import type { Crc32c } from "../base/crc32c.ts";
 import type { Jobs } from "../base/jobs.ts";
 import type { Random } from "../base/random.ts";
 import type { Pacer } from "../base/rates/pacer.ts";
-import { messageOf, Trouble } from "../base/trouble.ts";
+import { messageOf, type Trouble } from "../base/trouble.ts";
 import { Admission } from "../flow/admission.ts";
 import { Bandwidth } from "../flow/network/bandwidth.ts";
 import { EndlessRetry } from "../objectstore/endless-retry.ts";
@@ -33,7 +33,7 @@ import { CatchUpReader } from "./stream/catch-up-reader.ts";
 import { DamageHold } from "./stream/damage-hold.ts";
 import { LocalStream } from "./stream/local-stream.ts";
 import { ObjectReader } from "./stream/object-reader.ts";
-import { findOwnEntries, RecoveredTails } from "./stream/recovered-tails.ts";
+import { findOwnEntries, RecoveredTails, streamNotSettled } from "./stream/recovered-tails.ts";
 import { ReleaseTracker } from "./stream/release-tracker.ts";
 import { RetainedTails } from "./stream/retained-tails.ts";
 import type { StreamLog } from "./stream/stream-log.ts";
@@ -315,16 +315,13 @@ export class LocalStorage implements Storage, MovableStorage {
     const log = this.#logs.get(key);
     if (log === undefined) return undefined;
     if (options.leaderEpoch > log.leaderEpoch) {
-      assert(options.committedEndOffset >= log.writtenEndOffset, `stream ${key} has a new owner only when all of it is committed`);
+      // Only a fenced process has a tail that the next owner has not committed.
+      if (options.committedEndOffset < log.writtenEndOffset) throw streamNotSettled(key, options, log.nextOffset, log.leaderEpoch);
       this.#forget(log);
       return undefined;
     }
     if (options.committedEndOffset > log.durableEndOffset || options.leaderEpoch < log.leaderEpoch) {
-      throw new Trouble({
-        code: "stream-not-settled",
-        message: `stream ${key} is committed to ${options.committedEndOffset} under leader epoch ${options.leaderEpoch}, but an earlier tail of it (to ${log.nextOffset}, leader epoch ${log.leaderEpoch}) is still being uploaded`,
-        retryable: true,
-      });
+      throw streamNotSettled(key, options, log.nextOffset, log.leaderEpoch);
     }
     log.advanceCommitted(options.committedEndOffset);
     log.logStartOffset = Math.max(log.logStartOffset, options.logStartOffset);

@@ -4,8 +4,7 @@
  *
  * Only entries of the present ownership count (`findOwnEntries`).
  */
-import { assert } from "../../base/assert.ts";
-import { mistake, nonRetryable, type Trouble } from "../../base/trouble.ts";
+import { mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
 import type { CommittedRangesPort } from "../ports.ts";
 import type { OpenStreamOptions } from "../storage.ts";
 import { type StreamId, type StreamKey, streamKey } from "../types.ts";
@@ -81,17 +80,15 @@ export class RecoveredTails {
   /**
    * The stream with its recovered tail above the committed end. Entries below it are kept for reads. Throws Trouble "stream-damaged", and
    * goes on holding the entries, when offsets are missing between committed end and tail or within the tail, or may be missing at its end.
+   * Throws Trouble "stream-not-settled" if the leader epoch has changed since the recovery, which only a fenced process can see.
    */
   open(id: StreamId, options: OpenStreamOptions): StreamLog {
     const key = streamKey(id);
     const log = new StreamLog(id, options.leaderEpoch, options.committedEndOffset, options.logStartOffset);
     const entries = this.#entries.get(key) ?? [];
-    assert(
-      entries[0] === undefined || entries[0].leaderEpoch === options.leaderEpoch,
-      `stream ${key} goes on under the leader epoch of its recovered entries`,
-    );
+    const { lastOffset = -1, leaderEpoch = options.leaderEpoch } = entries.at(-1) ?? {};
+    if (leaderEpoch !== options.leaderEpoch) throw streamNotSettled(key, options, lastOffset + 1, leaderEpoch);
     const startOffset = log.nextOffset;
-    const lastOffset = entries.at(-1)?.lastOffset ?? -1;
     let expectedOffset: number | undefined;
     for (const entry of lastOffset + 1 >= startOffset ? entries : []) {
       if (expectedOffset === undefined ? entry.baseOffset > startOffset : entry.baseOffset !== expectedOffset) {
@@ -111,6 +108,12 @@ export class RecoveredTails {
     this.drop(id);
     return log;
   }
+}
+
+/** The error for a stream that cannot be opened, because this process still has a tail of it that does not fit `options`. */
+export function streamNotSettled(key: StreamKey, options: OpenStreamOptions, tailEndOffset: number, tailLeaderEpoch: number): Trouble {
+  const message = `stream ${key} is committed to ${options.committedEndOffset} under leader epoch ${options.leaderEpoch}, but an earlier tail of it (to ${tailEndOffset}, leader epoch ${tailLeaderEpoch}) is still being uploaded`;
+  return new Trouble({ code: "stream-not-settled", message, retryable: true });
 }
 
 function logBehind(key: StreamKey, entryLeaderEpoch: number, knownLeaderEpoch: number, lsn: number): Trouble {

@@ -246,3 +246,12 @@ test("a stream that is closed, and all of it in objects, is not held any longer"
   expect(await logs.shareHeld()).toBeLessThan(0.1);
   expect(world.storage.heldBytes).toBe(0);
 });
+
+test("a fenced process does not open a stream under a later leader epoch while it has records that were never committed", async () => {
+  const world = await openWorld();
+  world.metadata.add(STREAM_A);
+  expect(tryAppendBatch(world, openStream(world, STREAM_A), makeBatch(0, 10, 1, 100))).toBe(true);
+  world.storage.closeStream(STREAM_A);
+  expect(() => openStream(world, STREAM_A, { leaderEpoch: 5 })).toThrow(expect.objectContaining({ code: "stream-not-settled" }));
+  expect(world.storage.isAllCommitted([STREAM_A])).toBe(false);
+});

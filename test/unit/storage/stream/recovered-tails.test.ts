@@ -54,6 +54,13 @@ test("offsets missing within the tail hold the stream, by name, and go on holdin
   }
 });
 
+test("a fenced process does not open a recovered tail under a later leader epoch, and goes on holding it", () => {
+  const tails = make([entry(STREAM_A, 0, 9, 1)], 0);
+  const later = { ...options(10), leaderEpoch: TERM + 2 };
+  expect(() => tails.open(STREAM_A, later)).toThrow(expect.objectContaining({ code: "stream-not-settled" }));
+  expect(tails.isWaiting(STREAM_A)).toBe(true);
+});
+
 test("tails wholly below committed end or log start hold nothing", () => {
   const tails = make([entry(STREAM_A, 0, 9, 1)], 20);
   expect(tails.isEmpty).toBe(true);
