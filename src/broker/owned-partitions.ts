@@ -60,11 +60,6 @@ export function getCommittedPosition(metadata: BrokerMetadata): WalPosition {
   return toWalPosition(metadata.wal.committed);
 }
 
-/** A WAL that the log did not know before this registration begins blank. */
-function committedPosition(metadata: BrokerMetadata, wasKnown: boolean): WalPosition | undefined {
-  return wasKnown ? getCommittedPosition(metadata) : undefined;
-}
-
 export async function openOwnWal(step: OpenWalStep): Promise<OpenedWal> {
   const { config, world, device, metadata, wasKnown, nodeId, volume, side, isTakenOver = false } = step;
   const { image } = metadata;
@@ -74,7 +69,8 @@ export async function openOwnWal(step: OpenWalStep): Promise<OpenedWal> {
     ring: world.allocateRing(config.ringCapacityBytes),
     clusterId: image.clusterId,
     nodeId,
-    getCommittedPosition: () => committedPosition(metadata, wasKnown),
+    // A WAL that the log did not know before this registration begins blank.
+    getCommittedPosition: () => (wasKnown ? getCommittedPosition(metadata) : undefined),
     metadataSlot: image.slot,
     metadataSlotHash: hashText(image.hash),
     largestCommitBytes: config.sizeLimits.largestCommitBytes,
@@ -103,7 +99,7 @@ export interface OwnedPartitions {
   readonly handOver: HandOver;
 }
 
-export interface OwnPartitionsStep extends Omit<OpenWalStep, "device" | "volume" | "side" | "isTakenOver"> {
+export interface OwnPartitionsStep extends Omit<OpenWalStep, "device" | "wasKnown" | "volume" | "side" | "isTakenOver"> {
   /** The part of the store that is this cluster's. */
   readonly clusterStore: ObjectStore;
   readonly opened: OpenedWal;
@@ -112,7 +108,7 @@ export interface OwnPartitionsStep extends Omit<OpenWalStep, "device" | "volume"
 }
 
 export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
-  const { config, world, nodeId, metadata, wasKnown, clusterStore, opened, hasClients = true } = step;
+  const { config, world, nodeId, metadata, clusterStore, opened, hasClients = true } = step;
   const { wal, recovered, damage } = opened;
   const ranges = metadata.committedRanges;
   const ownership = new Ownership({ metadata, nodeId });
@@ -123,7 +119,8 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     damage,
     listStreams: () => ownership.list(),
     store: clusterStore,
-    committedPosition: committedPosition(metadata, wasKnown),
+    // The image of a fenced process may already have its successor's position, which lies beyond this WAL's head.
+    committedPosition: opened.start,
     commits: metadata,
     ranges,
     makeObjectKey: (request) => metadata.makeObjectKey(request),

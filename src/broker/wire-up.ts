@@ -186,7 +186,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     // 7. Serving.
     const deadlineMs = config.getNumber("request.timeout.ms");
     await logins.setUpUsers(firstUsers);
-    const owned = ownPartitions({ ...parts, nodeId, wasKnown, opened });
+    const owned = ownPartitions({ ...parts, nodeId, opened });
     const fencing = wireFencing(parts, lease, wal, device);
     const early = { http, replicas, membership, logins, lease, sides, mirror, log: cluster.log };
     const broker = new Broker(wireServices({ ...parts, ...early, owned, fencing }, status));

@@ -135,11 +135,12 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
 
   /**
    * The state of this broker's WAL according to the cluster's metadata. It includes the position up to which the WAL's records are uploaded
-   * to the bucket. At start-up, WAL recovery begins at that position.
+   * to the bucket. At start-up, WAL recovery begins at that position. Throws Trouble "broker-fenced" if this process was paused until its
+   * WAL was removed.
    */
   get wal(): WalState {
     const wal = this.image.getWal(this.#deps.walId);
-    assert(wal !== undefined, `WAL ${this.#deps.walId} is not in the image`);
+    if (wal === undefined) throw fencedTrouble(`its WAL ${this.#deps.walId} was removed from the metadata log`);
     return wal;
   }
 

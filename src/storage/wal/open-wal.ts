@@ -118,7 +118,7 @@ export async function openWal(options: OpenWalOptions): Promise<OpenedWal> {
     head: result.end,
     failAfterMs: options.failAfterMs ?? (options.changesSides && !options.isRingOnly ? MIRROR_DEVICE_LIMIT_MS : DEFAULT_FAIL_AFTER_MS),
   });
-  return { wal, recovered: result.entries, damage: result.damage, end: result.end };
+  return { wal, recovered: result.entries, damage: result.damage, start: from, end: result.end };
 }
 
 async function readOrFormat(options: OpenWalOptions): Promise<WalHeader> {

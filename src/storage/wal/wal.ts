@@ -319,6 +319,8 @@ export interface OpenedWal {
   /** The entries that are in the WAL but not yet in the bucket, in LSN order. Their payloads are not included. */
   readonly recovered: readonly RecoveredEntry[];
   readonly damage: DamageReport | undefined;
+  /** The committed position, at which the recovery scan began. */
+  readonly start: WalPosition;
   /** The position after the last valid commit that the recovery scan found. */
   readonly end: WalPosition;
 }
