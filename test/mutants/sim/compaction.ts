@@ -9,8 +9,6 @@ const COMPACTION_JOB = "src/maintenance/compaction/compaction-job.ts";
 const COMPACTION = "src/maintenance/compaction/compaction.ts";
 const REWRITER = "src/storage/compaction/rewriter.ts";
 const REWRITE_JOB = "src/storage/compaction/rewrite-job.ts";
-const MERGER = "src/storage/merge/merger.ts";
-const REPLACE_MERGED = "await replacements.replaceRanges({ objectKey,";
 const EVALUATE = "src/controller/evaluate.ts";
 const UNCLEANED = "src/metadata/uncleaned.ts";
 const REGISTRY = "src/partition/partition-registry.ts";
@@ -121,16 +119,6 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     file: REWRITE_JOB,
     find: "Math.max(this.#maxTimestampMs ?? 0, block.maxTimestampMs)",
     replace: "Math.min(this.#maxTimestampMs ?? block.maxTimestampMs, this.#pending[0]!.maxTimestampMs)",
-  },
-  {
-    name: "merge-replaces-what-was-cleaned",
-    scenario: "forks",
-    harm: "copies of a range take its place although log compaction or another merge has replaced it meanwhile",
-    file: EVALUATE,
-    find: "      if (!isUnchanged) return undefined;\n",
-    replace: "      if (!isUnchanged && ranges === undefined) return undefined;\n",
-    // So that it is met often.
-    also: [{ file: MERGER, find: REPLACE_MERGED, replace: `await clock.sleep(1_500);\n        ${REPLACE_MERGED}` }],
   },
   {
     name: "wal-keeps-what-was-cleaned",

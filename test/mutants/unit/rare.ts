@@ -94,4 +94,12 @@ export const RARE_RULES: readonly Mutant[] = [
     replace: "endOffset;",
     tests: ["test/unit/maintenance/compaction/partition-compaction.test.ts"],
   },
+  {
+    name: "merge-replaces-what-was-cleaned",
+    harm: "copies of a range take its place although log compaction or another merge has replaced it meanwhile",
+    file: "src/controller/evaluate.ts",
+    find: "      if (!isUnchanged) return undefined;\n",
+    replace: "      if (!isUnchanged && ranges === undefined) return undefined;\n",
+    tests: ["test/unit/controller/replacement.test.ts"],
+  },
 ];
