@@ -20,7 +20,7 @@ function shortenHashes(table: Uint8Array): void {
   const view = new DataView(table.buffer, table.byteOffset, table.length);
   const newest = new Map<number, bigint>();
   for (const isNoted of [false, true]) {
-    for (let at = 0; at < table.length; at += SLOT_BYTES) {
+    for (let at = 0; at < table.length; at += CELL_BYTES) {
       const hash = view.getUint8(at) & 15;
       const offset = view.getBigUint64(at + 16, true);
       const known = newest.get(hash) ?? 0n;

@@ -136,6 +136,8 @@ export const MACHINE_MUTANTS: readonly Mutant[] = [
     also: [
       { find: 'status?.kind === "listed" && status.isOwnerFenced', replace: "false" },
       { file: "src/peer/network-peers.ts", find: "      this.streams.closeAll(nodeId);\n", replace: "" },
+      // A replica that is not sealed has no noted end, so the takeover would wait 45 s for the device.
+      { file: PLAN, find: "? 0 : step.sideWaitMs;", replace: "? 0 : 0;" },
     ],
   },
   {
