@@ -56,7 +56,8 @@ export function renderCases(): string {
   const noticed = readNoticed();
   const findPlace = (name: string): string => {
     const found = noticed[name];
-    if (found !== undefined) return `seed ${found.seed} (${found.scenario}): ${found.anomaly}`;
+    const missed = found?.missedSeeds === undefined ? "" : `, in an earlier run. **The last run missed it in ${found.missedSeeds} seeds**`;
+    if (found !== undefined) return `seed ${found.seed} (${found.scenario}): ${found.anomaly}${missed}`;
     const tests = UNIT_MUTANTS.find((mutant) => mutant.name === name)?.tests;
     return tests === undefined ? "not yet" : tests.map((path) => `\`${path}\``).join(", ");
   };

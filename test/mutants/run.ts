@@ -4,7 +4,7 @@
  *   bun test/mutants/run.ts [OPTION]... [NAME-PART]...
  *
  *   --only unit|sim    only the bugs that tests must notice, or only those for the simulator's clients
- *   --few N            N quick bugs, which the current commit chooses
+ *   --few N            N quick bugs, which the content of the current commit chooses
  *   --weekday N        the seventh of all bugs that belongs to this day of the week (0 is Sunday)
  *   --from N           the first seed (default 1)
  *   --seeds N          a bug has survived after this many seeds (default 2000)
@@ -25,8 +25,10 @@ import { SeedSearch } from "./seed-search.ts";
 import { DAYS_OF_WEEK, listForCommit, listForWeekday } from "./selection.ts";
 import { TreeCopy } from "./tree-copy.ts";
 
-/** A bug that makes a test run for ever is noticed too. */
-const TESTS_TIMEOUT_MS = 120_000;
+/** Without a bug. CI runs this at a low priority. */
+const TESTS_TIMEOUT_MS = 900_000;
+/** A bug that makes a test run for ever is noticed too. A slow machine must not look like that. */
+const HANG = { afterMs: 120_000, timesUsual: 5 };
 
 interface Result {
   readonly name: string;
@@ -51,8 +53,8 @@ const { values, positionals } = parseArgs({
 const firstSeed = Number(values.from);
 const lastSeed = firstSeed - 1 + Number(values.seeds);
 const endMs = performance.now() + Number(values.budget) * 1000;
-/** Lists of tests that have passed without a bug. */
-const passingTests = new Set<string>();
+/** How long each list of tests has taken to pass without a bug. */
+const passingMs = new Map<string, number>();
 
 function selectMutants(): readonly Mutant[] {
   const only = values.only ?? (values.report ? "sim" : undefined);
@@ -63,7 +65,7 @@ function selectMutants(): readonly Mutant[] {
   let selected = mutants.filter(({ name }) => positionals.length === 0 || positionals.some((part) => name.includes(part)));
   if (values.weekday !== undefined) selected = listForWeekday(selected, parseCount("weekday", values.weekday, 0, DAYS_OF_WEEK - 1));
   if (values.few === undefined) return selected;
-  return listForCommit(selected, readNoticed(), askGit("rev-parse", "HEAD"), parseCount("few", values.few, 1, MUTANTS.length));
+  return listForCommit(selected, readNoticed(), askGit("rev-parse", "HEAD^{tree}"), parseCount("few", values.few, 1, MUTANTS.length));
 }
 
 function parseCount(option: string, text: string, min: number, max: number): number {
@@ -75,12 +77,15 @@ function tryWithTests(tree: TreeCopy, mutant: Mutant, tests: readonly string[]):
   const { name, harm: detail } = mutant;
   if (values.report || performance.now() > endMs) return { name, verdict: "not yet", detail };
   // Bun's default of 5 s for one test is too short on a busy machine, and a test that times out would count as noticing the bug.
-  const args = ["test", "--bail", "--timeout=60000", ...tests.map((path) => `./${path}`)];
-  const runTests = (): Bun.ReadableSyncSubprocess => tree.runBun(args, TESTS_TIMEOUT_MS);
+  const args = ["test", "--bail", `--timeout=${TESTS_TIMEOUT_MS}`, ...tests.map((path) => `./${path}`)];
   const key = tests.join(" ");
-  if (!passingTests.has(key) && !runTests().success) throw new ScriptFailure(`the tests fail without any planted bug: ${key}`);
-  passingTests.add(key);
-  const { success, exitedDueToTimeout } = tree.withBug(mutant, runTests);
+  if (!passingMs.has(key)) {
+    const startMs = performance.now();
+    if (!tree.runBun(args, TESTS_TIMEOUT_MS).success) throw new ScriptFailure(`the tests fail without any planted bug: ${key}`);
+    passingMs.set(key, performance.now() - startMs);
+  }
+  const hangMs = Math.round(Math.max(HANG.afterMs, HANG.timesUsual * passingMs.get(key)!));
+  const { success, exitedDueToTimeout } = tree.withBug(mutant, () => tree.runBun(args, hangMs));
   return { name, verdict: success ? "SURVIVED" : "noticed", detail: exitedDueToTimeout ? `the tests did not end: ${detail}` : detail };
 }
 
@@ -96,16 +101,16 @@ function tryWithSeeds(tree: TreeCopy, mutant: Mutant, search: SeedSearch): Resul
   return { name, verdict: tried >= lastSeed ? "SURVIVED" : "not yet", detail: `${tried} seeds${note}: ${harm}` };
 }
 
-/** A selected bug loses its earlier seed if the bug has changed since. The seeds of the other bugs stay. */
-function record(selected: readonly Mutant[], search: SeedSearch): void {
+/** A bug that was not found keeps its earlier seed, with a note of how many seeds have missed it. */
+function record(search: SeedSearch): void {
   const before = readNoticed();
   const noticed: Record<string, Noticed> = {};
   for (const mutant of SIM_MUTANTS) {
-    const { found } = search.getProgress(mutant);
+    const { found, tried } = search.getProgress(mutant);
     const known = before[mutant.name];
     const edit = fingerprintOf(mutant);
     if (found !== undefined) noticed[mutant.name] = { edit, seed: found.seed, scenario: found.scenario, anomaly: found.anomaly };
-    else if (known !== undefined && (known.edit === edit || !selected.includes(mutant))) noticed[mutant.name] = known;
+    else if (known !== undefined) noticed[mutant.name] = tried === 0 ? known : { ...known, missedSeeds: tried };
   }
   writeNoticed(noticed);
 }
@@ -135,6 +140,6 @@ await runMain(() => {
     console.log(`${result.verdict.padEnd(9)} ${result.name.padEnd(38)} ${seconds.padStart(4)} s  ${result.detail}`);
     results.push(result);
   }
-  if (values.record) record(selected, search);
+  if (values.record) record(search);
   return summarize(results);
 });

@@ -1,9 +1,9 @@
-/** Which planted bugs one run of CI plants. All of them take about an hour, so each run has a part. */
+/** Which planted bugs one run of CI plants. All of them take hours of one core, so each run has a part. */
 import type { Mutant } from "./mutant.ts";
 import type { Noticed } from "./noticed.ts";
 
 export const DAYS_OF_WEEK = 7;
-/** A bug that has needed more seeds than this can take minutes. It is left to the nights. */
+/** A bug that has needed more seeds than this, or that its last run has missed, can take many minutes. It is left to the nights. */
 const QUICK_SEEDS = 10;
 
 const hashOf = (text: string): number => Bun.hash.murmur32v3(text);
@@ -23,7 +23,10 @@ export function listForCommit(
   commit: string,
   count: number,
 ): Mutant[] {
-  const isQuick = ({ name, tests }: Mutant): boolean => tests !== undefined || (noticed[name]?.seed ?? Infinity) <= QUICK_SEEDS;
+  const isQuick = ({ name, tests }: Mutant): boolean => {
+    const last = noticed[name];
+    return tests !== undefined || (last !== undefined && last.seed <= QUICK_SEEDS && last.missedSeeds === undefined);
+  };
   const rankOf = ({ name }: Mutant): number => hashOf(`${commit} ${name}`);
   return listDue(mutants)
     .filter(isQuick)
