@@ -136,9 +136,9 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     name: "slot-overwritten",
     scenario: "zombies",
     harm: "a slot of the metadata log is written over",
-    file: "src/metadata/log/slot-writer.ts",
-    find: 'async () => (await store.createOnce(key, bytes, options)).outcome === "created");',
-    replace: "async () => store.put(key, bytes, options).then(() => true));",
+    file: "src/metadata/log/impatient-store.ts",
+    find: "this.#store.createOnce(key, bytes, each)",
+    replace: 'this.#store.put(key, bytes, each).then(() => ({ outcome: "created" }))',
   },
   {
     name: "412-ignored",

@@ -86,7 +86,7 @@ export const CONSUMER_MUTANTS: readonly Mutant[] = [
     harm: "the next coordinator gives out epochs that were given out before",
     file: SHARD_GROUPS,
     find: WRITTEN,
-    replace: notWritten('change.kind === "group-epoch" && change.value !== undefined && change.value.epoch > 1'),
+    replace: notWritten('change.kind === "group-epoch" && change.value !== undefined && (change.value as { epoch: number }).epoch > 1'),
   },
   {
     name: "pending-revocation-not-loaded",

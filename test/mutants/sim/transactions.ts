@@ -177,7 +177,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = [
     file: "src/transaction/transaction-shard.ts",
     find: "      const results = await markers.write(marker, left, this.#closing.signal);",
     replace:
-      '      void clock.sleep(20).then(() => markers.write(marker, [...all], this.#closing.signal));\n      const results: string[] = left.map(() => "written");',
+      '      void this.#options.clock.sleep(20).then(() => markers.write(marker, [...all], this.#closing.signal));\n      const results: string[] = left.map(() => "written");',
     also: [{ find: "    while (left.length > 0) {", replace: "    const all = left;\n    while (left.length > 0) {" }],
   },
   {

@@ -12,8 +12,8 @@ export const JOB_RULES: readonly Mutant[] = [
     harm: "an object has newer batches in the place of those that the ring overwrote during the copy",
     file: GATHERED_BLOCK,
     find: "      if (wal.isInRing(location)) {",
-    replace: "      if (wal.isInRing(location)) {\n(this.listed ??= new Set()).add(sequence);",
-    also: [{ find: "if (!wal.isInRing(location)) {", replace: "if (!this.listed?.has(sequence)) {" }],
+    replace: "      if (wal.isInRing(location)) {\n((this as any).listed ??= new Set()).add(sequence);",
+    also: [{ find: "if (!wal.isInRing(location)) {", replace: "if (!(this as any).listed?.has(sequence)) {" }],
     tests: STORAGE_TESTS,
   },
   {
