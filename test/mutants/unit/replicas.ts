@@ -1,10 +1,16 @@
 /** Planted bugs of holders and peer sides that unit tests and scripted hosts must notice. */
-import type { Mutant } from "../mutant.ts";
+import type { Edit, Mutant } from "../mutant.ts";
 
 const HOLDER = "src/cluster/replicas/region-holder.ts";
 const WRITER = "src/storage/wal/regions/replica-writer.ts";
 const HOLDER_TESTS = ["test/unit/cluster/replicas/region-holder.test.ts"];
 const START_TESTS = ["test/sim/machines/holder.test.ts"];
+
+/** The uploads fail without a sign. Otherwise a start saves the replicas on its device in the bucket before it can erase them. */
+const REPLICAS_NOT_SAVED: readonly Edit[] = [
+  { find: "  if (!header.regionBlocks) return;", replace: "  if (header.walEpoch >= 0) return;" },
+  { find: "    if (regionBlocks !== header.regionBlocks) await saveReplicas(device, header, image, tools);\n", replace: "" },
+];
 
 const VOLUME_TESTS = ["test/sim/machines/slow-volumes.test.ts"];
 
@@ -95,6 +101,7 @@ export const COPY_RULES: readonly Mutant[] = [
     file: "src/broker/start/wal-renewal.ts",
     find: "if (regionBlocks !== header.regionBlocks) await eraseReplicas",
     replace: "await eraseReplicas",
+    also: REPLICAS_NOT_SAVED,
     tests: START_TESTS,
   },
   {
@@ -103,6 +110,7 @@ export const COPY_RULES: readonly Mutant[] = [
     file: "src/broker/start/wal-renewal.ts",
     find: "(await keepsRegions(step, device)) ? header.regionBlocks : ",
     replace: "",
+    also: REPLICAS_NOT_SAVED,
     tests: START_TESTS,
   },
   {
