@@ -37,8 +37,8 @@ const FIELDS: Readonly<Record<string, object>> = {
   setQuota: { entity: { user: "secret-user" } },
   removeQuota: { entity: { user: "secret-user" } },
 };
-/** Fields with numbers that count nothing: times, and node ids. */
-const NO_TOTALS = /^(?:atMs|stepMs|timesMs|undeleteMs)$/;
+/** Fields with numbers that count nothing: times, and the id of a commit, which can consist of digits. */
+const NO_TOTALS = /^(?:atMs|stepMs|timesMs|undeleteMs|commit)$/;
 
 const check = (name: string, body: () => Promise<void>) => testIf(hasWeir, weirMissing)(name, body, 300_000);
 let broker: SecuredBroker;

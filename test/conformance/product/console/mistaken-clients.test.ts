@@ -102,7 +102,7 @@ check("a producer for each record gets a hint", () => {
 });
 
 check("no reason quotes a record or a password", () => {
-  expect(JSON.stringify(applications)).not.toMatch(/4111|not the password/);
+  expect(JSON.stringify(applications)).not.toMatch(/private|not the password/);
 });
 
 check("the metrics count each error, and the debug log has a sample", async () => {

@@ -100,7 +100,7 @@ CLIENTS = {
     "juliett": lambda: consume("juliett", 1_000_000),
     "kilo": work_well,
     "lima": create_producers,
-    "mike": lambda: produce("mike", "payments", b'{"amount": "4111-1111"}'),
+    "mike": lambda: produce("mike", "payments", b'{"amount": "private words"}'),
 }
 
 with ThreadPoolExecutor(len(CLIENTS)) as pool:
