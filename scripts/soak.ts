@@ -30,7 +30,7 @@ import { runOrdinarySimulation } from "../test/sim/ordinary/ordinary-simulation.
 import { runOverloadSimulation } from "../test/sim/overload/overload-simulation.ts";
 import { runSimulation } from "../test/sim/simulation.ts";
 import { getSoakKind } from "../test/sim/soak-kinds.ts";
-import { SIMULATION_ENVIRONMENT } from "./lib/simulation-environment.ts";
+import { BRIEF_SIMULATION_ENVIRONMENT, SIMULATION_ENVIRONMENT } from "./lib/simulation-environment.ts";
 
 interface SoakLine {
   readonly seed: number;
@@ -204,12 +204,7 @@ function soak(lines: SoakLine[], path: string): Promise<void> {
     new Promise((resolve) => {
       const child = fork(import.meta.filename, [...process.argv.slice(2), "--worker"], {
         stdio: ["ignore", "inherit", "inherit", "ipc"],
-        // The runtime's last compiler costs a quarter of the CPU time at first.
-        env: {
-          ...process.env,
-          ...SIMULATION_ENVIRONMENT,
-          BUN_JSC_useFTLJIT: kind.isBrief === true ? "0" : "1",
-        },
+        env: { ...process.env, ...(kind.isBrief === true ? BRIEF_SIMULATION_ENVIRONMENT : SIMULATION_ENVIRONMENT) },
       });
       let seed = 0;
       let left = kind.seedsPerWorker ?? SEEDS_PER_WORKER;

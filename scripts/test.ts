@@ -22,7 +22,7 @@ import { listTests } from "./lib/fast-tests.ts";
 import { type FileTime, listFileTimes, listUnexpectedSkips, parseJunit } from "./lib/junit.ts";
 import { listConcerned, readWatches } from "./lib/nightly-tests.ts";
 import { localBinary, repositoryRoot, runMain, ScriptFailure, tryCapture } from "./lib/process.ts";
-import { SIMULATION_ENVIRONMENT } from "./lib/simulation-environment.ts";
+import { BRIEF_SIMULATION_ENVIRONMENT } from "./lib/simulation-environment.ts";
 import { parseTestArguments } from "./lib/test-arguments.ts";
 
 const { values: flags, positionals } = parseTestArguments(process.argv.slice(2));
@@ -69,9 +69,6 @@ const BACKGROUND_TIMEOUT_MS = 4 * TIMEOUT_MS;
 
 /** Apache Kafka and its tools live for seconds in a test, which is too short for the JVM's second compiler to pay off. */
 const QUICK_JAVA = { TEST_JVM_OPTS: "-XX:TieredStopAtLevel=1" };
-
-/** The runtime's last compiler does not pay off within these tests. */
-const QUICK_SIMULATION = { ...SIMULATION_ENVIRONMENT, BUN_JSC_useFTLJIT: "0" };
 
 interface Outcome {
   readonly counts: Counts;
@@ -122,7 +119,7 @@ async function runSuite({ name, lanes, listArguments }: Suite, isBackground: boo
   const options = [`--timeout=${timeoutMs}`, `--parallel=${lanes}`, "--reporter=junit", `--reporter-outfile=${junit}`];
   if (pattern !== undefined) options.push(`--test-name-pattern=${pattern}`);
   const args = listArguments();
-  const variables = args.includes(SHARED_MODULES) ? QUICK_SIMULATION : {};
+  const variables = args.includes(SHARED_MODULES) ? BRIEF_SIMULATION_ENVIRONMENT : {};
   const { output, exitCode } = await runProgram([localBinary("bun"), "test", ...options, ...args], repositoryRoot, isBackground, variables);
   if (!existsSync(junit))
     return {

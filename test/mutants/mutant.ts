@@ -30,7 +30,7 @@ export interface Mutant extends Required<Edit> {
   readonly hiddenBy?: string;
 }
 
-const ASSERTIONS_OFF: Edit = {
+export const ASSERTIONS_OFF: Required<Edit> = {
   file: "src/base/assert.ts",
   find: "  if (condition) return;",
   replace: "  if (condition || message) return;",

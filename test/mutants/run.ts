@@ -52,6 +52,7 @@ const { values, positionals } = parseArgs({
 });
 const firstSeed = Number(values.from);
 const lastSeed = firstSeed - 1 + Number(values.seeds);
+const noticedBefore = readNoticed();
 const endMs = performance.now() + Number(values.budget) * 1000;
 /** How long each list of tests has taken to pass without a bug. */
 const passingMs = new Map<string, number>();
@@ -65,7 +66,7 @@ function selectMutants(): readonly Mutant[] {
   let selected = mutants.filter(({ name }) => positionals.length === 0 || positionals.some((part) => name.includes(part)));
   if (values.weekday !== undefined) selected = listForWeekday(selected, parseCount("weekday", values.weekday, 0, DAYS_OF_WEEK - 1));
   if (values.few === undefined) return selected;
-  return listForCommit(selected, readNoticed(), askGit("rev-parse", "HEAD^{tree}"), parseCount("few", values.few, 1, MUTANTS.length));
+  return listForCommit(selected, noticedBefore, askGit("rev-parse", "HEAD^{tree}"), parseCount("few", values.few, 1, MUTANTS.length));
 }
 
 function parseCount(option: string, text: string, min: number, max: number): number {
@@ -91,7 +92,7 @@ function tryWithTests(tree: TreeCopy, mutant: Mutant, tests: readonly string[]):
 
 function tryWithSeeds(tree: TreeCopy, mutant: Mutant, search: SeedSearch): Result {
   const { name, harm, hiddenBy } = mutant;
-  if (!values.report && (hiddenBy === undefined || positionals.includes(name))) search.run(tree, mutant, readNoticed()[name]);
+  if (!values.report && (hiddenBy === undefined || positionals.includes(name))) search.run(tree, mutant, noticedBefore[name]);
   const { found, tried, hungSteps } = search.getProgress(mutant);
   if (found !== undefined) {
     return { name, verdict: "noticed", detail: `seed ${found.seed} (${found.scenario}): ${found.anomaly}: ${found.detail.slice(0, 140)}` };
@@ -103,11 +104,10 @@ function tryWithSeeds(tree: TreeCopy, mutant: Mutant, search: SeedSearch): Resul
 
 /** A bug that was not found keeps its earlier seed, with a note of how many seeds have missed it. */
 function record(search: SeedSearch): void {
-  const before = readNoticed();
   const noticed: Record<string, Noticed> = {};
   for (const mutant of SIM_MUTANTS) {
     const { found, tried } = search.getProgress(mutant);
-    const known = before[mutant.name];
+    const known = noticedBefore[mutant.name];
     const edit = fingerprintOf(mutant);
     if (found !== undefined) noticed[mutant.name] = { edit, seed: found.seed, scenario: found.scenario, anomaly: found.anomaly };
     else if (known !== undefined) noticed[mutant.name] = tried === 0 ? known : { ...known, missedSeeds: tried };

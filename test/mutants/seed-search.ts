@@ -4,15 +4,13 @@
  */
 import { appendFileSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { SIMULATION_ENVIRONMENT } from "../../scripts/lib/simulation-environment.ts";
+import { BRIEF_SIMULATION_ENVIRONMENT } from "../../scripts/lib/simulation-environment.ts";
 import { fingerprintOf, type Mutant, withoutAssertions } from "./mutant.ts";
 import type { Noticed } from "./noticed.ts";
 import type { TreeCopy } from "./tree-copy.ts";
 
 const SEEDS_PER_STEP = 10;
 const STEP_TIMEOUT_MS = 170_000;
-/** A step ends before the runtime's last compiler has paid for itself. */
-const STEP_ENVIRONMENT = { ...SIMULATION_ENVIRONMENT, BUN_JSC_useFTLJIT: "0" };
 
 interface Seeds {
   readonly from: number;
@@ -80,17 +78,18 @@ export class SeedSearch {
   /** Returns when the bug is noticed, has survived the last seed, or the time is over. `known` has shown it before, and is tried first. */
   run(tree: TreeCopy, mutant: Mutant, known: Noticed | undefined): void {
     const { firstSeed, lastSeed, endMs } = this.#options;
-    const { minutes } = mutant;
+    const { scenario, minutes } = mutant;
+    const isNew = this.getProgress(mutant).tried === 0;
+    if (isNew && known !== undefined && known.seed >= firstSeed && performance.now() <= endMs) {
+      const step = this.#runStep(tree, mutant, { from: known.seed, seeds: 1, scenario: scenario ?? known.scenario, minutes });
+      // A miss is not stored, because the seeds below this one would then count as tried.
+      if (step.found !== undefined) this.#append(step);
+    }
     for (;;) {
       const { found, tried } = this.getProgress(mutant);
       if (found !== undefined || tried >= lastSeed || performance.now() > endMs) return;
       const from = Math.max(tried + 1, firstSeed);
-      const next = { from, seeds: Math.min(SEEDS_PER_STEP, lastSeed - from + 1), scenario: mutant.scenario, minutes };
-      const again = tried === 0 && known !== undefined && known.seed >= from;
-      const step = again
-        ? this.#runStep(tree, mutant, { from: known.seed, seeds: 1, scenario: mutant.scenario ?? known.scenario, minutes })
-        : undefined;
-      this.#append(step?.found === undefined ? this.#runStep(tree, mutant, next) : step);
+      this.#append(this.#runStep(tree, mutant, { from, seeds: Math.min(SEEDS_PER_STEP, lastSeed - from + 1), scenario, minutes }));
     }
   }
 
@@ -117,7 +116,7 @@ function hunt(tree: TreeCopy, { from, seeds, scenario: wanted, minutes }: Seeds)
   const args = ["scripts/sim-hunt.ts", "--from", String(from), "--seeds", String(seeds)];
   if (wanted !== undefined) args.push("--scenario", wanted);
   if (minutes !== undefined) args.push("--minutes", String(minutes));
-  const run = tree.runBun(args, STEP_TIMEOUT_MS, STEP_ENVIRONMENT);
+  const run = tree.runBun(args, STEP_TIMEOUT_MS, BRIEF_SIMULATION_ENVIRONMENT);
   if (run.exitCode === 0) return "nothing";
   const last = run.stdout.toString().trim().split("\n").at(-1) ?? "";
   const [, seed = "", scenario = "", anomaly = "", detail = ""] = /^seed (\d+) \(([^)]*)\): ([^:]*): (.*)$/.exec(last) ?? [];

@@ -1,4 +1,4 @@
-/** Which planted bugs the runs of CI and of the nights get. */
+/** Which planted bugs CI and nightly runs get. */
 import { expect, test } from "bun:test";
 import { MUTANTS } from "./all.ts";
 import type { Mutant } from "./mutant.ts";
@@ -12,7 +12,7 @@ const bug = (name: string, more: Partial<Mutant> = {}): Mutant => ({ name, harm:
 const shownBy = (seed: number) => ({ seed, edit: "", scenario: "calm", anomaly: "lost-write" });
 const namesOf = (mutants: readonly Mutant[]) => mutants.map(({ name }) => name).sort();
 
-test("the nights of one week plant each bug once", () => {
+test("the nightly runs of one week plant each bug once", () => {
   expect(namesOf(listWeek(MUTANTS).flat())).toEqual(namesOf(DUE));
 });
 

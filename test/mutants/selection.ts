@@ -3,7 +3,7 @@ import type { Mutant } from "./mutant.ts";
 import type { Noticed } from "./noticed.ts";
 
 export const DAYS_OF_WEEK = 7;
-/** A bug that has needed more seeds than this, or that its last run has missed, can take many minutes. It is left to the nights. */
+/** A bug that has needed more seeds than this, or that its last run has missed, can take many minutes. Only nightly runs plant it. */
 const QUICK_SEEDS = 10;
 
 const hashOf = (text: string): number => Bun.hash.murmur32v3(text);

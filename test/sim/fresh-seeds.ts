@@ -20,7 +20,7 @@ export function readFirstSeed(): number {
   return FIRST_SEED + (Number.parseInt(commit.slice(0, 8), 16) % SEEDS);
 }
 
-/** For the nights, which would otherwise repeat the seeds of a commit that stays. */
+/** For nightly runs, which would otherwise repeat the seeds of a commit that stays. */
 export function drawFirstSeed(): number {
   return FIRST_SEED + randomInt(SEEDS);
 }

@@ -61,6 +61,8 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     find: "      commit.isDurable = true;\n      this.#onDurable(false);",
     replace:
       "      commit.isDurable = true;\n      for (const other of this.#commits) {\n        if (!other.isSubmitted) break;\n        other.isDurable = true;\n        if (other === commit) break;\n      }\n      this.#onDurable(false);",
+    // So that two writes are often in flight.
+    also: [{ find: "const GATHER_BYTES = 64 * 1024;", replace: "const GATHER_BYTES = 1;" }],
   },
   {
     name: "readers-see-undurable",

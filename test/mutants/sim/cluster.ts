@@ -14,7 +14,15 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     file: "src/api/handlers/00-produce.ts",
     find: "= this.#services.metadata.readOn();",
     replace: "= undefined as Promise<void> | undefined;",
-    also: [{ find: "if (answer.errorCode !== ErrorCodes.NONE) this.#order.noteEarly(", replace: "if (index < 0) this.#order.noteEarly(" }],
+    also: [
+      { find: "if (answer.errorCode !== ErrorCodes.NONE) this.#order.noteEarly(", replace: "if (index < 0) this.#order.noteEarly(" },
+      // So that it is met often, brokers learn of a new topic only by their polls.
+      {
+        file: "src/cluster/membership.ts",
+        find: "if (image.controllerNodeId === nodeId) tellNewSlot(",
+        replace: "if (nodeId < 0) tellNewSlot(",
+      },
+    ],
   },
   {
     name: "dead-tail-dropped",
@@ -193,6 +201,10 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     file: "src/controller/broker-channel.ts",
     find: '        await this.#reach(answer.slot, this.#abort.signal);\n        assert(answer.kind === "outcomes"',
     replace: '        assert(answer.kind === "outcomes"',
+    // Usually the answer brings its slot along, and the image is current before anybody acts. Now the slot must come from the bucket.
+    also: [
+      { file: "src/controller/controller-client.ts", find: "  if (copy !== undefined) log.accept(copy).catch(() => {});\n", replace: "" },
+    ],
   },
   {
     name: "busy-broker-replaced",
@@ -234,6 +246,10 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = [
     file: REGISTRATION,
     find: "state.member.formatLevel >= level",
     replace: "state.member.formatLevel > 0",
+    // The handler asks the brokers first, so that it can name them.
+    also: [
+      { file: "src/api/handlers/57-update-features.ts", find: "if (older.length > 0) return", replace: "if (older.length < 0) return" },
+    ],
   },
   {
     name: "first-release-joins",

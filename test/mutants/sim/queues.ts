@@ -21,7 +21,9 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     file: WINDOW,
     find: '      if (range.lock!.memberId !== memberId) return "other-member";\n',
     replace: "",
-    scenario: "queues-moves",
+    // So that it is met often: the first member must be late while the second still works.
+    also: [{ file: "test/sim/workloads/shares/share-member.ts", find: "const STALL_PERCENT = 1.5;", replace: "const STALL_PERCENT = 20;" }],
+    scenario: "queues-calm",
     minutes: 1,
   },
   {

@@ -7,20 +7,6 @@ const WHERE = { scenario: "cluster-recovery", minutes: 2 };
 export const RECOVERY_MUTANTS: readonly Mutant[] = [
   {
     ...WHERE,
-    name: "abandon-log-start-in-tail",
-    harm: "DeleteRecords has moved the log start into the lost tail, the commands fail, and all partitions stay offline",
-    file: ABANDONMENT,
-    find: "Math.min(view.logStartOffset, committedEndOffset)",
-    replace: "view.logStartOffset",
-    also: [
-      {
-        find: "const baseOffset = stream.nextOffset;",
-        replace: "const baseOffset = stream.nextOffset === logStartOffset ? committedEndOffset : stream.nextOffset;",
-      },
-    ],
-  },
-  {
-    ...WHERE,
     name: "abandon-keeps-transaction-open",
     harm: "a transaction whose marker was lost stays open, or is ended by the marker of the next one",
     file: "src/partition/partition-log.ts",

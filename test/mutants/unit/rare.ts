@@ -102,4 +102,13 @@ export const RARE_RULES: readonly Mutant[] = [
     replace: "      if (!isUnchanged && ranges === undefined) return undefined;\n",
     tests: ["test/unit/controller/replacement.test.ts"],
   },
+  {
+    name: "abandon-log-start-in-tail",
+    harm: "DeleteRecords has moved the log start into the lost tail, the commands fail, and all partitions stay offline",
+    file: "src/recovery/abandonment.ts",
+    find: "Math.min(view.logStartOffset, committedEndOffset)",
+    replace: "view.logStartOffset",
+    // The harm is a failed assertion, which the search for seeds switches off.
+    tests: ["test/sim/machines/recovery.test.ts"],
+  },
 ];

@@ -1,5 +1,5 @@
 // Watches: src/cluster/releases.ts test/nightly/last-release/excused.ts
-/** Programs that were written for the last release keep working. Nearly all of src/ could break that, so the nights must notice it. */
+/** Programs that were written for the last release keep working. Nearly all of src/ could break that, so nightly runs must notice it. */
 import { expect } from "bun:test";
 import { testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";

@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { localBinary, repositoryRoot } from "../../../scripts/lib/process.ts";
 import { MUTANTS } from "../../mutants/all.ts";
-import { type Edit, editsOf, type Mutant } from "../../mutants/mutant.ts";
+import { ASSERTIONS_OFF, type Edit, editsOf, type Mutant } from "../../mutants/mutant.ts";
 import { TreeCopy } from "../../mutants/tree-copy.ts";
 
 const CHECK_TIMEOUT_MS = 900_000;
@@ -41,13 +41,7 @@ function listRounds(mutants: readonly Mutant[]): Located[][] {
   return rounds;
 }
 
-const MISSPELT: Mutant = {
-  name: "misspelt",
-  harm: "",
-  file: "src/base/assert.ts",
-  find: "  if (condition) return;",
-  replace: "  if (renamedCondition) return;",
-};
+const MISSPELT: Mutant = { ...ASSERTIONS_OFF, name: "misspelt", harm: "", replace: "  if (renamedCondition) return;" };
 
 test(
   "each planted bug compiles, and uses only names that exist",

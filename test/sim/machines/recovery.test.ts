@@ -1,9 +1,10 @@
 /** Evacuations that meet trouble: a damaged side, a batch that crashes them, an owner that lives, and an operator who gives a WAL up. */
 import { expect, spyOn, test } from "bun:test";
 import type { ObjectStore } from "../../../src/objectstore/object-store.ts";
+import { SKIPPED_OFFSETS } from "../../../src/partition/offset-gap.ts";
 import { PartitionRegistry } from "../../../src/partition/partition-registry.ts";
 import { abandonWal } from "../../../src/recovery/abandonment.ts";
-import { produceValues } from "../../support/raw-client.ts";
+import { deleteRecordsRaw, produceValues } from "../../support/raw-client.ts";
 import type { SimHost } from "../world/sim-hosts.ts";
 import { ScriptedHosts } from "./scripted-hosts.ts";
 
@@ -123,6 +124,24 @@ test("the WAL of an idle broker that is only cut off from the operator is not ab
   cluster.network.cutBetween(owner.address, other.address, cluster.scheduler.nowMs + 600_000);
   expect(finish(cluster, other, (config, world) => abandonWal(config, world, { walId, accept: () => true }))).toBe("broker-alive");
   expect(cluster.image.getBroker(1)?.brokerEpoch).toBe(brokerEpoch);
+});
+
+test("a WAL is abandoned although DeleteRecords has moved the log start into its lost records", () => {
+  const cluster = new ScriptedHosts({ hosts: [{ kind: "device" }, { kind: "device" }] });
+  const [owner, other] = cluster.hosts as [SimHost, SimHost];
+  cluster.createTopic(1, "orders", 1);
+  expect(cluster.reassign(1, "orders", 0, 1)).toBe(0);
+  cluster.run(3_000);
+  for (const value of ["a", "b"]) cluster.produce("orders", value);
+  expect(cluster.ask(owner, (connection) => deleteRecordsRaw(connection, "orders", -1))?.errorCode).toBe(0);
+  expect(cluster.image.getTopic("orders")!.partitions[0]).toMatchObject({ logStartOffset: 2, committedEndOffset: 0 });
+  const { walId } = cluster.image.getBroker(1)!;
+  cluster.brokers.lose(owner);
+  cluster.run(30_000);
+  expect(finish(cluster, other, (config, world) => abandonWal(config, world, { walId, accept: () => true, isForced: true }))).toBe("done");
+  cluster.run(5_000);
+  const answer = cluster.ask(other, (connection) => produceValues(connection, "orders", 0, ["c"]));
+  expect(answer).toEqual({ errorCode: 0, baseOffset: SKIPPED_OFFSETS });
 });
 
 test("an evacuator sends its changes to the living controller, and does not compete with it", () => {
