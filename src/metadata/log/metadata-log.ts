@@ -9,7 +9,7 @@
  * neither.
  */
 
-import { assert } from "../../base/assert.ts";
+import { AssertionFailure, assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { type Random, randomUuid } from "../../base/random.ts";
@@ -320,9 +320,21 @@ export class MetadataLog {
     if (batch.clusterId !== this.#image.clusterId || batch.slot !== draft.slot) {
       throw this.#mismatch(key, `it says slot ${batch.slot} of cluster ${batch.clusterId}`);
     }
-    for (const record of batch.records) draft.apply(record);
+    for (const record of batch.records) this.#applyStored(record, draft, key);
     this.#verify(batch, draft, key);
     return draft;
+  }
+
+  /**
+   * A draft asserts that each record fits. For the controller's own records that is an invariant, but a stored entry may belong to another
+   * history, such as that of a bucket which was restored in part. The draft is then dropped, and the image is as before.
+   */
+  #applyStored(record: MetadataRecord, draft: ImageDraft, key: string): void {
+    try {
+      draft.apply(record);
+    } catch (error) {
+      throw error instanceof AssertionFailure ? this.#mismatch(key, `its record ${record.type} is impossible (${error.message})`) : error;
+    }
   }
 
   #verify(batch: LogBatch, draft: ImageDraft, key: string): void {

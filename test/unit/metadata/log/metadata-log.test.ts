@@ -1,7 +1,9 @@
 /** The log's safety: one winner a slot whatever replies are lost, a floor that nothing passes, and image = snapshot + log. */
+
 import { describe, expect, spyOn, test } from "bun:test";
 import { ImageDraft } from "../../../../src/metadata/image-draft.ts";
 import { chunkKey, floorKey, LOG_PREFIX, manifestKey, SNAPSHOT_PREFIX, slotKey } from "../../../../src/metadata/log/keys.ts";
+import { decodeLogBatch, encodeLogBatch } from "../../../../src/metadata/log/log-batch.ts";
 import type { MetadataLog } from "../../../../src/metadata/log/metadata-log.ts";
 import type { MetadataRecord } from "../../../../src/metadata/records.ts";
 import { MemoryStore } from "../../../../src/objectstore/memory-store.ts";
@@ -12,6 +14,7 @@ import { countRequests, drive } from "../../controller/cluster-harness.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { RecordingLogger } from "../../support/recording-telemetry.ts";
 import { SeededRandom } from "../../support/seeded-random.ts";
+import { tableCrc32c } from "../../support/table-crc32c.ts";
 import { committed, openLog, propose, registered, topicCreated, uuid, wonFeature } from "../metadata-harness.ts";
 
 function newWorld(): { clock: ManualClock; store: MemoryStore } {
@@ -229,12 +232,23 @@ describe("image = snapshot + log (case M8)", () => {
     const other = newWorld();
     const target = other.store;
     for (let slot = 1; slot <= 3; slot++) await target.put(slotKey(slot), (await store.get(slotKey(slot)))!);
-    const { decodeLogBatch, encodeLogBatch } = await import("../../../../src/metadata/log/log-batch.ts");
-    const { tableCrc32c } = await import("../../support/table-crc32c.ts");
     const batch = decodeLogBatch(bytes, "slot", tableCrc32c);
     const records: MetadataRecord[] = [...batch.records, wonFeature(5)];
     await target.put(slotKey(4), encodeLogBatch({ ...batch, records }, tableCrc32c));
     await expect(openLog(target, clock)).rejects.toMatchObject({ code: "metadata-image-mismatch", retryable: false });
+  });
+
+  test("an intact batch with a record that cannot apply is a trouble and no failed assertion, and changes nothing", async () => {
+    const { clock, store } = newWorld();
+    const log = await openLog(store, clock);
+    await fill(log, 1);
+    const { image } = log;
+    const last = decodeLogBatch((await store.get(slotKey(image.slot)))!, "slot", tableCrc32c);
+    const records: MetadataRecord[] = [wonFeature(5), { type: "topic-deleted", topicId: uuid(999) }];
+    await store.put(slotKey(image.slot + 1), encodeLogBatch({ ...last, slot: image.slot + 1, records }, tableCrc32c));
+    const mismatch = { code: "metadata-image-mismatch", message: expect.stringContaining("its record topic-deleted is impossible") };
+    await expect(log.readToEnd()).rejects.toMatchObject(mismatch);
+    expect(log.image).toBe(image);
   });
 
   test("a flipped bit anywhere in a slot is found and named (case N2)", async () => {
