@@ -99,6 +99,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   readonly #deps: BrokerMetadataDependencies;
   readonly #poller: LogPoller;
   readonly #fencedListeners: ((reason: Trouble) => void)[] = [];
+  #fencedBy: Trouble | undefined;
   readonly #polledListeners: ((beganMs: number) => void)[] = [];
   #nextProducerId = 0;
   #producerIdsLeft = 0;
@@ -188,10 +189,11 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
 
   /**
    * Calls `listener` once, when this broker has been fenced or can no longer follow the metadata log. The broker must then stop
-   * acknowledging writes, and exit with the error's exit code.
+   * acknowledging writes, and exit with the error's exit code. If that has already happened, the call follows in a microtask.
    */
   onFenced(listener: (reason: Trouble) => void): void {
-    this.#fencedListeners.push(listener);
+    if (this.#fencedBy === undefined) this.#fencedListeners.push(listener);
+    else void Promise.resolve(this.#fencedBy).then(listener);
   }
 
   /**
@@ -588,6 +590,7 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
   }
 
   #fail(reason: Trouble): void {
+    this.#fencedBy ??= reason;
     this.#deps.channel.fail(reason);
     for (const listener of this.#fencedListeners.splice(0)) listener(reason);
   }

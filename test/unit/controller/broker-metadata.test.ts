@@ -209,6 +209,20 @@ describe("a cluster of one", () => {
     await drive(manual, young.close());
   });
 
+  test("tells a listener that comes after the fence, as that of a broker which is still starting", async () => {
+    const manual = new ManualClock();
+    const store = new MemoryStore(manual);
+    const old = await drive(manual, startBroker({ store, clock: manual }));
+    const young = await drive(manual, startBroker({ store, clock: manual, seed: 2 }));
+    await manual.advance(120_000);
+    const reasons: string[] = [];
+    old.onFenced((reason) => reasons.push(reason.code));
+    await manual.endTurn();
+    expect(reasons).toEqual(["broker-fenced"]);
+    await drive(manual, old.close());
+    await drive(manual, young.close());
+  });
+
   test("stops when the log turns out to be damaged, and says why (case N2)", async () => {
     const store = new MemoryStore(clock);
     const broker = await startBroker({ store, clock });
