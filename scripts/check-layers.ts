@@ -97,7 +97,7 @@ export function moduleOf(path: string): string | undefined {
 /** The console's pages run in a browser. */
 export const isPage = (path: string): boolean => path.startsWith("src/console/pages/");
 
-/** They import nothing, and must read a value in the browser as the broker does. */
+/** They import only each other, and must read a value in the browser as the broker does. */
 const SHARED_WITH_PAGES = [
   "src/base/collections/offset-gaps.ts",
   "src/base/units.ts",
@@ -106,6 +106,7 @@ const SHARED_WITH_PAGES = [
   "src/base/text/schema-text.ts",
   "src/client/records/key-holders.ts",
   "src/client/records/plain-decoders.ts",
+  "src/config/topics/cleanup-policy.ts",
   "src/config/topics/topic-names.ts",
 ];
 

@@ -1,4 +1,5 @@
-/** Finds the partitions in which a key has a value, from the records that a search has found. The pages import this file, so it imports no code. */
+/** Finds the partitions in which a key has a value, from the records that a search has found. The pages import this file, so it imports only code that they may share. */
+import { includesCompact } from "../../config/topics/cleanup-policy.ts";
 import type { SCHEMA_ID_HEADERS } from "../../schema/wire-format.ts";
 
 const KEY_ID_HEADER: (typeof SCHEMA_ID_HEADERS)["key"] = "__key_schema_id";
@@ -44,6 +45,6 @@ export class KeyHolders {
 export function explainUncompacted(topic: string, cleanupPolicy: string | null): string | undefined {
   if (cleanupPolicy === null)
     return `the cleanup.policy of topic ${topic} is not known, and a tombstone removes records only if it includes compact`;
-  if (cleanupPolicy.includes("compact")) return undefined;
+  if (includesCompact(cleanupPolicy)) return undefined;
   return `topic ${topic} is not compacted, so a tombstone removes nothing, and the key's records stay readable until retention deletes them`;
 }

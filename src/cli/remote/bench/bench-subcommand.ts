@@ -1,9 +1,11 @@
 /** `weir bench`: its options and help. The implementation is loaded when it runs. */
+
 import type { Command } from "commander";
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { parseAmount } from "../../../base/units.ts";
 import type { BenchLoad } from "../../../bench/bench-options.ts";
 import { LEAST_RECORD_BYTES } from "../../../bench/check/record-values.ts";
+import { includesCompact } from "../../../config/topics/cleanup-policy.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { addRemote, collect, parseDuration, parseOneOf, type Run } from "../subcommand-options.ts";
 
@@ -71,7 +73,7 @@ export function toLoad(flags: BenchFlags): BenchLoad {
   const topicConfigs = flags.topicConfig.map((text): [string, string] => {
     const [, name, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
     if (name === undefined) throw invalidValue("--topic-config", text, "write KEY=VALUE");
-    if (name.trim() === "cleanup.policy" && value!.includes("compact"))
+    if (name.trim() === "cleanup.policy" && includesCompact(value))
       throw usage("the bench cannot check a compacted topic, which drops records by design", "leave out cleanup.policy");
     return [name.trim(), value!];
   });

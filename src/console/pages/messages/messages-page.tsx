@@ -1,5 +1,7 @@
 /** The records of a topic: stored ones from any place, new ones as they arrive, or a single one. */
+
 import { useState } from "preact/hooks";
+import { includesCompact } from "../../../config/topics/cleanup-policy.ts";
 import type { TopicDetail } from "../../api/topics/topic-schemas.ts";
 import { Button, Card, Empty, type Query, useIsNarrow, useQuery } from "../kit/kit.ts";
 import { ChosenSubjects, SubjectsDialog, useChosenSubjects } from "../schemas/chosen-subjects.tsx";
@@ -53,7 +55,7 @@ function Messages({ detail }: { detail: TopicDetail }) {
   const key = JSON.stringify(query);
   const isList = view.view !== "record";
   const mayWrite = allowed.write && (copy === null || (copy.forwards && !copy.isStopped));
-  const deleteKey = mayWrite && detail.cleanupPolicy?.includes("compact") ? (keyBytes: Uint8Array) => setDeleted({ keyBytes }) : undefined;
+  const deleteKey = mayWrite && includesCompact(detail.cleanupPolicy) ? (keyBytes: Uint8Array) => setDeleted({ keyBytes }) : undefined;
 
   const produceButton = (kind?: "primary") =>
     mayWrite && (
