@@ -104,6 +104,11 @@ export const ALLOW_ALL: Authorizer = {
   listAdministered: () => [],
 };
 
+/** Also of a closed tenant. */
+export function isMember(authorizer: Pick<Authorizer, "findTenant">, who: User): boolean {
+  return authorizer.findTenant(who) !== undefined;
+}
+
 /** Whether `who` is a member, and the topic is not of its tenant. It may read such a topic if it is shared, but not fork it or use its table. */
 export function isOutsideTenant(authorizer: Authorizer, who: Who, topic: string): boolean {
   const tenant = authorizer.findTenant(who);

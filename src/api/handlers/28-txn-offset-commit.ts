@@ -20,6 +20,7 @@ import {
   type TxnOffsetCommitResponse,
   txnOffsetCommitApi,
 } from "../../protocol/messages/txn-offset-commit.ts";
+import { isMember } from "../../security/authorizer.ts";
 import { groupErrorCode } from "../group-answers.ts";
 import { BaseHandler, type RequestContext } from "../handler.ts";
 import { planCommit, refuseTopic } from "../offset-commits.ts";
@@ -71,8 +72,8 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
     const { groups, config, authorizer } = this.services;
     if (request.groupId === "") return { gateCode: ErrorCodes.INVALID_GROUP_ID };
     const addsPartition = apiVersion >= ADDS_PARTITION_FROM;
-    const isMember = authorizer.findTenant(connection) !== undefined;
-    const gateCode = isMember ? await this.#proveProducer(request, addsPartition) : ErrorCodes.NONE;
+    const isOfMember = isMember(authorizer, connection);
+    const gateCode = isOfMember ? await this.#proveProducer(request, addsPartition) : ErrorCodes.NONE;
     if (gateCode !== ErrorCodes.NONE) return { gateCode };
     return groups.commitTransactional({
       groupId: request.groupId,
@@ -83,7 +84,7 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
       producerId: toProducerId(request.producerId),
       producerEpoch: request.producerEpoch,
       addsPartition,
-      isVerified: addsPartition || isMember || config.getBoolean("transaction.partition.verification.enable"),
+      isVerified: addsPartition || isOfMember || config.getBoolean("transaction.partition.verification.enable"),
       isNewClient: apiVersion >= FIRST_WITH_TOPIC_IDS,
       offsets,
     });

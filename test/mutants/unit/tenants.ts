@@ -32,7 +32,7 @@ export const TENANT_RULES: readonly Mutant[] = [
     name: "tenant-guesses-producer-id",
     harm: "a member writes into another tenant's transaction",
     file: "src/api/handlers/28-txn-offset-commit.ts",
-    find: "authorizer.findTenant(connection) !== undefined",
+    find: "isMember(authorizer, connection)",
     replace: "false",
     tests,
   },

@@ -2,7 +2,7 @@
 
 import { createRoute } from "@hono/zod-openapi";
 import { readAuthorizerSettings } from "../../../config/security/authorizer-settings.ts";
-import { AclResource, nameOf, Operation } from "../../../security/authorizer.ts";
+import { AclResource, isMember, nameOf, Operation } from "../../../security/authorizer.ts";
 import { ROLE_NAMES, ROLES } from "../../../security/roles.ts";
 import { toWho } from "../../users/http-user.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
@@ -25,7 +25,7 @@ export function addAccessRoutes(api: ApiRouter): void {
       const { config, authorizer } = context.var.services;
       const who = toWho(context.var.user);
       // The role admin is for the whole cluster.
-      const roles = ROLE_NAMES.filter((name) => name !== "admin" || authorizer.findTenant(who) === undefined);
+      const roles = ROLE_NAMES.filter((name) => name !== "admin" || !isMember(authorizer, who));
       const settings = readAuthorizerSettings(config);
       const rules: AccessRules = {
         principal: context.var.user.principal,

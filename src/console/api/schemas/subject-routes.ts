@@ -8,7 +8,7 @@ import { SCHEMAS_TOPIC } from "../../../config/topics/topic-names.ts";
 import { allows } from "../../../metadata/cluster-format.ts";
 import type { ImageView } from "../../../metadata/cluster-metadata.ts";
 import { isRegistryTopic } from "../../../metadata/registry-notes.ts";
-import { Operation } from "../../../security/authorizer.ts";
+import { isMember, Operation } from "../../../security/authorizer.ts";
 import type { ConsoleServices } from "../../console-services.ts";
 import { type ApiRouter, answers, PROBLEMS } from "../api-router.ts";
 import { openCodec } from "../records/encode-records.ts";
@@ -115,8 +115,8 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
     const found = await registry.readVersion(path.subject, path.version, true);
     const { subject, version, id, schemaType: type } = found;
     // The registry has named them for a member already.
-    const isMember = context.var.services.authorizer.findTenant(context.var.user) !== undefined;
-    const references = found.references.map((each) => (isMember ? each : { ...each, subject: qualifyReference(subject, each.subject) }));
+    const isForMember = isMember(context.var.services.authorizer, context.var.user);
+    const references = found.references.map((each) => (isForMember ? each : { ...each, subject: qualifyReference(subject, each.subject) }));
     return context.json(
       { subject, version, id, type, text: prettySchema(found), references, ...(await readReferrers(registry, found)) },
       200,

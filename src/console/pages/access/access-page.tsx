@@ -1,6 +1,6 @@
 /** The page "Access": users, roles, ACLs, quotas and tenants, and the rules that are in force. */
 import type { AccessRules } from "../../api/permissions/permission-schemas.ts";
-import { Await, Card, Command, Empty, getTenant, Notice, PageHeader, StatusBadge, useApi } from "../kit/kit.ts";
+import { Await, Card, Command, Empty, isMember, Notice, PageHeader, StatusBadge, useApi } from "../kit/kit.ts";
 import { Acls } from "./acls.tsx";
 import { Quotas } from "./quotas.tsx";
 import { Roles } from "./roles.tsx";
@@ -25,7 +25,7 @@ const STATES = {
 export function AccessPage({ section = "users" }: { section?: string }) {
   const loaded = useApi<AccessRules>("/access");
   const current = SECTIONS.find(({ name }) => name === section);
-  const sections = SECTIONS.filter(({ isOfCluster }) => !isOfCluster || getTenant() === undefined);
+  const sections = SECTIONS.filter(({ isOfCluster }) => !isOfCluster || !isMember());
   const state = loaded.data && STATES[loaded.data.acls];
   return (
     <>

@@ -6,8 +6,8 @@ import {
   type Column,
   explainPrefix,
   Facts,
-  getTenant,
   IconButton,
+  isMember,
   SearchField,
   Select,
   TextField,
@@ -29,8 +29,7 @@ const OPERATIONS: Readonly<Record<AclRow["resource"], readonly AclRow["operation
   USER: ["CREATE_TOKENS", "DESCRIBE_TOKENS", "ALL"],
 };
 const RESOURCE_OPTIONS = Object.entries(RESOURCES) as [AclRow["resource"], string][];
-const listResources = () =>
-  RESOURCE_OPTIONS.filter(([type]) => getTenant() === undefined || !["CLUSTER", "DELEGATION_TOKEN"].includes(type));
+const listResources = () => RESOURCE_OPTIONS.filter(([type]) => !isMember() || !["CLUSTER", "DELEGATION_TOKEN"].includes(type));
 const PERMISSIONS = [
   ["ALLOW", "Allow"],
   ["DENY", "Deny"],
@@ -130,8 +129,7 @@ function AddDialog(ends: { onDone: () => void; onClose: () => void }) {
   const isCluster = acl.resource === "CLUSTER";
   const operations = OPERATIONS[acl.resource];
   const operation = operations.includes(acl.operation) ? acl.operation : operations[0]!;
-  const isMember = getTenant() !== undefined;
-  const name = isMember && acl.resource === "USER" && !["", "*"].includes(acl.name) ? toPrincipal(acl.name) : toResourceName(acl.name);
+  const name = isMember() && acl.resource === "USER" && !["", "*"].includes(acl.name) ? toPrincipal(acl.name) : toResourceName(acl.name);
   const pattern = isCluster ? { name: "kafka-cluster", pattern: "LITERAL" } : { name };
   const whole = { ...acl, operation, principal: toPrincipal(acl.principal), host: acl.host || "*", ...pattern };
   const body = isWholePrincipal(acl.principal) && whole.name !== "" ? whole : undefined;

@@ -5,8 +5,8 @@ import {
   Badge,
   type Column,
   explainPrefix,
-  getTenant,
   IconButton,
+  isMember,
   Select,
   TextArea,
   toSentence,
@@ -130,8 +130,7 @@ export function GrantDialog({ roles, grantee, ...ends }: GrantDialogProps) {
           </div>
           <p class="small muted">
             One name a line. <code>orders-*</code> is a prefix, and <code>*</code> stands for all.
-            {needs.length === 0 && ` Without any name, the role is for the whole ${getTenant() === undefined ? "cluster" : "tenant"}.`}{" "}
-            {explainPrefix("")}
+            {needs.length === 0 && ` Without any name, the role is for the whole ${isMember() ? "tenant" : "cluster"}.`} {explainPrefix("")}
           </p>
         </>
       )}

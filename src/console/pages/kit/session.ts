@@ -13,6 +13,9 @@ export const isAllowed = (action: keyof Session["allowed"]): boolean => session.
 /** Undefined for a user who is not a member of a tenant. */
 export const getTenant = (): string | undefined => session.value?.tenant ?? undefined;
 
+/** Members see nothing of the cluster itself, such as its brokers. */
+export const isMember = (): boolean => getTenant() !== undefined;
+
 /** A member may leave out the prefix, as its Kafka clients do. */
 export function toStoredName(typed: string): string {
   const tenant = getTenant();

@@ -1,7 +1,7 @@
 /** The cluster's health with its reasons, and what needs attention. */
 
 import type { ClusterOverview } from "../../api/cluster/cluster-schemas.ts";
-import { Card, formatCount, getTenant, Icon, streamState, UserText } from "../kit/kit.ts";
+import { Card, formatCount, Icon, isMember, streamState, UserText } from "../kit/kit.ts";
 import { AttentionList } from "./attention-list.tsx";
 
 const LOOKS = {
@@ -22,7 +22,7 @@ function summarize({ health, attention, missing }: ClusterOverview): string {
 
 export function Health({ cluster }: { cluster: ClusterOverview }) {
   const isLost = streamState.value === "lost";
-  if (getTenant() !== undefined && !isLost) {
+  if (isMember() && !isLost) {
     // The cluster's health is not a member's concern, but its own groups, transactions and tables are.
     if (cluster.attention.length === 0) return null;
     return (

@@ -1,6 +1,6 @@
 /** Throughput and latency of the last hour or day. */
 import type { History } from "../../api/stats/stats-schemas.ts";
-import { Await, Card, formatByteRate, formatDuration, getTenant, TimeChart, useApi, useChartRange } from "../kit/kit.ts";
+import { Await, Card, formatByteRate, formatDuration, isMember, TimeChart, useApi, useChartRange } from "../kit/kit.ts";
 
 /** The brokers add a point this often. */
 const STEP_MS = 10_000;
@@ -17,15 +17,14 @@ export function HistoryCharts() {
   const { range, rangeSwitch } = useChartRange();
   const loaded = useApi<History>("/cluster/history", { query: { range }, refreshMs: STEP_MS });
   // The latency is that of the whole cluster.
-  const isMember = getTenant() !== undefined;
   return (
     <Await loaded={loaded}>
       {(history) => (
-        <div class={isMember ? undefined : "columns"}>
+        <div class={isMember() ? undefined : "columns"}>
           <Card title="Throughput" actions={rangeSwitch}>
             <ThroughputChart label="Throughput over time" history={history} />
           </Card>
-          {!isMember && (
+          {!isMember() && (
             <Card title="Produce latency" actions={rangeSwitch}>
               <TimeChart
                 label="Produce latency over time"

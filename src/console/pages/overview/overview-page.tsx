@@ -18,6 +18,7 @@ import {
   formatRate,
   getTenant,
   isAllowed,
+  isMember,
   LinkButton,
   LiveBadge,
   NameLink,
@@ -56,7 +57,7 @@ function Totals({ cluster: { totals, latency, counts } }: { cluster: ClusterOver
     <Stats>
       <Stat label="Produced" value={formatByteRate(totals?.producedBytes)} hint={records(totals?.producedRecords)} />
       <Stat label="Consumed" value={formatByteRate(totals?.fetchedBytes)} hint={records(totals?.fetchedRecords)} />
-      {getTenant() === undefined && (
+      {!isMember() && (
         <Stat
           label="Produce latency, p99"
           value={formatDuration(latency?.p99Ms)}

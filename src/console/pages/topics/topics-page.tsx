@@ -1,4 +1,5 @@
 /** The page "Topics". */
+import { includesCompact } from "../../../config/topics/cleanup-policy.ts";
 import type { TopicList, TopicRow } from "../../api/topics/topic-schemas.ts";
 import {
   Badge,
@@ -11,8 +12,8 @@ import {
   formatBytes,
   formatCount,
   formatInteger,
-  getTenant,
   isAllowed,
+  isMember,
   LinkButton,
   type List,
   NameLink,
@@ -37,7 +38,7 @@ const stat = (value: number, format: (value: number) => string) => <span class={
 /** Offsets are counted, and log compaction leaves gaps between them. */
 function Records({ records, cleanupPolicy }: TopicRow) {
   if (records === null || records === "0") return <span class="muted">{formatInteger(records)}</span>;
-  return <span class="nowrap">{`${cleanupPolicy?.includes("compact") ? "≤ " : ""}${formatInteger(records)}`}</span>;
+  return <span class="nowrap">{`${includesCompact(cleanupPolicy) ? "≤ " : ""}${formatInteger(records)}`}</span>;
 }
 
 const COLUMNS: readonly Column<TopicRow>[] = [
@@ -104,7 +105,7 @@ export function TopicsPage() {
       <Card flush>
         <div class="toolbar">
           <SearchField label="Search topics" value={list.search} onChange={list.setSearch} />
-          {getTenant() === undefined && (
+          {!isMember() && (
             <Checkbox label="Internal topics" value={internal === "true"} onChange={(is) => change({ internal: String(is), page: "1" })} />
           )}
           <span class="muted topics-count" role="status">
