@@ -9,7 +9,7 @@ import type { Image } from "../chaos/deployment/image.ts";
 import { cacheHome } from "./installed-tools.ts";
 import { mustRunTool, repositoryRoot } from "./tools.ts";
 
-const DEBIAN_TREE = join(cacheHome, "weir", "tools", "debian-with-gcc");
+const DEBIAN_TREE = join(cacheHome, "weir", "tools", "debian-12-with-gcc");
 const LOG = join(repositoryRoot, "build", "test", "source-image.log");
 
 /** The clone has the settings of git for Windows. A push fills it, because git does not clone the checkout of another user. */
@@ -22,7 +22,7 @@ const BUILD = `
   if [ ! -d $DEBIAN_TREE ]; then
     rm -rf $DEBIAN_TREE.new && mkdir -p $(dirname $DEBIAN_TREE)
     mmdebstrap --quiet --variant=apt --include=ca-certificates,gcc,libc6-dev bookworm $DEBIAN_TREE.new
-    rm -rf $DEBIAN_TREE.new/usr/share/{locale,doc,man,info}/*
+    rm -rf $DEBIAN_TREE.new/usr/share/{locale,man,info}/*
     mv $DEBIAN_TREE.new $DEBIAN_TREE
   fi
   driver=overlay

@@ -20,7 +20,10 @@ export const MAKE_BASE_TREE = `
   mkdir -p $base/tmp
   programs=$(for name in sh bash sleep ldd grep mkdir dirname cp chmod ln tr; do echo /bin/$name; done; echo /lib/*-linux-gnu/libgssapi_krb5.so.2)
   libraries=$(ldd $programs dist/weir 2> /dev/null | grep -o '/[^ ]*\\.so[^ :]*' | sort -u)
-  cp -L --parents $programs $libraries /lib/*-linux-gnu/{libnss_dns,libnss_files,libresolv}.so.2 $base`;
+  cp -L --parents $programs $libraries /lib/*-linux-gnu/{libnss_dns,libnss_files,libresolv}.so.2 $base
+  for file in $programs $libraries; do dpkg --search $file $(realpath $file) 2> /dev/null || true; done | grep -v ^diversion | cut -d: -f1 |
+    sort -u | while read -r package; do cp -L --parents /usr/share/doc/$package/copyright $base; done
+  cp -L --parents /usr/share/common-licenses/* $base`;
 
 /** The arguments are a working folder and the place for the image's files. It prints the image's description. */
 const BUILD = `

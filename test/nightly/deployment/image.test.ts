@@ -4,7 +4,7 @@
  * `nightly/guest/docker.test.ts` runs the manual's commands and the compose files under Docker.
  */
 import { describe, expect } from "bun:test";
-import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { version } from "../../../package.json";
 import { waitUntil } from "../../chaos/cluster/stage.ts";
@@ -50,6 +50,17 @@ describe("the image", () => {
     const path = `${image.root}/${IMAGE_LICENSES}`;
     expect(readFileSync(path, "utf8")).toMatch(/\(crates\.io\): .*\(npm\): .*^Bun \S+ \(runtime\)/ms);
     expect(statSync(path).mode & 0o777).toBe(0o644);
+  });
+
+  testIf(whyNot === undefined, whyNot ?? "")("has the copyright file of each Debian package from which it has a file", async () => {
+    const copied = ["bin/*", "lib*/**/*.so*"].flatMap((pattern) => [...new Bun.Glob(pattern).scanSync(image.root)]);
+    expect(copied).toContain("bin/bash");
+    // Debian 12 lists some libraries in /lib, and others in /usr/lib.
+    const search = 'for file; do dpkg --search "/$file" || dpkg --search "/usr/$file"; done';
+    const owners = (await mustRunTool(["sh", "-ec", search, "search", ...copied])).match(/^[^ :]+(?=:)/gm)!;
+    expect(owners.length).toBe(copied.length);
+    expect(owners.filter((name) => !existsSync(`${image.root}/usr/share/doc/${name}/copyright`))).toEqual([]);
+    expect(existsSync(`${image.root}/usr/share/common-licenses/GPL-3`)).toBe(true);
   });
 
   testOnHosts("serves a record as its own user, drains at SIGTERM, and keeps the record in its volume", async (hosts) => {
