@@ -134,7 +134,10 @@ test("a WAL is abandoned although DeleteRecords has moved the log start into its
   cluster.run(3_000);
   for (const value of ["a", "b"]) cluster.produce("orders", value);
   expect(cluster.ask(owner, (connection) => deleteRecordsRaw(connection, "orders", -1))?.errorCode).toBe(0);
-  expect(cluster.image.getTopic("orders")!.partitions[0]).toMatchObject({ logStartOffset: 2, committedEndOffset: 0 });
+  expect(cluster.image.getPartition(cluster.image.getTopic("orders")!.topicId, 0)).toMatchObject({
+    logStartOffset: 2,
+    committedEndOffset: 0,
+  });
   const { walId } = cluster.image.getBroker(1)!;
   cluster.brokers.lose(owner);
   cluster.run(30_000);
