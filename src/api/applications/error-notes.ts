@@ -8,12 +8,12 @@ import { tryReadOldCause } from "../../protocol/causes/old-wordings.ts";
 const reasons = new WeakMap<object, string>();
 const causes = new WeakMap<object, ErrorCause>();
 
-/** The reason must quote nothing from a record. */
-export function attachReason(part: object, reason: string): void {
+/** A sentence for people, by which no code decides. It must quote nothing from a record. */
+export function attachReasonText(part: object, reason: string): void {
   reasons.set(part, reason);
 }
 
-export function findReason(part: object): string | undefined {
+export function findReasonText(part: object): string | undefined {
   return reasons.get(part);
 }
 

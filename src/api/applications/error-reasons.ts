@@ -14,7 +14,7 @@ import { type ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import type { ProduceRequest } from "../../protocol/messages/produce.ts";
 import { BATCH_HEADER_BYTES, RECORD_COUNT_AT } from "../../protocol/record-batch.ts";
 import { AclResource, type Denial, nameOf, Operation } from "../../security/authorizer.ts";
-import { findCause, findReason } from "./error-notes.ts";
+import { findCause, findReasonText } from "./error-notes.ts";
 import type { FoundError } from "./error-subjects.ts";
 import type { Explanation } from "./explanation.ts";
 import { explainUnknownMember } from "./member-reasons.ts";
@@ -61,7 +61,7 @@ const EXPLAINERS: Partial<Record<keyof typeof ErrorCodes, Explain>> = {
   CLUSTER_AUTHORIZATION_FAILED: (each) => explainDenial(each, AclResource.CLUSTER, undefined),
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: (each) => explainDenial(each, AclResource.TRANSACTIONAL_ID, each.error.subject.transactionalId),
   OFFSET_OUT_OF_RANGE: (each) => ({
-    reason: findReason(each.error.part) ?? "the offset is outside the partition's records",
+    reason: findReasonText(each.error.part) ?? "the offset is outside the partition's records",
     remedy:
       "The consumer continues where its `auto.offset.reset` says, and may skip or repeat records. Correct the offset that it seeks to, or that of its group with `weir group reset`. If it was too late for deleted records, raise `retention.ms`.",
   }),
@@ -117,7 +117,7 @@ export function explainError(circumstances: Circumstances): Explanation {
 function describeByMessage({ apiName, error: { code, part } }: Circumstances): string {
   const { errorMessage } = part as { readonly errorMessage?: string | null };
   const told = APIS_WITH_SECRETS.test(apiName) ? undefined : errorMessage;
-  return findReason(part) ?? (told || errorInfo(code)?.message) ?? `error code ${code}`;
+  return findReasonText(part) ?? (told || errorInfo(code)?.message) ?? `error code ${code}`;
 }
 
 function explainTooLarge(circumstances: Circumstances): Explanation {

@@ -8,7 +8,7 @@ import {
   newPartitionData,
   type PartitionData,
 } from "../../protocol/messages/fetch.ts";
-import { attachReason } from "../applications/error-notes.ts";
+import { attachReasonText } from "../applications/error-notes.ts";
 import { type AbortedStart, isSameTopic, type TargetRead } from "./fetch-read.ts";
 
 const NO_RECORDS = new Uint8Array(0);
@@ -68,7 +68,7 @@ export function describePartition(one: TargetRead, apiVersion: number, isReadCom
     const isUnknownToClient = errorCode === ErrorCodes.KAFKA_STORAGE_ERROR && apiVersion <= 5;
     data.errorCode = isUnknownToClient ? ErrorCodes.NOT_LEADER_OR_FOLLOWER : errorCode;
     if (EARLY_CODES.includes(errorCode)) data.abortedTransactions = [];
-    if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE) attachReason(data, describeRange(one));
+    if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE) attachReasonText(data, describeRange(one));
     return data;
   }
   const { highWatermark, lastStableOffset, logStartOffset } = ends;

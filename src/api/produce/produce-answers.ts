@@ -15,7 +15,7 @@ import {
   type ProduceResponse,
 } from "../../protocol/messages/produce.ts";
 import { listNodeEndpoints } from "../answers.ts";
-import { attachCause, attachReason } from "../applications/error-notes.ts";
+import { attachCause, attachReasonText } from "../applications/error-notes.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices, Fencing } from "../services.ts";
 import { refuseLateAppend, type VerifiedAppend } from "./produce-verification.ts";
@@ -64,7 +64,7 @@ export function describeRefusal(answer: PartitionProduceResponse, refusal: Batch
   const { stage } = refusal;
   answer.errorCode = REFUSAL_CODES[refusal.reason];
   if (stage === "framing" || stage === "records" || refusal.isExplained) answer.errorMessage = refusal.message;
-  else attachReason(answer, refusal.message);
+  else attachReasonText(answer, refusal.message);
   if (refusal.cause !== undefined) attachCause(answer, refusal.cause);
   if (stage === "log" || stage === "records") answer.logStartOffset = BigInt(logStartOffset);
   answer.recordErrors = refusal.recordErrors.map(({ batchIndex, message }) => ({ batchIndex, batchIndexErrorMessage: message }));
