@@ -15,6 +15,10 @@ test("test/sim/cases.md is what the tests say", () => {
   expect(readFileSync(CASES_DOCUMENT, "utf8")).toBe(renderCases());
 });
 
+test("the last recorded run has missed no planted bug", () => {
+  expect(Object.entries(readNoticed()).filter(([, { missedSeeds }]) => missedSeeds !== undefined)).toEqual([]);
+});
+
 test("every way in which several brokers could fail has a planted bug that something notices", () => {
   const bugs = CLUSTER_FAILURES.flatMap((each) => each.bugs);
   const noticed = new Set([...Object.keys(readNoticed()), ...UNIT_MUTANTS.map(({ name }) => name)]);
