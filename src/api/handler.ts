@@ -82,6 +82,11 @@ export interface RequestContext {
    * For a part of a ShareFetch, another part has news.
    */
   readonly stopWaiting?: Signal | undefined;
+  /**
+   * For a handler with `mayOverlap`. The handler calls it when the request has had all its effects, and only waits for them to be durable.
+   * The connection's next request may then begin, but never within the call. Without the call, that request waits for the answer.
+   */
+  readonly onApplied?: (() => void) | undefined;
   /** The time of the request's work in turns that no quota has counted yet (`listings/split-work.ts`). */
   splitMs?: number;
   /** Missing if a relay has forwarded the request. */
@@ -103,9 +108,14 @@ export interface SerialHandler<Request, Response> {
   readonly mayEndOwnLogin?: boolean;
   /** As in `PipelinedHandler`. */
   readonly isFrameFreeAfterAnswer?: boolean;
+  /**
+   * True: the request begins as soon as the previous one is applied or admitted, so both can share a durable write. It then meets state
+   * that is not durable yet. A request that must read what an earlier one has written leaves this out.
+   */
+  readonly mayOverlap?: boolean;
   /** Called when the request is read, so that requests which queue on one connection share a confirmation. */
   noteArrival?(): Arrival;
-  /** Begins when every earlier request of the connection has been answered. */
+  /** Without `mayOverlap`, it begins when every earlier request of the connection has been answered. */
   handle(request: Request, context: RequestContext): Response | undefined | Promise<Response | undefined>;
   /** The answer to a client that lacks the permission to the whole API; see `permissions.ts`. */
   refuse?(request: Request, error: ApiError, context: RequestContext): Response;
@@ -147,8 +157,8 @@ export interface PipelinedHandler<Request, Response> {
 
 /** What a handler that stands before another one has in common with it: all but what it does. */
 export function factsOf<Request, Response>(handler: SerialHandler<Request, Response>) {
-  const { kind, api, minVersion, maxVersion, mayEndOwnLogin = false, isFrameFreeAfterAnswer = false } = handler;
-  return { kind, api, minVersion, maxVersion, mayEndOwnLogin, isFrameFreeAfterAnswer };
+  const { kind, api, minVersion, maxVersion, mayEndOwnLogin = false, isFrameFreeAfterAnswer = false, mayOverlap = false } = handler;
+  return { kind, api, minVersion, maxVersion, mayEndOwnLogin, isFrameFreeAfterAnswer, mayOverlap };
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: a registry holds handlers of every message type; each is checked where it is made.

@@ -40,6 +40,11 @@ export class PendingAnswers {
     return { promise, resolve: settle };
   }
 
+  /** False once the answer has ended, for example because its time is over. */
+  isOpen<T>({ resolve }: PendingAnswer<T>): boolean {
+    return this.#open.has(resolve);
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const settle of [...this.#open]) settle("not-coordinator");

@@ -118,6 +118,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
       ...options,
       log,
       offsetMetadataMaxBytes: options.settings.offsetMetadataMaxBytes,
+      answers: this.#answers,
       findError: (request) => this.#findTransactionalError(request),
       putPending: (producerId, groupId, at, committed) => this.#applyOffset(groupId, at, committed, producerId),
       endTransaction: (producerId, isCommit) => this.#endTransaction(producerId, isCommit),
@@ -339,11 +340,11 @@ export class CoordinatorShard implements GroupHost, LogShard {
   // --- transactions ---
 
   /** Offsets that count when the producer's transaction commits. Per offset: undefined when it is durable. */
-  commitTransactional(request: TransactionalCommitRequest): Promise<TransactionalCommitResult> {
-    const { promise, resolve } = this.#answers.create<TransactionalCommitResult>();
+  commitTransactional(request: TransactionalCommitRequest, onApplied?: () => void): Promise<TransactionalCommitResult> {
+    const answer = this.#answers.create<TransactionalCommitResult>();
     // Rejects when the log is closed, or storage has failed: the shard ends then.
-    this.#transactional.commit(request, resolve).catch(() => resolve("not-coordinator"));
-    return promise;
+    this.#transactional.commit(request, answer, onApplied).catch(() => answer.resolve("not-coordinator"));
+    return answer.promise;
   }
 
   /** Rejects with a Trouble. */

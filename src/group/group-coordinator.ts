@@ -308,11 +308,11 @@ export class GroupCoordinator {
     return randomUuid(this.#options.random);
   }
 
-  /** A heartbeat of the consumer protocol (KIP-848). */
-  heartbeatConsumer(request: ConsumerHeartbeat): Promise<HeartbeatAnswer | Refusal> {
+  /** A heartbeat of the consumer protocol (KIP-848). `onApplied` is as for `commit`. */
+  heartbeatConsumer(request: ConsumerHeartbeat, onApplied?: () => void): Promise<HeartbeatAnswer | Refusal> {
     const { memberEpoch, pattern = "", topics = [] } = request;
     const used = pattern === "" ? topics : "any";
-    return this.beat("consumer", request, ({ consumer }) => consumer.heartbeat(request), memberEpoch === 0 ? used : undefined);
+    return this.beat("consumer", request, ({ consumer }) => consumer.heartbeat(request, onApplied), memberEpoch === 0 ? used : undefined);
   }
 
   /** A heartbeat of one of the newer protocols. `joinedTopics`: of one that joins the group, or that subscribes to these topics. */
@@ -361,10 +361,19 @@ export class GroupCoordinator {
 
   // --- offsets ---
 
-  /** Per offset: undefined when it is durable. `isNewClient`: knows "group-not-found" (OffsetCommit v9). */
-  async commit(request: CommitRequest, isNewClient: boolean): Promise<GroupError | readonly (GroupError | undefined)[]> {
+  /**
+   * Per offset: undefined when it is durable. `isNewClient`: knows "group-not-found" (OffsetCommit v9). `onApplied` is called when the commit
+   * has its place in the log's order, or is rejected. Before that it may wait for a link or for the log to open, and a later one could pass it.
+   */
+  async commit(
+    request: CommitRequest,
+    isNewClient: boolean,
+    onApplied?: () => void,
+  ): Promise<GroupError | readonly (GroupError | undefined)[]> {
     const shard = await this.#admitCommit(request);
-    const results = shard instanceof CoordinatorShard ? await shard.commit(request, isNewClient) : shard;
+    const durable = shard instanceof CoordinatorShard ? shard.commit(request, isNewClient) : shard;
+    onApplied?.();
+    const results = await durable;
     if (typeof results === "string" && isMoving(results)) this.#moves.hear(request);
     return results;
   }
@@ -398,10 +407,10 @@ export class GroupCoordinator {
     return (await shard.whenDurable()) ?? found;
   }
 
-  /** Offsets that count when the producer's transaction commits; answered when durable. */
-  async commitTransactional(request: TransactionalCommitRequest): Promise<TransactionalCommitResult> {
+  /** Offsets that count when the producer's transaction commits; answered when durable. `onApplied` is called if they are appended. */
+  async commitTransactional(request: TransactionalCommitRequest, onApplied?: () => void): Promise<TransactionalCommitResult> {
     const shard = await this.#admitCommit(request);
-    return shard instanceof CoordinatorShard ? shard.commitTransactional(request) : shard;
+    return shard instanceof CoordinatorShard ? shard.commitTransactional(request, onApplied) : shard;
   }
 
   #admitCommit({ groupId, generation, offsets }: CommitRequest | TransactionalCommitRequest): Promise<CoordinatorShard | GroupError> {

@@ -203,7 +203,7 @@ export class Dispatcher {
     return reader;
   }
 
-  contextOf(request: RoutedRequest, connection: ConnectionView, stopWaiting: Signal | undefined): RequestContext {
+  contextOf(request: RoutedRequest, connection: ConnectionView, stopWaiting: Signal | undefined, onApplied?: () => void): RequestContext {
     const { handler, apiVersion, correlationId, clientId, frame, arrival } = request;
     return {
       apiName: handler.api.name,
@@ -214,6 +214,7 @@ export class Dispatcher {
       connection,
       arrival,
       stopWaiting,
+      onApplied,
       largeResponses: this.#largeResponses,
     };
   }

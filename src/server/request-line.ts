@@ -1,8 +1,17 @@
 /**
- * Keeps the requests of one connection in order. A serial request begins when all earlier ones are complete, and a pipelined one as soon as
- * the previous one is admitted. Responses are sent in request order.
+ * Keeps the requests of one connection in order. They take effect one after the other, and their responses are sent in that order. Only
+ * their waits for durable writes overlap (decision 0066).
  *
- * Invariant: at most one serial request runs, and then nothing else does.
+ * | Handler                  | It begins when                              | The next request may begin when |
+ * | ------------------------ | ------------------------------------------- | ------------------------------- |
+ * | serial                   | all earlier requests are answered           | it is answered                  |
+ * | serial with `mayOverlap` | the previous request is applied or admitted | it is applied, or else answered |
+ * | pipelined (Produce)      | the previous request is applied or admitted | it is admitted                  |
+ *
+ * For example, a client sends commits of the offsets 10, 20 and 30, and then an OffsetFetch. The commits are appended in this order and
+ * share a write. The OffsetFetch begins when all three are answered, and returns 30.
+ *
+ * Invariant: of the requests that have begun, only the last one can still be unapplied.
  *
  * A Fetch does not wait for records while a FindCoordinator is queued behind it. librdkafka sends both on one connection. After a failed commit it
  * looks for the coordinator, and queues the commit again after 100 ms. If the coordinator's address arrives later, for example after a long poll of
@@ -46,7 +55,8 @@ export class RequestLine {
   readonly #turns: Turn[] = [];
   /** Index of the first slot that has not begun. */
   #nextToBegin = 0;
-  #isSerialRunning = false;
+  /** The serial request that has begun, and is neither applied nor answered. Nothing begins behind it. */
+  #unapplied: Turn | undefined;
   #isAdmissionPending = false;
   #isClosed = false;
   #isAdvancing = false;
@@ -70,7 +80,7 @@ export class RequestLine {
 
   /** A request runs that may delete the user of this connection. Nothing else runs then. */
   get mayEndOwnLogin(): boolean {
-    const request = this.#isSerialRunning ? this.#turns[0]?.request : undefined;
+    const request = this.#unapplied?.request;
     return request?.kind === "routed" && request.handler.kind === "serial" && request.handler.mayEndOwnLogin === true;
   }
 
@@ -128,14 +138,17 @@ export class RequestLine {
 
   #beginNext(): boolean {
     const turn = this.#turns[this.#nextToBegin];
-    if (turn === undefined || this.#isSerialRunning || this.#isAdmissionPending) return false;
+    if (turn === undefined || this.#unapplied !== undefined || this.#isAdmissionPending) return false;
     const { request } = turn;
     const isAlone = this.#nextToBegin === 0;
     if (request.kind === "rejected") {
       if (isAlone) this.#events.rejected(request);
       return false;
     }
-    if (request.handler.kind === "serial" && !isAlone) return false;
+    const { handler } = request;
+    const isSerial = handler.kind === "serial";
+    const mayOverlap = isSerial && handler.mayOverlap === true;
+    if (isSerial && !mayOverlap && !isAlone) return false;
     const isLarge = this.#dispatcher.isLarge(request);
     const rejection = this.#events.findRefusal(request) ?? (isLarge ? undefined : this.#dispatcher.decode(request, this.#view));
     if (rejection !== undefined) {
@@ -145,17 +158,18 @@ export class RequestLine {
     }
     turn.state = "running";
     this.#nextToBegin++;
-    const isFetch = request.handler.api.key === fetchApi.key;
+    if (isSerial) this.#unapplied = turn;
+    const isFetch = handler.api.key === fetchApi.key;
     if (isFetch) this.#view.rack = (request.message as FetchRequest).rackId;
-    const context = this.#dispatcher.contextOf(request, this.#view, isFetch ? this.#getStopWaiting() : undefined);
+    const onApplied = mayOverlap ? () => this.#applied(turn) : undefined;
+    const context = this.#dispatcher.contextOf(request, this.#view, isFetch ? this.#getStopWaiting() : undefined, onApplied);
     if (isLarge) this.#beginLarge(turn, request, context).catch((error: unknown) => this.#failed(turn, request, error));
     else this.#begin(turn, request, context);
     return true;
   }
 
-  /** A large request is serial, so it is alone while it is decoded. */
+  /** A large request is serial, so no later one begins while it is decoded. */
   async #beginLarge(turn: Turn, request: RoutedRequest, context: RequestContext): Promise<void> {
-    this.#isSerialRunning = true;
     const rejection = await this.#dispatcher.decodeInTurns(request, context);
     if (this.#isClosed) turn.lease.release();
     else if (rejection === undefined) this.#begin(turn, request, context);
@@ -163,7 +177,7 @@ export class RequestLine {
       turn.request = rejection;
       turn.state = "waiting";
       this.#nextToBegin--;
-      this.#isSerialRunning = false;
+      this.#unapplied = undefined;
       this.#advance();
     }
   }
@@ -172,7 +186,6 @@ export class RequestLine {
     const { handler, message } = request;
     try {
       if (handler.kind === "serial") {
-        this.#isSerialRunning = true;
         const answer = handler.handle(message, context);
         if (answer instanceof Promise) this.#await(turn, request, context, answer);
         else this.#answered(turn, request, context, answer);
@@ -187,6 +200,13 @@ export class RequestLine {
     } catch (error) {
       this.#failed(turn, request, error);
     }
+  }
+
+  /** The handler is in the middle of a step, so the next request begins after that step. */
+  #applied(turn: Turn): void {
+    if (this.#unapplied !== turn) return;
+    this.#unapplied = undefined;
+    if (!this.#isAdvancing && this.#turns.length > this.#nextToBegin) void Promise.resolve().then(() => this.#advance());
   }
 
   readonly #admitted = (): void => {
@@ -221,7 +241,7 @@ export class RequestLine {
       return;
     }
     turn.output = output;
-    if (request.handler.kind === "serial") this.#isSerialRunning = false;
+    if (this.#unapplied === turn) this.#unapplied = undefined;
     this.#advance();
   }
 

@@ -3,6 +3,8 @@
  *
  * Behaviour: responds when durable; fenced by generation or member epoch, member and instance id; topic ids from v10 (KIP-848); a retention
  * of the client's own in v2-4. Offsets are the client's: any int64 is kept as it is.
+ *
+ * Commits of one connection are appended in order and share durable writes, because a consumer may send one after each poll without waiting.
  */
 
 import type { GroupError } from "../../group/group-types.ts";
@@ -27,6 +29,7 @@ export class OffsetCommitHandler extends BaseHandler<Services, OffsetCommitReque
   readonly maxVersion = 10;
   /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
+  readonly mayOverlap = true;
 
   async handle(request: OffsetCommitRequest, context: RequestContext): Promise<OffsetCommitResponse> {
     const { apiVersion } = context;
@@ -45,6 +48,7 @@ export class OffsetCommitHandler extends BaseHandler<Services, OffsetCommitReque
           offsets,
         },
         apiVersion >= 9,
+        context.onApplied,
       );
       answers.forEach((answer, index) => {
         answer.errorCode = commitErrorCode(typeof results === "string" ? results : results[index]);

@@ -22,6 +22,8 @@ export class HeartbeatHandler extends BaseHandler<Services, HeartbeatRequest, He
   readonly maxVersion = 4;
   /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
+  /** It travels between asynchronous commits, which would otherwise wait for the write of those before it. */
+  readonly mayOverlap = true;
 
   async handle(request: HeartbeatRequest, context: RequestContext): Promise<HeartbeatResponse> {
     const { groupId, memberId, groupInstanceId, generationId } = request;
@@ -30,6 +32,7 @@ export class HeartbeatHandler extends BaseHandler<Services, HeartbeatRequest, He
     if (groupId === "") return newHeartbeatResponse({ errorCode: ErrorCodes.INVALID_GROUP_ID });
     const identity = { memberId, groupInstanceId: groupInstanceId ?? undefined, zone: this.services.zoneTraffic.clientZones.find(context) };
     const error = await this.services.groups.heartbeat(groupId, identity, generationId);
+    context.onApplied?.();
     return newHeartbeatResponse({ errorCode: error === "loading" ? ErrorCodes.NONE : groupErrorCode(error) });
   }
 }

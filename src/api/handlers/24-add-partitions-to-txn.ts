@@ -43,6 +43,8 @@ export class AddPartitionsToTxnHandler extends BaseHandler<Services, AddPartitio
   readonly api = addPartitionsToTxnApi;
   readonly minVersion = 0;
   readonly maxVersion = 5;
+  /** Producers send it behind their Produce requests. Later requests wait for its answer, because they may depend on the addition. */
+  readonly mayOverlap = true;
 
   async handle(request: AddPartitionsToTxnRequest, context: RequestContext): Promise<AddPartitionsToTxnResponse> {
     const { apiVersion } = context;

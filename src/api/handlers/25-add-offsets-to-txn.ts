@@ -25,6 +25,8 @@ export class AddOffsetsToTxnHandler extends BaseHandler<Services, AddOffsetsToTx
   readonly api = addOffsetsToTxnApi;
   readonly minVersion = 0;
   readonly maxVersion = 4;
+  /** Producers send it behind their Produce requests. Later requests wait for its answer, because they may depend on the addition. */
+  readonly mayOverlap = true;
 
   async handle(request: AddOffsetsToTxnRequest, context: RequestContext): Promise<AddOffsetsToTxnResponse> {
     const { apiVersion } = context;

@@ -5,13 +5,15 @@
  * (KIP-848), are checked from v3 (KIP-447); up to v4 the group's partition must be part of the transaction (AddOffsetsToTxn), from v5 the
  * request adds it (KIP-890); topic ids from v6.
  *
+ * It shares a durable write with the Produce requests and commits around it. The next request begins when the offsets are appended.
+ *
  * Tenants share the partitions of __consumer_offsets, and producer ids are easy to guess. So a member's commit is always verified, and its
  * producer id must be that of its transactional id. Otherwise it could fence a foreign producer there, or write into its open transaction.
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
-import type { OffsetToCommit } from "../../group/group-types.ts";
+import type { OffsetToCommit, TransactionalCommitRequest } from "../../group/group-types.ts";
 import type { TransactionalCommitResult } from "../../group/offsets/transactional-commits.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
@@ -40,6 +42,7 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
   readonly api = txnOffsetCommitApi;
   readonly minVersion = 0;
   readonly maxVersion = 6;
+  readonly mayOverlap = true;
   /** The transactional ids of members, by producer id. A producer id is never assigned again. */
   readonly #proven = new BoundedMap<bigint, string>(MAX_PROVEN_PRODUCERS);
 
@@ -66,7 +69,7 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
 
   async #commit(
     request: TxnOffsetCommitRequest,
-    { apiVersion, connection }: RequestContext,
+    { apiVersion, connection, onApplied }: RequestContext,
     offsets: readonly OffsetToCommit[],
   ): Promise<TransactionalCommitResult> {
     const { groups, config, authorizer } = this.services;
@@ -75,7 +78,7 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
     const isOfMember = isMember(authorizer, connection);
     const gateCode = isOfMember ? await this.#proveProducer(request, addsPartition) : ErrorCodes.NONE;
     if (gateCode !== ErrorCodes.NONE) return { gateCode };
-    return groups.commitTransactional({
+    const commit: TransactionalCommitRequest = {
       groupId: request.groupId,
       memberId: request.memberId,
       groupInstanceId: request.groupInstanceId ?? undefined,
@@ -87,7 +90,8 @@ export class TxnOffsetCommitHandler extends BaseHandler<Services, TxnOffsetCommi
       isVerified: addsPartition || isOfMember || config.getBoolean("transaction.partition.verification.enable"),
       isNewClient: apiVersion >= FIRST_WITH_TOPIC_IDS,
       offsets,
-    });
+    };
+    return groups.commitTransactional(commit, onApplied);
   }
 
   /** Asks the transaction coordinator once for each producer id. */

@@ -6,7 +6,7 @@
  */
 
 import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
-import { type Assignment, isRefusal, type Viewer } from "../../group/consumer/consumer-group-types.ts";
+import { type Assignment, type ConsumerHeartbeat, isRefusal, type Viewer } from "../../group/consumer/consumer-group-types.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type ConsumerGroupHeartbeatRequest,
@@ -32,6 +32,8 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
   readonly maxVersion = 1;
   /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
+  /** It travels between asynchronous commits, which would otherwise wait for the write of those before it. */
+  readonly mayOverlap = true;
   readonly #assignors = readConsumerAssignors(this.services.config.get("group.consumer.assignors"));
 
   async handle(request: ConsumerGroupHeartbeatRequest, context: RequestContext): Promise<ConsumerGroupHeartbeatResponse> {
@@ -42,7 +44,7 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
     if (refusal !== undefined) return newConsumerGroupHeartbeatResponse({ errorCode: refusal.code, errorMessage: refusal.message });
     const invalid = this.#findInvalid(request, context.apiVersion);
     if (invalid !== undefined) return newConsumerGroupHeartbeatResponse(invalid);
-    const answer = await this.services.groups.heartbeatConsumer({
+    const heartbeat: ConsumerHeartbeat = {
       groupId: request.groupId,
       memberId: request.memberId === "" ? this.services.groups.newMemberId() : request.memberId,
       memberEpoch: request.memberEpoch,
@@ -58,7 +60,8 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
       serverAssignor: request.serverAssignor ?? undefined,
       owned: toOwned(request),
       viewer: this.services.authorizer.isEnabled ? this.#describeViewer(context) : undefined,
-    });
+    };
+    const answer = await this.services.groups.heartbeatConsumer(heartbeat, context.onApplied);
     if (isRefusal(answer)) return newConsumerGroupHeartbeatResponse(withMessage(groupErrorCode(answer.error), answer.message));
     const { memberId, memberEpoch, heartbeatIntervalMs, assignment } = answer;
     return newConsumerGroupHeartbeatResponse({

@@ -3,6 +3,7 @@
  *
  * Behaviour: accepts, releases, rejects and, from version 2, renews records (KIP-932, KIP-1222). The acknowledgements of a partition are
  * applied all or not at all, and answered when they are stored. Epoch -1 then ends the share session and releases its other records.
+ * Requests of one connection are applied in order, and share the writes of the state.
  *
  * Unlike Kafka, an acknowledgement that was answered with COORDINATOR_NOT_AVAILABLE is not rolled back. It is stored later.
  */
@@ -28,6 +29,7 @@ export class ShareAcknowledgeHandler extends BaseHandler<Services, ShareAcknowle
   readonly api = shareAcknowledgeApi;
   readonly minVersion = 1;
   readonly maxVersion = 2;
+  readonly mayOverlap = true;
 
   async handle(request: ShareAcknowledgeRequest, context: RequestContext): Promise<ShareAcknowledgeResponse> {
     const services = this.services;
@@ -40,6 +42,7 @@ export class ShareAcknowledgeHandler extends BaseHandler<Services, ShareAcknowle
     if (typeof session === "string") return refuse(SESSION_ERRORS[session]);
     const stored = acknowledge(services, context, member, request);
     if (epoch === CLOSING_EPOCH) shares.sessions.end(session);
+    context.onApplied?.();
     const hints = new LeaderHints(services, context);
     const responses = Array.from(
       Map.groupBy(await stored, ({ topicId }) => topicId),

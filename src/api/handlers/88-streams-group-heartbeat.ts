@@ -38,6 +38,8 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsG
   readonly api = streamsGroupHeartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
+  /** It travels between the commits of its consumer, which would otherwise wait for its write. */
+  readonly mayOverlap = true;
   readonly #topics = new StreamsTopics(this.services);
 
   async handle(request: StreamsGroupHeartbeatRequest, context: RequestContext): Promise<StreamsGroupHeartbeatResponse> {
@@ -48,7 +50,11 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsG
     const answer = await services.groups.beat(
       "streams",
       heartbeat,
-      (kinds) => kinds.streams.heartbeat(heartbeat, keepsTopologyDescriptions(services)),
+      (kinds) => {
+        const durable = kinds.streams.heartbeat(heartbeat, keepsTopologyDescriptions(services));
+        context.onApplied?.();
+        return durable;
+      },
       request.topology === null ? undefined : [...listNamedTopics(request.topology)],
     );
     if (isRefusal(answer)) return newStreamsGroupHeartbeatResponse(describeError(groupErrorCode(answer.error), answer.message));

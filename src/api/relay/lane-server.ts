@@ -91,7 +91,8 @@ export class LaneServer implements LaneHandler {
       if (!isListing(response)) return encode(handler, response, apiVersion);
       return whenDone(encodeResponse(clock, api, response, context), (encoded): Uint8Array => encoded.toBytes());
     });
-    return { admitted: undefined, answer };
+    // A proxy forwards ShareAcknowledge requests without waiting, so a small one must not pass a large one that is still being decoded.
+    return { admitted: message instanceof Promise ? message : undefined, answer };
   }
 
   #makeContext(apiName: string, apiVersion: number, body: Uint8Array, mayOvertake = false): RequestContext {

@@ -71,14 +71,17 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
 
   // --- heartbeats ---
 
-  async heartbeat(request: ConsumerHeartbeat): Promise<HeartbeatAnswer | Refusal> {
-    if (request.memberEpoch < 0) return this.leave(request);
+  /** `onApplied` is called when the group has changed, and the answer only waits for the log. */
+  async heartbeat(request: ConsumerHeartbeat, onApplied?: () => void): Promise<HeartbeatAnswer | Refusal> {
     const { groupId, pattern = "" } = request;
+    const isLeaving = request.memberEpoch < 0;
     const { patterns, image } = this.options;
     // What a pattern matches may take long to find among many topics: others are served meanwhile.
-    const finding = pattern === "" ? undefined : patterns.prepare(pattern, findPatternScope(image(), groupId).namePrefix);
+    const finding = isLeaving || pattern === "" ? undefined : patterns.prepare(pattern, findPatternScope(image(), groupId).namePrefix);
     if (finding !== undefined) await finding;
-    return this.#beat(request);
+    const durable = isLeaving ? this.leave(request) : this.#beat(request);
+    onApplied?.();
+    return durable;
   }
 
   async #beat(request: ConsumerHeartbeat): Promise<HeartbeatAnswer | Refusal> {

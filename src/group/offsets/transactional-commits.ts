@@ -3,11 +3,15 @@
  *
  * The transaction coordinator is asked before a transaction's first offsets; the append looks again, with the guard that the verification
  * gave. Both appends may be rejected, so they take their turn on the log, and memory changes in the moment in which the log does.
+ *
+ * Offsets are never appended after their request was answered. For example, a commit of offset 10 times out while it waits for its
+ * verification, and the producer then commits offset 20. A late append of 10 would replace 20.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { MarkerResult } from "../../coordinator/marker-writer.ts";
+import type { PendingAnswer, PendingAnswers } from "../../coordinator/pending-answers.ts";
 import type { ShardLog } from "../../coordinator/shard-log.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { MARKER_BATCH_BYTES, type TransactionGate, type TransactionMarker } from "../../partition/transaction-ports.ts";
@@ -21,6 +25,7 @@ export interface TransactionalCommitsOptions {
   readonly topicId: string;
   readonly partition: number;
   readonly log: ShardLog;
+  readonly answers: Pick<PendingAnswers, "isOpen">;
   readonly gate: TransactionGate;
   readonly clock: Clock;
   readonly crc32c: Crc32c;
@@ -42,12 +47,17 @@ export class TransactionalCommits {
     this.#options = options;
   }
 
-  /** Per offset: undefined when it is durable; or why nothing was done. `done` is called with it, at most once. */
-  async commit(request: TransactionalCommitRequest, done: (result: TransactionalCommitResult) => void): Promise<void> {
+  /** Resolves `answer` with undefined for each offset when it is durable, or with why nothing was done. `onApplied` follows the append. */
+  async commit(
+    request: TransactionalCommitRequest,
+    answer: PendingAnswer<TransactionalCommitResult>,
+    onApplied?: () => void,
+  ): Promise<void> {
     const { producerId, producerEpoch } = request;
+    const done = answer.resolve;
     const guard = await this.#verify(request);
     if (typeof guard !== "number") return done(guard);
-    const { log, clock, crc32c, findError, offsetMetadataMaxBytes } = this.#options;
+    const { log, answers, clock, crc32c, findError, offsetMetadataMaxBytes } = this.#options;
     const nowMs = clock.latestWallMs();
     const times = { commitTimestampMs: nowMs, expireTimestampMs: undefined };
     const { results, commits } = sortOffsets(request.offsets, offsetMetadataMaxBytes, times);
@@ -58,7 +68,7 @@ export class TransactionalCommits {
     if (batch === undefined) return done("record-too-large");
     const failure = await log.appendInTurn(batch.bytes.length, (reservation): GroupError | undefined => {
       // The wait for room may have been long.
-      const lateError = findError(request);
+      const lateError = answers.isOpen(answer) ? findError(request) : "not-available";
       if (lateError !== undefined) return lateError;
       const outcome = log.log.append(batch, reservation, nowMs, guard);
       if (outcome.kind === "stale-epoch") return "stale-producer-epoch";
@@ -67,6 +77,7 @@ export class TransactionalCommits {
       assert(outcome.kind === "appended", "a batch without sequences is neither a duplicate nor out of order");
       for (const [at, committed] of commits) this.#options.putPending(producerId, request.groupId, at, committed);
       log.noteAppended(() => done(results));
+      onApplied?.();
       return undefined;
     });
     if (failure !== undefined) done(failure);

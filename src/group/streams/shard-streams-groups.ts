@@ -67,7 +67,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
 
   // --- heartbeats ---
 
-  /** `keepsDescriptions`: the broker takes descriptions of topologies. */
+  /** It changes the group before it returns, and resolves when that is durable. `keepsDescriptions`: the broker takes descriptions of topologies. */
   async heartbeat(request: StreamsHeartbeat, keepsDescriptions: boolean): Promise<StreamsAnswer | Refusal> {
     const { groupId, memberId, memberEpoch } = request;
     if (memberEpoch < 0) return this.leave(request);

@@ -41,10 +41,13 @@ class Member {
   }
 
   acknowledge(acks: Acks, shareSessionEpoch = this.#epoch++): number[] {
+    return this.beginAcknowledging(acks, shareSessionEpoch)();
+  }
+
+  beginAcknowledging(acks: Acks, shareSessionEpoch = this.#epoch++): () => number[] {
     const request = newShareAcknowledgeRequest({ ...this.#fields, shareSessionEpoch, topics: this.#name([], acks) });
-    return this.client
-      .send(shareAcknowledgeApi, 2, request)()!
-      .responses.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode));
+    const pending = this.client.send(shareAcknowledgeApi, 2, request);
+    return () => pending()!.responses.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode));
   }
 
   #name(added: readonly number[], acks: Acks) {
@@ -82,6 +85,18 @@ describe("a share consumer at a relay", () => {
     expect(member.fetch({ shareSessionEpoch: 77 }, { 2: [0, ACCEPT] })()).toEqual(["error 123"]);
     expect(member.acknowledge({}, -1)).toEqual([]);
     expect(new Member(cluster, 3, "two").fetch({ maxWaitMs: 500 })()).toEqual(["p2/3"]);
+    cluster.finish();
+  });
+
+  test("may send acknowledgements without waiting, and the fetch behind them gets what they have released", () => {
+    const { cluster, member, produce } = setUp();
+    produce(0, "next");
+    expect(member.fetch()()).toEqual(["next/1", "p0/1", "p1/1", "p2/1"]);
+    const acks: Acks[] = [{ 0: [0, ACCEPT] }, { 1: [0, RELEASE], 2: [0, ACCEPT] }, { 0: [1, RELEASE] }];
+    const pending = acks.map((each) => member.beginAcknowledging(each));
+    const fetched = member.fetch();
+    expect(pending.map((answer) => answer())).toEqual([[0], [0, 0], [0]]);
+    expect(fetched()).toEqual(["next/2", "p1/2"]);
     cluster.finish();
   });
 
