@@ -85,6 +85,7 @@ import { StreamsGroupTopologyDescriptionUpdateHandler } from "./handlers/93-stre
 import { UnregisterControllerHandler } from "./handlers/94-unregister-controller.ts";
 import { createOwnHandlers } from "./own/own-calls.ts";
 import { guardHandlers } from "./permissions.ts";
+import { RejectedPipelines } from "./produce/rejected-pipelines.ts";
 import { addRelaying } from "./relay/add-relaying.ts";
 import { RelayedProduce } from "./relay/relayed-produce.ts";
 import { timeHandlers } from "./request-time.ts";
@@ -102,7 +103,7 @@ export function createApiHandlers(services: ApiServices): readonly ApiHandler[] 
   };
   const produce = new ProduceHandler(services);
   const handlers: ApiHandler[] = [
-    relay === undefined ? produce : new RelayedProduce(services, relay, produce),
+    new RejectedPipelines(relay === undefined ? produce : new RelayedProduce(services, relay, produce)),
     new FetchHandler(services),
     new ListOffsetsHandler(services),
     new MetadataHandler(services),

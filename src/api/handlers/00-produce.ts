@@ -10,6 +10,8 @@
  *   never returned (case R7).
  * - New producers: if a new producer's batch is rejected for a temporary reason, later batches are rejected too until it is retried. This
  *   keeps their order (`produce/first-batch-guard.ts`).
+ * - Gaps: a batch that is out of order only because of a temporary rejection or a move gets NOT_LEADER_OR_FOLLOWER
+ *   (`produce/rejected-pipelines.ts`, `produce/other-routes.ts`).
  * - Transactions: the transaction coordinator is asked before a transaction's first batch in a partition
  *   (`produce/produce-verification.ts`). A transactional batch without a transactional id gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED, as in
  *   Kafka. Bytes that are not a batch are rejected before the coordinator is asked, a batch with invalid content after it.
@@ -57,6 +59,7 @@ import { isAllowed, mayUseRecords, PERMISSIONS } from "../permissions.ts";
 import { makeContentCodecs } from "../produce/content-codecs.ts";
 import { FirstBatchGuard } from "../produce/first-batch-guard.ts";
 import { LinkedProduce } from "../produce/linked-produce.ts";
+import { type OtherRouteServices, OtherRoutes } from "../produce/other-routes.ts";
 import {
   answerNotAppended,
   describeRefusal,
@@ -74,10 +77,11 @@ import type { ApiServices } from "../services.ts";
 import { type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
 import { findPolicyError } from "../topics/registry-topic.ts";
 
-type Services = ProduceWaitServices &
+type Services = OtherRouteServices &
+  ProduceWaitServices &
   RecordCountServices &
   SchemaDemandServices &
-  Pick<ApiServices, "blockCodecs" | "crc32c" | "links" | "relay" | "topicRules">;
+  Pick<ApiServices, "blockCodecs" | "crc32c" | "links" | "topicRules">;
 
 const NOT_OWNER: AppendOutcome = { kind: "not-owner" };
 
@@ -98,6 +102,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   readonly maxVersion = 13;
   readonly #services: Services;
   readonly #content: Pick<ValidationContext, "scanRecords" | "compress">;
+  readonly #routes: OtherRoutes;
   readonly #order: FirstBatchGuard;
   readonly #schemas: SchemaDemands;
   readonly #counts: RecordCounts;
@@ -108,7 +113,8 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
   constructor(services: Services) {
     this.#services = services;
     this.#content = makeContentCodecs(services.blockCodecs);
-    this.#order = new FirstBatchGuard(services);
+    this.#routes = new OtherRoutes(services);
+    this.#order = new FirstBatchGuard(services, this.#routes);
     this.#schemas = new SchemaDemands(services);
     this.#counts = new RecordCounts(services);
     this.#waits = new ProduceWaits(services, this.#order, this.#schemas, this.#appendAll.bind(this));
@@ -292,7 +298,10 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
         answer.logAppendTimeMs = batch.logAppendTimeMs === -1 ? -1n : BigInt(batch.logAppendTimeMs);
         answer.logStartOffset = BigInt(log.logStartOffset);
         this.#counts.countProduced(produce.context, append.topic, batch.bytes.length, batch.hasKeys);
-      } else answerNotAppended(produce, append, log, outcome, this.#services.metadata.image);
+      } else {
+        const isEarly = outcome.kind === "out-of-order" && this.#routes.isEarly(append, log, produce.context);
+        answerNotAppended(produce, append, log, isEarly ? NOT_OWNER : outcome, this.#services.metadata.image);
+      }
     }
     reservation.release();
   }

@@ -8,14 +8,12 @@
  * cases.
  *
  * - This broker has rejected the earlier batch, for example because it did not know the topic yet, or had no room.
- * - The batch's sequence is above 0, and another broker may have rejected the earlier batch or may still hold it. The partition has just
- *   moved here, or its route through a relay has just changed, or the relay says so.
+ * - The batch's sequence is above 0, and the earlier batch may be on another route (`other-routes.ts`).
  *
- * `partition/verification.ts` does the same for transactions.
+ * It holds in transactions too. `partition/verification.ts` knows only of the batches that have reached their verification.
  */
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
-import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { readBatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { RefusedSequences, type SequencePlace } from "../../partition/refused-sequences.ts";
@@ -25,28 +23,25 @@ import type { PartitionProduceResponse, TopicProduceData } from "../../protocol/
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
+import type { OtherRoutes } from "./other-routes.ts";
+import { isTemporaryRejection } from "./produce-answers.ts";
 import type { VerifiedAppend } from "./produce-verification.ts";
 
-type Services = Pick<ApiServices, "clock" | "config" | "relay">;
+type Services = Pick<ApiServices, "clock" | "relay">;
 
 /** Batches in flight have arrived by then. The refused one may never be retried here, because the topic may be created on another broker. */
 const EARLY_REMEMBERED_MS = 30_000;
 
-/** Clients retry a batch that gets one of these codes. */
-const RETRIED: ReadonlySet<number> = new Set([
-  ErrorCodes.NOT_LEADER_OR_FOLLOWER,
-  ErrorCodes.REQUEST_TIMED_OUT,
-  ErrorCodes.NOT_ENOUGH_REPLICAS,
-]);
-
 export class FirstBatchGuard {
   readonly #services: Services;
+  readonly #routes: OtherRoutes;
   readonly #refused = new RefusedSequences();
   /** These arrived before this broker knew their partition. Their topic is remembered as the request names it, by name or by id. */
   readonly #early = new RefusedSequences(EARLY_REMEMBERED_MS);
 
-  constructor(services: Services) {
+  constructor(services: Services, routes: OtherRoutes) {
     this.#services = services;
+    this.#routes = routes;
   }
 
   /** True: the batch must be refused, because it would overtake an earlier one. */
@@ -66,14 +61,10 @@ export class FirstBatchGuard {
       this.#early.clear(place);
       this.#early.clear(byName);
     }
-    if (baseSequence <= 0 || !this.#mayBeElsewhere(append.topic, log, context, nowMs)) return this.#refused.followsRefused(place, nowMs);
+    if (baseSequence <= 0 || !this.#routes.mayHaveEarlierBatch(append.topic, log, context))
+      return this.#refused.followsRefused(place, nowMs);
     this.#refused.note(place, nowMs);
     return true;
-  }
-
-  #mayBeElsewhere(topic: TopicView, log: PartitionLog, { relayed }: RequestContext, nowMs: number): boolean {
-    const { relay, config } = this.#services;
-    return log.expectsFirstBatches(nowMs) || relayed?.mayOvertake === true || relay?.routes.hasChangedLately(topic, config.nodeId) === true;
   }
 
   /** Takes any batch that the first checks have refused, and remembers those of unknown partitions. `records` has not been validated. */
@@ -81,8 +72,8 @@ export class FirstBatchGuard {
     if (errorCode !== ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION && errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) return;
     if (name !== "" && findTopicNameError(name) !== undefined) return;
     if (!(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return;
-    const { producerId, producerEpoch, baseSequence, isTransactional } = readBatchProducer(records);
-    if (producerId < 0 || isTransactional) return;
+    const { producerId, producerEpoch, baseSequence } = readBatchProducer(records);
+    if (producerId < 0) return;
     const place = { topicId: name || topicId, partition: index, producerId, producerEpoch, baseSequence };
     this.#early.note(place, this.#services.clock.monotonicMs());
   }
@@ -91,8 +82,8 @@ export class FirstBatchGuard {
   noteRefused(appends: readonly VerifiedAppend[]): void {
     const nowMs = this.#services.clock.monotonicMs();
     for (const append of appends) {
-      const { producerId, isTransactional } = append.batch;
-      if (producerId < 0 || isTransactional || !RETRIED.has(append.answer.errorCode)) continue;
+      const { producerId } = append.batch;
+      if (producerId < 0 || !isTemporaryRejection(append.answer.errorCode)) continue;
       if (append.log?.knowsProducer(producerId) !== true) this.#refused.note(placeOf(append), nowMs);
     }
   }

@@ -31,6 +31,18 @@ const REFUSAL_CODES: Readonly<Record<RefusalReason, number>> = {
   "invalid-timestamp": ErrorCodes.INVALID_TIMESTAMP,
 };
 
+const TEMPORARY_REJECTIONS: ReadonlySet<number> = new Set([
+  ErrorCodes.NOT_LEADER_OR_FOLLOWER,
+  ErrorCodes.REQUEST_TIMED_OUT,
+  ErrorCodes.NOT_ENOUGH_REPLICAS,
+  ErrorCodes.CONCURRENT_TRANSACTIONS,
+  ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCodes.UNKNOWN_TOPIC_ID,
+]);
+
+/** The cause is the state of the cluster and not the batch, so clients retry it. */
+export const isTemporaryRejection = (errorCode: number): boolean => TEMPORARY_REJECTIONS.has(errorCode);
+
 /** `log` is undefined until the partition is open. What is refused meanwhile has an error code in its answer. */
 export type PendingAppend = VerifiedAppend & { readonly batch: ProducedBatch; log: PartitionLog | undefined };
 

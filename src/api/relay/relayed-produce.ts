@@ -65,8 +65,8 @@ export class RelayedProduce implements Handler {
   }
 
   /**
-   * A producer that an own partition does not know comes with a later batch. Another broker may have sent it here for a change that this
-   * one has not read yet, while its first batch is still with a relay.
+   * An own partition lacks the batch before this one. Another broker may have sent the producer here for a change that this one has not
+   * read yet, while that batch is still with a relay.
    */
   #mayHaveChangedRoute({ topicData }: ProduceRequest, context: RequestContext): boolean {
     const { routes } = this.#relay;
@@ -78,8 +78,9 @@ export class RelayedProduce implements Handler {
         return data.partitionData.some(({ index, records }) => {
           const log = this.#services.partitions.find(topic.topicId, index);
           if (typeof log === "string" || !(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return false;
-          const { producerId, baseSequence } = readBatchProducer(records);
-          return producerId >= 0 && baseSequence > 0 && log?.knowsProducer(producerId) !== true;
+          const { producerId, producerEpoch, baseSequence } = readBatchProducer(records);
+          if (producerId < 0 || baseSequence <= 0) return false;
+          return log?.hasSequenceOf({ producerId, producerEpoch, lastSequence: baseSequence - 1 }) !== true;
         });
       })
     );

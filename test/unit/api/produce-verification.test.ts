@@ -125,7 +125,7 @@ describe("verification before a transaction's first batch", () => {
     const { api, gate } = await harness();
     gate.answers.push(ErrorCodes.NOT_COORDINATOR);
     expect((await produce(api, { producerId: 7, sequence: 0, apiVersion: 11 })).errorCode).toBe(ErrorCodes.NOT_ENOUGH_REPLICAS);
-    expect((await produce(api, { producerId: 7, sequence: 1, apiVersion: 11 })).errorCode).toBe(ErrorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER);
+    expect((await produce(api, { producerId: 7, sequence: 1, apiVersion: 11 })).errorCode).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     expect((await produce(api, { producerId: 7, sequence: 0, apiVersion: 11 })).errorCode).toBe(0);
     expect((await produce(api, { producerId: 7, sequence: 1, apiVersion: 11 })).errorCode).toBe(0);
   });

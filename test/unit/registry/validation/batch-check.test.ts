@@ -19,7 +19,7 @@ import { avroRecord, GuardedApi } from "../../support/registry-guards.ts";
 import { tableCrc32c } from "../../support/table-crc32c.ts";
 import { ScriptedGate } from "../../support/transactions.ts";
 
-const { NONE, INVALID_RECORD, NOT_ENOUGH_REPLICAS, NOT_LEADER_OR_FOLLOWER, OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_CONFIG } = ErrorCodes;
+const { NONE, INVALID_RECORD, NOT_ENOUGH_REPLICAS, NOT_LEADER_OR_FOLLOWER, INVALID_CONFIG } = ErrorCodes;
 const VALUES = { "confluent.value.schema.validation": "true" };
 const STRATEGY = "confluent.value.subject.name.strategy";
 
@@ -224,10 +224,10 @@ test("while the registry is silent, known ids pass and others are retried, and o
 });
 
 test.each([
-  ["a new idempotent producer", 0, false, NOT_LEADER_OR_FOLLOWER],
-  ["a known idempotent producer", 1, false, OUT_OF_ORDER_SEQUENCE_NUMBER],
-  ["a transaction", 0, true, OUT_OF_ORDER_SEQUENCE_NUMBER],
-])("no batch of %s overtakes one that waits for the registry", async (_title, first, transactional, refusal) => {
+  ["a new idempotent producer", 0, false],
+  ["a known idempotent producer", 1, false],
+  ["a transaction", 0, true],
+])("no batch of %s overtakes one that waits for the registry", async (_title, first, transactional) => {
   const { known, registry, code, send, getEnd } = await start();
   const at = (baseSequence: number): Fields => ({ producerId: 7n, producerEpoch: 0, baseSequence, transactional });
   if (first > 0) await code({}, at(0));
@@ -236,7 +236,7 @@ test.each([
     errorCode: NOT_ENOUGH_REPLICAS,
     errorMessage: expect.stringContaining("It is unavailable."),
   });
-  expect(await code({}, at(first + 1))).toBe(refusal);
+  expect(await code({}, at(first + 1))).toBe(NOT_LEADER_OR_FOLLOWER);
   registry.isDown = false;
   expect([await code(naming(known.id), at(first)), await code({}, at(first + 1)), getEnd()]).toEqual([NONE, NONE, first + 2]);
   for (const bad of [naming(99), inHeaders()]) expect(await code(bad, at(first + 2))).toBe(INVALID_RECORD);

@@ -1,0 +1,44 @@
+/**
+ * Knows when a producer's earlier batch may be on another route to a partition. The partition has just moved here, or its relay has just
+ * changed, or the relay says so. Another broker may then have rejected that batch, or may still hold it.
+ *
+ * Java's producer sends its next batch to the new leader while the batch before it is open at the former one. That gap is Weir's, so the
+ * batch gets NOT_LEADER_OR_FOLLOWER. A client retries a batch only after all earlier ones. If the same batch is still out of order at its
+ * second arrival, the client has given up the earlier one, and must learn of the gap.
+ */
+
+import { BoundedMap } from "../../base/collections/bounded-map.ts";
+import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import type { PartitionLog } from "../../partition/partition-log.ts";
+import type { RequestContext } from "../handler.ts";
+import type { ApiServices } from "../services.ts";
+import type { PendingAppend } from "./produce-answers.ts";
+
+export type OtherRouteServices = Pick<ApiServices, "clock" | "config" | "relay">;
+
+/** A batch that is forgotten too early is only retried once more. */
+const MAX_EARLY_BATCHES = 10_000;
+
+export class OtherRoutes {
+  readonly #services: OtherRouteServices;
+  readonly #earlyBatches = new BoundedMap<string, true>(MAX_EARLY_BATCHES);
+
+  constructor(services: OtherRouteServices) {
+    this.#services = services;
+  }
+
+  mayHaveEarlierBatch(topic: TopicView, log: PartitionLog, { relayed }: RequestContext): boolean {
+    const { clock, relay, config } = this.#services;
+    if (log.expectsFirstBatches(clock.monotonicMs()) || relayed?.mayOvertake === true) return true;
+    return relay?.routes.hasChangedLately(topic, config.nodeId) === true;
+  }
+
+  /** Takes a batch that is out of order. True: it may only have overtaken the batch before it, and the client should retry it. */
+  isEarly({ topic, batch }: PendingAppend, log: PartitionLog, context: RequestContext): boolean {
+    if (log.hasSequenceOf(batch) || !this.mayHaveEarlierBatch(topic, log, context)) return false;
+    const key = `${log.topicId}/${log.partition}/${batch.producerId}/${batch.producerEpoch}/${batch.baseSequence}`;
+    if (this.#earlyBatches.has(key)) return false;
+    this.#earlyBatches.set(key, true);
+    return true;
+  }
+}
