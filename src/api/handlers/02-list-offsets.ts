@@ -13,12 +13,14 @@ import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { type FoundRecord, findByTimestamp, findMaxTimestamp } from "../../partition/record-search.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { innerList, type Lazy, lazyList, type Made } from "../../protocol/lists/lazy-list.ts";
+import type { Lazy, Made } from "../../protocol/lists/lazy-list.ts";
+import { nestedList } from "../../protocol/lists/nested-list.ts";
 import {
   type ListOffsetsPartition,
   type ListOffsetsPartitionResponse,
   type ListOffsetsRequest,
   type ListOffsetsResponse,
+  type ListOffsetsTopic,
   listOffsetsApi,
   newListOffsetsResponse,
 } from "../../protocol/messages/list-offsets.ts";
@@ -65,13 +67,12 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
       isAllowed(services, context, right, name, true) ? name : undefined,
     );
     const { image } = services.metadata;
-    const topics = lazyList(request.topics, ({ name, partitions }) => {
-      if (!isAllowed(services, context, right, name))
-        return { name, partitions: innerList(partitions, ({ partitionIndex }) => describeError(partitionIndex, right.refusal)) };
+    const answererOf = ({ name }: ListOffsetsTopic): ((partition: ListOffsetsPartition) => Made<ListOffsetsPartitionResponse>) => {
+      if (!isAllowed(services, context, right, name)) return ({ partitionIndex }) => describeError(partitionIndex, right.refusal);
       const topic = image.getTopic(name);
       const repeated = allRepeated.get(name);
       let refused: Set<number> | undefined;
-      const answer = (partition: ListOffsetsPartition): Made<ListOffsetsPartitionResponse> => {
+      return (partition) => {
         const { partitionIndex } = partition;
         if (repeated?.has(partitionIndex) !== true) {
           const found = this.#findOffset(topic, partition, request.isolationLevel === 1, context);
@@ -83,7 +84,11 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
         refused.add(partitionIndex);
         return describeError(partitionIndex, ErrorCodes.INVALID_REQUEST);
       };
-      return { name, partitions: innerList(partitions, answer) };
+    };
+    const topics = nestedList(request.topics, {
+      listInner: ({ partitions }) => partitions,
+      makerOf: answererOf,
+      wrap: ({ name }, partitions) => ({ name, partitions }),
     });
     return { ...newListOffsetsResponse(), topics };
   }

@@ -7,7 +7,8 @@ import { whenDone } from "../../base/work/steps.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
-import { innerList, type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
+import type { Lazy, LazyList } from "../../protocol/lists/lazy-list.ts";
+import { nestedList } from "../../protocol/lists/nested-list.ts";
 import {
   type EpochEndOffset,
   newEpochEndOffset,
@@ -37,14 +38,15 @@ export class OffsetForLeaderEpochHandler extends BaseHandler<Services, OffsetFor
       isAllowed(services, context, right, topic, true) ? topic : undefined,
     );
     const { image } = services.metadata;
-    const topics = lazyList(request.topics, ({ topic: name, partitions }) => {
-      const topic = image.getTopic(name);
-      const answers = isAllowed(services, context, right, name)
-        ? innerList(partitions, (asked) =>
-            whenDone(findLogToRead(services, topic, asked.partition), (found) => this.#describe(topic, found, asked)),
-          )
-        : innerList(partitions, ({ partition }) => newEpochEndOffset({ partition, errorCode: right.refusal }));
-      return { topic: name, partitions: answers };
+    const topics = nestedList(request.topics, {
+      listInner: ({ partitions }) => partitions,
+      makerOf: ({ topic: name }) => {
+        if (!isAllowed(services, context, right, name))
+          return ({ partition }) => newEpochEndOffset({ partition, errorCode: right.refusal });
+        const topic = image.getTopic(name);
+        return (asked) => whenDone(findLogToRead(services, topic, asked.partition), (found) => this.#describe(topic, found, asked));
+      },
+      wrap: ({ topic }, partitions: EpochEndOffset[] | LazyList<EpochEndOffset>) => ({ topic, partitions }),
     });
     return { ...newOffsetForLeaderEpochResponse(), topics };
   }

@@ -12,6 +12,7 @@ import { PartitionLog } from "../../partition/partition-log.ts";
 import { getLastSequence, type ProducerEntry } from "../../partition/producer-state.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import { indexedList, type Lazy, lazyList, type Made } from "../../protocol/lists/lazy-list.ts";
+import { nestedList } from "../../protocol/lists/nested-list.ts";
 import {
   type DescribeProducersRequest,
   type DescribeProducersResponse,
@@ -36,10 +37,12 @@ export class DescribeProducersHandler extends BaseHandler<Services, DescribeProd
 
   handle(request: DescribeProducersRequest, context: RequestContext): Lazy<DescribeProducersResponse> {
     const { image } = this.services.metadata;
-    const topics = lazyList(request.topics, ({ name, partitionIndexes }) => ({
-      name,
-      partitions: lazyList(partitionIndexes, this.#describerOf(name, image, context)),
-    }));
+    const topics = nestedList(request.topics, {
+      listInner: ({ partitionIndexes }) => partitionIndexes,
+      makerOf: ({ name }) => this.#describerOf(name, image, context),
+      // An array may hold only plain entries, and a partition's producers may be a lazy list.
+      wrap: ({ name }, partitions) => ({ name, partitions: Array.isArray(partitions) ? lazyList(partitions, (each) => each) : partitions }),
+    });
     return { ...newDescribeProducersResponse(), topics };
   }
 

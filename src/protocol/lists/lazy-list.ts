@@ -40,16 +40,6 @@ export function indexedList<Entry>(length: number, make: (index: number) => Entr
   return entries;
 }
 
-/** For a list within an entry. A short one is begun at once, and is an array unless an entry has to wait or is left out. */
-export function innerList<Element, Entry>(source: readonly Element[], make: (element: Element) => Made<Entry>): Entry[] | LazyList<Entry> {
-  if (source.length > SHORT_LENGTH) return lazyList(source, make);
-  const made = source.map(make);
-  if (made.every((entry) => entry !== undefined && !(entry instanceof Promise))) return made as Entry[];
-  // A failure is passed on when its entry is written, which may be in a later turn.
-  for (const entry of made) if (entry instanceof Promise) entry.catch(() => {});
-  return lazyList(made, (entry) => entry);
-}
-
 export function* countTo(length: number): Generator<number> {
   for (let index = 0; index < length; index++) yield index;
 }

@@ -1,0 +1,90 @@
+/**
+ * A lazy list of topics, each with a list of partitions whose entries may have to wait, for example for the bucket.
+ *
+ * The writer finishes one topic before it asks for the next (`write-lists.ts`). So this list begins the entries of later topics while an
+ * earlier one waits. At most MAX_PENDING_ENTRIES are begun and not yet written, whether they belong to one topic or to many.
+ */
+import { type LazyList, lazyList, type Made, SHORT_LENGTH } from "./lazy-list.ts";
+import { MAX_PENDING_ENTRIES } from "./write-lists.ts";
+
+export interface Nesting<Outer, Inner, InnerEntry, OuterEntry> {
+  readonly listInner: (outer: Outer) => readonly Inner[];
+  /** It is called once for each outer element. Its result is called once for each inner element, in their order. */
+  readonly makerOf: (outer: Outer) => (inner: Inner) => Made<InnerEntry>;
+  readonly wrap: (outer: Outer, entries: InnerEntry[] | LazyList<InnerEntry>) => OuterEntry;
+}
+
+/** An outer element with the first entries of its list. */
+class Begun<Outer, Inner, Entry> {
+  readonly outer: Outer;
+  readonly #source: readonly Inner[];
+  readonly #make: (inner: Inner) => Made<Entry>;
+  readonly #made: Made<Entry>[] = [];
+  mustWait = false;
+
+  constructor(outer: Outer, source: readonly Inner[], make: (inner: Inner) => Made<Entry>) {
+    this.outer = outer;
+    this.#source = source;
+    this.#make = make;
+  }
+
+  get count(): number {
+    return this.#made.length;
+  }
+
+  get isComplete(): boolean {
+    return this.#made.length === this.#source.length;
+  }
+
+  /** Returns whether the entry has to wait. */
+  beginNext(): boolean {
+    const made = this.#make(this.#source[this.#made.length]!);
+    this.#made.push(made);
+    if (!(made instanceof Promise)) return false;
+    // A failure is passed on when its entry is written, which may be in a later turn.
+    made.catch(() => {});
+    this.mustWait = true;
+    return true;
+  }
+
+  toList(): Entry[] | LazyList<Entry> {
+    const made = this.#made;
+    if (this.isComplete && !this.mustWait) return made.filter((entry) => entry !== undefined) as Entry[];
+    return lazyList(this.#source.keys(), (index) => (index < made.length ? made[index] : this.#make(this.#source[index]!)));
+  }
+}
+
+export function nestedList<Outer, Inner, InnerEntry, OuterEntry>(
+  source: Iterable<Outer>,
+  nesting: Nesting<Outer, Inner, InnerEntry, OuterEntry>,
+): LazyList<OuterEntry> {
+  return lazyList(beginAhead(source, nesting), (begun) => begun && nesting.wrap(begun.outer, begun.toList()));
+}
+
+/** It yields undefined for work that has no entry yet, so that the writer can end its turn. */
+function* beginAhead<Outer, Inner, Entry>(
+  source: Iterable<Outer>,
+  { listInner, makerOf }: Omit<Nesting<Outer, Inner, Entry, unknown>, "wrap">,
+): Generator<Begun<Outer, Inner, Entry> | undefined> {
+  const ahead: Begun<Outer, Inner, Entry>[] = [];
+  let begunCount = 0;
+  const takeFirst = (): Begun<Outer, Inner, Entry> => {
+    begunCount -= ahead[0]!.count;
+    return ahead.shift()!;
+  };
+  for (const outer of source) {
+    const last = new Begun(outer, listInner(outer), makerOf(outer));
+    ahead.push(last);
+    while (ahead.length > 0 && !last.isComplete) {
+      // If `last` itself is taken, the writer begins the rest of its entries.
+      if (begunCount === MAX_PENDING_ENTRIES) yield takeFirst();
+      else {
+        begunCount += 1;
+        if (last.beginNext() || last.count % SHORT_LENGTH === 0) yield undefined;
+      }
+    }
+    while (ahead[0]?.mustWait === false || ahead.length > MAX_PENDING_ENTRIES) yield takeFirst();
+    if (ahead.length > 0) yield undefined;
+  }
+  yield* ahead;
+}
