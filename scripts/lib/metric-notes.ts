@@ -47,6 +47,7 @@ export const UNSTABLE_METRICS: readonly string[] = [
   "weir_metadata_snapshot_slot",
   "weir_network_waiting_requests",
   "weir_network_window_bytes",
+  "weir_partitions_waiting_to_open",
   "weir_produce_waiting_bytes",
   "weir_schema_check_waiting_bytes",
 ];

@@ -82,7 +82,10 @@ export function findLogToRead(
   return found instanceof PartitionLog ? found : { errorCode: codeOfUnavailable(found), isTrouble: false };
 }
 
-/** `topic`: as the image has it; undefined when it has none. `isAppending`: waits while the partition is frozen. Never rejects. */
+/**
+ * `topic`: as the image has it; undefined when it has none. `isAppending`: waits while the partition is frozen. It does not wait for an
+ * opening that is stuck. Never rejects.
+ */
 export async function findServedLog(
   { partitions, logger }: Pick<ApiServices, "partitions" | "logger">,
   topic: TopicView | undefined,
@@ -91,7 +94,7 @@ export async function findServedLog(
 ): Promise<PartitionLog | NotServed> {
   if (topic === undefined) return { errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION, isTrouble: false };
   try {
-    const found = partitions.findForClient(topic, partition, isAppending) ?? (await partitions.open(topic.topicId, partition));
+    const found = partitions.findForClient(topic, partition, isAppending) ?? (await partitions.openForClient(topic.topicId, partition));
     return found instanceof PartitionLog ? found : { errorCode: codeOfUnavailable(found), isTrouble: false };
   } catch (error) {
     logger.warn("partition.open-failed", `a partition log could not be opened: ${messageOf(error)}`, { topic: topic.name, partition });

@@ -10,7 +10,7 @@ import type { ListenerConfig } from "../config/config.ts";
 import { describeConsole } from "../config/security/console-access.ts";
 import type { StopGate } from "../console/access/stop-gate.ts";
 import { takenOverTrouble } from "../controller/broker-channel.ts";
-import type { RecoveredOpening } from "../partition/recovered-opening.ts";
+import type { RecoveredOpening } from "../partition/opening/recovered-opening.ts";
 import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
 import { type Condition, toCondition } from "../protocol/causes/conditions.ts";
 import type { StorageState } from "../storage/storage.ts";

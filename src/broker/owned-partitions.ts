@@ -103,7 +103,7 @@ export interface OwnPartitionsStep extends Omit<OpenWalStep, "device" | "wasKnow
   /** The part of the store that is this cluster's. */
   readonly clusterStore: ObjectStore;
   readonly opened: OpenedWal;
-  /** As in `PartitionRegistryOptions`. */
+  /** Default true. False: the process only evacuates the WAL, and somebody waits for its uploads. */
   readonly hasClients?: boolean;
 }
 
@@ -136,7 +136,7 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
     yieldsTo: isYielding(config) ? world.processor : undefined,
   });
   const topicRules = new TopicRulesCache(config);
-  const partitions = new PartitionRegistry({ ...world, storage, metadata, ownership, config, topicRules, ranges, hasClients });
+  const partitions = new PartitionRegistry({ ...world, storage, metadata, ownership, config, topicRules, ranges });
   const handOver = new HandOver({ ...world, partitions, storage, metadata });
   return { wal, storage, ownership, topicRules, partitions, handOver };
 }

@@ -26,7 +26,8 @@ import { StopGate } from "../console/access/stop-gate.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { GuardedStore } from "../objectstore/guarded-store.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
-import { RecoveredOpening } from "../partition/recovered-opening.ts";
+import { BackgroundOpening } from "../partition/opening/background-opening.ts";
+import { RecoveredOpening } from "../partition/opening/recovered-opening.ts";
 import { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
 import { NoPeers } from "../peer/no-peers.ts";
 import type { Condition } from "../protocol/causes/conditions.ts";
@@ -291,6 +292,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
     open: (topicId, partition) => owned.partitions.open(topicId, partition),
     drop: (id) => owned.storage.dropRecovered(id),
   });
+  services.add("begun", new BackgroundOpening({ ...world, ...owned, metadata, ranges: metadata.committedRanges }));
   const waiters = new FetchWaiters(world.clock);
   const tables = wireTables(parts, () => registry, services);
   services.add("handed-over", wireMaintenance(parts, tables.hold));

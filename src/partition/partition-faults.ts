@@ -2,7 +2,7 @@
  * Knows the partitions that have a leader here and still fail, because their log cannot be opened or their records cannot be read.
  *
  * What has failed is tried again in the background. So one failed request is no fault, and a fault ends without a client. A partition that
- * nobody has asked for is not known to fail.
+ * nobody has tried to open is not known to fail.
  */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
 import { keepTrouble, type Trouble } from "../base/trouble.ts";
@@ -51,7 +51,7 @@ export class PartitionFaults {
     partitions.onOpened((log) => this.#suspects.delete(streamKey(log)));
     metrics.observedGauge(
       "weir_failing_partitions",
-      "Partitions that this broker leads, and that it cannot open or cannot read. A partition counts once a request and a retry have failed.",
+      "Partitions that this broker leads, and that it cannot open or cannot read. A partition counts once an attempt and a retry have failed.",
       () => this.list().length,
     );
   }

@@ -1,9 +1,6 @@
 /**
- * The partitions that this broker owns and has open. Logs open lazily, once each however many requests ask (they wait for the same promise), and close
- * when the metadata log says that the topic is gone or that the leader epoch has moved on. Only what another broker was writing to a moment
- * ago is opened at once.
- *
- * Opening = the storage stream (with what recovery found of it) + the newest checkpoint + the headers of the batches above it.
+ * The partitions that this broker owns and has open. A log is opened once, however many callers ask for it. It is closed when the metadata
+ * log says that the topic is gone or that the leader epoch has moved on. `opening/` has the parts that open a log.
  *
  * Invariant: at most one PartitionLog per stream; it serves only while the image says "this broker, this leader epoch".
  */
@@ -11,30 +8,20 @@
 import { assert } from "../base/assert.ts";
 import type { TimerHandle } from "../base/clock.ts";
 import { forEachInTurns } from "../base/collections/in-turns.ts";
-import type { Crc32c } from "../base/crc32c.ts";
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
-import { ignoreTrouble, Trouble } from "../base/trouble.ts";
 import { Turns } from "../base/turns.ts";
-import { TaskQueue } from "../base/work/task-queue.ts";
-import type { Config } from "../config/config.ts";
 import type { ClusterMetadata, PartitionView, TopicView } from "../metadata/cluster-metadata.ts";
 import { isRestoring } from "../metadata/topics/restoring-topics.ts";
-import type { CommittedRangesPort } from "../storage/ports.ts";
-import type { Storage } from "../storage/storage.ts";
 import { type Reservation, type Stream, type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
-import type { Logger } from "../telemetry/telemetry.ts";
 import { Arrivals } from "./arrivals.ts";
-import { forEachHeader } from "./batch/stored-batches.ts";
-import { decodeCheckpoint } from "./checkpoint-format.ts";
 import { CopyUpkeep } from "./copies/copy-upkeep.ts";
 import { Flows } from "./flows.ts";
-import { cutCheckpoint } from "./forking.ts";
+import { LogLoader, type LogSources } from "./opening/log-loader.ts";
+import { RunningOpenings } from "./opening/running-openings.ts";
 import type { Ownership } from "./ownership.ts";
 import { PartitionLog } from "./partition-log.ts";
 import type { ProducerEntry } from "./producer-state.ts";
 import type { RecordHold } from "./record-hold.ts";
-import { findReplayStart } from "./replay-start.ts";
-import type { TopicRulesCache } from "./topic-rules.ts";
 import { MARKER_BATCH_BYTES } from "./transaction-ports.ts";
 
 /** Why a partition cannot be served here. */
@@ -48,20 +35,9 @@ export interface FrozenPartition {
   readonly leaderEpoch: number;
 }
 
-export interface PartitionRegistryOptions extends PeriodicOptions {
-  readonly storage: Storage;
+export interface PartitionRegistryOptions extends PeriodicOptions, LogSources {
   readonly ownership: Ownership;
-  /** Where committed data lies: what is kept below a log start for its producer state. */
-  readonly ranges: CommittedRangesPort;
   readonly metadata: Pick<ClusterMetadata, "image" | "onChange" | "advanceLogStarts">;
-  readonly config: Config;
-  readonly topicRules: TopicRulesCache;
-  readonly logger: Logger;
-  readonly crc32c: Crc32c;
-  /** Batches between a partition's checkpoints; see `CHECKPOINT_BATCHES`, the default. */
-  readonly checkpointBatches?: number;
-  /** Default true. False: nobody waits for partitions, and only those that are asked for are opened. */
-  readonly hasClients?: boolean;
 }
 
 interface Hold {
@@ -74,16 +50,6 @@ interface Hold {
 
 /** What is sent to a frozen partition waits so long: a hand-over takes less, and other partitions of the connection wait behind it. */
 const HOLD_MS = 1_000;
-/** A partition that comes from another broker is opened before a client asks for it, if its newest record is not older. */
-const BUSY_MS = 10_000;
-/**
- * If more logs than this are being opened, they take turns. One response of the bucket can bring the checkpoints of a thousand partitions
- * that have moved here, and pings would wait until all of them are open.
- */
-const OPENED_AT_ONCE = 32;
-const OPENING = "opening partitions";
-/** Bytes read at once while producer state is rebuilt. */
-const REBUILD_READ_BYTES = 4 * 1024 * 1024;
 
 export class PartitionRegistry {
   readonly flows = new Flows();
@@ -92,30 +58,45 @@ export class PartitionRegistry {
   readonly #logs = new Map<string, Map<number, PartitionLog>>();
   readonly #byStream = new Map<Stream, PartitionLog>();
   readonly #busy = new Set<PartitionLog>();
-  readonly #opening = new Map<string, Promise<Lookup>>();
+  readonly #loader: LogLoader;
+  readonly #openings: RunningOpenings<Lookup>;
   /** By `streamKey`. */
   readonly #frozen = new Map<StreamKey, Hold>();
-  /** Each log that is being opened has at most one task here. */
-  readonly #openingTurns: TaskQueue<() => void>;
   readonly #arrivals: Arrivals;
   readonly #openedListeners: ((log: PartitionLog) => void)[] = [];
   readonly #failureListeners: ((id: StreamId, offset: number | undefined) => void)[] = [];
   readonly #tasks: PeriodicTasks;
   readonly #copies: CopyUpkeep;
-  #openCount = 0;
   #isClosed = false;
 
   constructor(options: PartitionRegistryOptions) {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
     this.#copies = new CopyUpkeep(options, this.#tasks);
-    this.#openingTurns = new TaskQueue(options.clock, OPENING, (resume) => resume());
+    this.#loader = new LogLoader({
+      ...options,
+      flows: this.flows,
+      // A cold read can end after its log was closed.
+      onBusy: (log) => {
+        if (log.isServing || this.isCurrent(log)) this.#busy.add(log);
+      },
+      onFailedRead: (id, offset) => this.#noteFailure(id, offset),
+    });
+    this.#openings = new RunningOpenings({
+      clock: options.clock,
+      open: ({ topicId, partition }) => this.#openUntilCurrent(topicId, partition),
+      getProgress: () => this.#loader.progress,
+      onFailure: (id) => {
+        if (options.ownership.leaderEpochOf(id.topicId, id.partition) === undefined) this.#openings.forget(id);
+        this.#noteFailure(id);
+      },
+    });
     this.#arrivals = new Arrivals(options);
-    options.ownership.onChange(({ gained, lost, newLeaderEpoch }) => {
+    options.ownership.onChange(({ lost, newLeaderEpoch }) => {
       this.#closeAll([...lost, ...newLeaderEpoch]);
       // Whoever waits for the end of a freeze is told the new owner now.
       for (const id of lost) this.#frozen.get(streamKey(id))?.end();
-      if (options.hasClients !== false && gained.length > 0) this.#openBusy(gained).catch(options.onBug);
+      for (const id of lost) this.#openings.forget(id);
     });
     options.metadata.onChange((topicIds) => this.#onMetadataChange(topicIds));
     options.storage.onReleased((streams) => {
@@ -170,13 +151,11 @@ export class PartitionRegistry {
   /** Shows `look` what the bucket holds of any broker's partition, in a log that does not serve. Rejects with a Trouble. */
   async inspect<Result>(id: StreamId, view: PartitionView, look: (log: PartitionLog) => Promise<Result>): Promise<Result> {
     const { leaderEpoch, logStartOffset, committedEndOffset } = view;
-    const log = await this.#openOnce(
-      id.topicId,
-      id.partition,
+    const log = await this.#loader.load(id, {
       leaderEpoch,
-      Math.min(logStartOffset, committedEndOffset),
+      logStartOffset: Math.min(logStartOffset, committedEndOffset),
       committedEndOffset,
-    );
+    });
     try {
       return await look(log);
     } finally {
@@ -213,21 +192,33 @@ export class PartitionRegistry {
    * next call tries again.
    */
   open(topicId: string, partition: number): Promise<Lookup> {
-    const key = streamKey({ topicId, partition });
-    const hold = this.#frozen.get(key);
-    if (hold !== undefined) return this.#openAfter(hold, topicId, partition);
-    const found = this.find(topicId, partition);
-    if (found !== undefined) return Promise.resolve(found);
-    return this.#opening.getOrInsertComputed(key, () => {
-      const opening = this.#openUntilCurrent(topicId, partition);
-      opening.catch(() => this.#noteFailure({ topicId, partition }));
-      return opening.finally(() => this.#opening.delete(key));
-    });
+    return this.#open({ topicId, partition }, false);
   }
 
-  async #openAfter(hold: Hold, topicId: string, partition: number): Promise<Lookup> {
+  /**
+   * As `open`, for a client's request, behind which the other requests of its connection wait. It also rejects if the opening is stuck
+   * (`opening/running-openings.ts`). The opening then goes on.
+   */
+  openForClient(topicId: string, partition: number): Promise<Lookup> {
+    return this.#open({ topicId, partition }, true);
+  }
+
+  /** How many logs are being opened, without those that are stuck. */
+  get openingCount(): number {
+    return this.#openings.promisingCount;
+  }
+
+  #open(id: StreamId, isForClient: boolean): Promise<Lookup> {
+    const hold = this.#frozen.get(streamKey(id));
+    if (hold !== undefined) return this.#openAfter(hold, id, isForClient);
+    const found = this.find(id.topicId, id.partition);
+    if (found !== undefined) return Promise.resolve(found);
+    return isForClient ? this.#openings.joinForClient(id) : this.#openings.join(id);
+  }
+
+  async #openAfter(hold: Hold, id: StreamId, isForClient: boolean): Promise<Lookup> {
     await hold.ended;
-    return this.#frozen.has(streamKey({ topicId, partition })) ? "not-owner" : this.open(topicId, partition);
+    return this.#frozen.has(streamKey(id)) ? "not-owner" : this.#open(id, isForClient);
   }
 
   /** From this moment on nothing is appended to those of the partitions that are this broker's, which are answered. Readers go on until `markHandedOver`. */
@@ -276,20 +267,10 @@ export class PartitionRegistry {
   close(): void {
     this.#isClosed = true;
     this.#tasks.close();
+    this.#openings.close();
     for (const logs of [...this.#logs.values()]) {
       for (const log of logs.values()) this.#closeLog(log);
     }
-  }
-
-  #isLogAppendTime(topicId: string): boolean {
-    const topic = this.#options.metadata.image.getTopicById(topicId);
-    return topic !== undefined && this.#options.topicRules.get(topic).isLogAppendTime;
-  }
-
-  /** The coordinators rewrite their topics by themselves. */
-  #isCompacted(topicId: string): boolean {
-    const topic = this.#options.metadata.image.getTopicById(topicId);
-    return topic !== undefined && !topic.isInternal && this.#options.topicRules.get(topic).isCompacted;
   }
 
   /** Opens again when the image moved on meanwhile. */
@@ -300,7 +281,7 @@ export class PartitionRegistry {
       if (view === undefined) return "unknown-partition";
       const leaderEpoch = ownership.leaderEpochOf(topicId, partition);
       if (leaderEpoch === undefined || this.#isClosed) return "not-owner";
-      const log = await this.#openOnce(topicId, partition, leaderEpoch, view.logStartOffset, view.committedEndOffset);
+      const log = await this.#loader.load({ topicId, partition }, view);
       // The source ends the transactions of a copy, or its failover does.
       const forkedEnd = this.#copies.isLinked(log) ? undefined : this.#options.ranges.getForkedEnd({ topicId, partition });
       const orphans = log.listOrphans(forkedEnd ?? 0);
@@ -355,158 +336,14 @@ export class PartitionRegistry {
     room.release();
   }
 
-  async #openOnce(
-    topicId: string,
-    partition: number,
-    leaderEpoch: number,
-    logStartOffset: number,
-    committedEndOffset: number,
-  ): Promise<PartitionLog> {
-    const { storage, ranges, crc32c, logger, checkpointBatches } = this.#options;
-    const id = { topicId, partition };
-    const log: PartitionLog = new PartitionLog({
-      topicId,
-      partition,
-      leaderEpoch,
-      logStartOffset,
-      crc32c,
-      flows: this.flows,
-      // A cold read can end after its log was closed.
-      onBusy: () => {
-        if (log.isServing || this.isCurrent(log)) this.#busy.add(log);
-      },
-      checkpointBatches,
-      isVerificationEnabled: () => this.#options.config.getBoolean("transaction.partition.verification.enable"),
-      isLogAppendTime: () => this.#isLogAppendTime(topicId),
-      isCompacted: () => this.#isCompacted(topicId),
-      onFailedRead: (offset) => this.#noteFailure(id, offset),
-    });
-    const compactedEndOffset = this.#findCompactedEnd(id);
-    const stream = storage.openStream(id, { leaderEpoch, committedEndOffset, logStartOffset, compactedEndOffset, checkpointSource: log });
-    log.attachStream(stream);
-    try {
-      const { bytes, forkedEnd } = await this.#readState(id);
-      if (this.#opening.size > OPENED_AT_ONCE) await new Promise<void>((resume) => this.#openingTurns.add(resume));
-      const stored = bytes === undefined ? undefined : decodeCheckpoint(bytes, crc32c);
-      const checkpoint = stored === undefined || forkedEnd === undefined ? stored : cutCheckpoint(stored, this.#findSharedEnd(id));
-      if (this.#lacksOwnCheckpoint(id, checkpoint?.endOffset ?? 0)) log.requireCheckpoint();
-      const findFirstKept = (offset: number): number => ranges.findRange(id, offset)?.baseOffset ?? ranges.getCommittedEnd(id);
-      const { replayStart, sourceStart } = findReplayStart(checkpoint, logStartOffset, findFirstKept);
-      if (checkpoint !== undefined) log.restoreCheckpoint(checkpoint, replayStart);
-      let batches = 0;
-      if (forkedEnd !== undefined) {
-        batches = await this.#replay(log, stream, sourceStart, forkedEnd);
-        log.leaveSource();
-      }
-      batches += await this.#replay(log, stream, Math.max(replayStart, forkedEnd ?? 0), stream.nextOffset);
-      logger.debug("partition.opened", "a partition log was opened", {
-        topicId,
-        partition,
-        term: leaderEpoch,
-        batches,
-        endOffset: stream.nextOffset,
-      });
-      return log;
-    } catch (error) {
-      storage.closeStream(id);
-      throw error;
-    }
-  }
-
-  /** Up to where the checkpoint of a fork's source is true for the fork. */
-  #findSharedEnd(id: StreamId): number {
-    const { ranges } = this.#options;
-    return ranges.getCheckpoint(id)?.sharedEnd ?? ranges.getStateEnd(id);
-  }
-
-  /** A fork's next upload frees it from its source's checkpoint. It also corrects the end that the metadata log has for a restated one. */
-  #lacksOwnCheckpoint(id: StreamId, checkpointEnd: number): boolean {
-    const { ranges } = this.#options;
-    return checkpointEnd <= (ranges.getForkedEnd(id) ?? -1) || checkpointEnd < ranges.getStateEnd(id);
-  }
-
-  /** The newest checkpoint. `forkedEnd`: it is that of the topic that this one was forked from, up to there. */
-  async #readState(id: StreamId): Promise<{ readonly bytes: Uint8Array | undefined; readonly forkedEnd: number | undefined }> {
-    const { storage, ranges } = this.#options;
-    const findForkedEnd = (): number | undefined => {
-      const place = ranges.getCheckpoint(id);
-      return place === undefined || place.storedAs !== undefined ? ranges.getForkedEnd(id) : undefined;
-    };
-    for (;;) {
-      const forkedEnd = findForkedEnd();
-      const bytes = await storage.readCheckpoint(id);
-      // An upload that had begun when the log was closed may have brought the first one of its own.
-      if (findForkedEnd() === forkedEnd) return { bytes, forkedEnd };
-    }
-  }
-
-  /** Log compaction has been below at most. A run may rewrite a range beyond the end that it notes. */
-  #findCompactedEnd(id: StreamId): number {
-    return this.#isCompacted(id.topicId) ? this.#options.ranges.getCommittedEnd(id) : 0;
-  }
-
-  /** Brings the state up to `endOffset`; answers the number of batches read. */
-  async #replay(log: PartitionLog, stream: Stream, fromOffset: number, endOffset: number): Promise<number> {
-    const nowMs = this.#options.clock.latestWallMs();
-    let batches = 0;
-    for (let at = fromOffset; at < endOffset; ) {
-      const limits = { endOffset, maxBytes: REBUILD_READ_BYTES, atLeastOneBatch: true };
-      const slice = stream.tryRead(at, limits) ?? (await stream.read(at, limits));
-      try {
-        if (slice.sizeBytes === 0) {
-          if (await this.#isCompactedAway(stream, at, endOffset)) break;
-          // Unreadable is not absent: producer state without these batches would take duplicates for new ones.
-          throw unreadable(log, at, endOffset);
-        }
-        await forEachHeader(slice, (batch, bytes) => {
-          log.replayBatch(batch, bytes, nowMs);
-          batches += 1;
-        });
-        at = slice.nextOffset;
-      } finally {
-        slice.release();
-      }
-    }
-    return batches;
-  }
-
-  /** Log compaction may remove the last batches below the point of a fork. The next stored batch proves that. */
-  async #isCompactedAway(stream: Stream, fromOffset: number, endOffset: number): Promise<boolean> {
-    if (endOffset >= this.#findCompactedEnd(stream.id)) return false;
-    const next = await stream.read(fromOffset, { endOffset: stream.nextOffset, maxBytes: 1, atLeastOneBatch: true });
-    const isBeyond = next.sizeBytes > 0 && next.firstOffset >= endOffset;
-    next.release();
-    return isBeyond;
-  }
-
   #add(log: PartitionLog): void {
     const logs = this.#logs.get(log.topicId) ?? new Map<number, PartitionLog>();
     this.#logs.set(log.topicId, logs.set(log.partition, log));
     this.#byStream.set(log.stream, log);
-    this.#openCount += 1;
     // The partition was frozen while its log was being opened.
     const hold = this.#frozen.get(streamKey(log));
     if (hold !== undefined) log.freeze();
     if (hold?.isHandedOver === true) log.markHandedOver();
-  }
-
-  /** Clients wait for them: reading their checkpoints begins while the last owner tells clients where they are. */
-  async #openBusy(ids: readonly StreamId[]): Promise<void> {
-    const { ranges, clock } = this.#options;
-    const sinceMs = clock.earliestWallMs() - BUSY_MS;
-    const turns = new Turns(clock, OPENING);
-    for (const id of ids) {
-      if (turns.isOver) await turns.next();
-      if (this.#isClosed) return;
-      if (this.find(id.topicId, id.partition) !== undefined) continue;
-      const committedEnd = ranges.getCommittedEnd(id);
-      const newest = ranges.findRange(id, committedEnd - 1);
-      if (newest === undefined || newest.maxTimestampMs < sinceMs) continue;
-      // A fork that was just made has no clients yet.
-      if (ranges.getForkedEnd(id) === committedEnd) continue;
-      // The first request tries again, and says why it fails.
-      this.open(id.topicId, id.partition).catch(ignoreTrouble);
-    }
   }
 
   #closeLog(log: PartitionLog): void {
@@ -514,7 +351,6 @@ export class PartitionRegistry {
     this.#copies.remove(log);
     this.#byStream.delete(log.stream);
     this.#busy.delete(log);
-    this.#openCount -= 1;
     const logs = this.#logs.get(log.topicId);
     logs?.delete(log.partition);
     if (logs?.size === 0) this.#logs.delete(log.topicId);
@@ -575,13 +411,4 @@ export class PartitionRegistry {
  */
 function hasSuccessor(log: PartitionLog, { logStartOffset }: PartitionView): boolean {
   return logStartOffset > log.logEndOffset;
-}
-
-function unreadable(log: PartitionLog, fromOffset: number, endOffset: number): Trouble {
-  return new Trouble({
-    code: "partition-unreadable",
-    message: `partition ${log.topicId}-${log.partition}: nothing can be read at offset ${fromOffset}, below its end ${endOffset}`,
-    retryable: true,
-    remedy: "Opening the partition is retried; it is unavailable until then.",
-  });
 }

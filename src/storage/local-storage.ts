@@ -18,6 +18,7 @@ import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { StoreUsage } from "../objectstore/store-usage.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 import { AppendHold } from "./append-hold.ts";
+import { CountedReads } from "./cache/counted-reads.ts";
 import { MemoryBudget } from "./cache/memory-budget.ts";
 import { SegmentCache } from "./cache/segment-cache.ts";
 import { Rewriter } from "./compaction/rewriter.ts";
@@ -106,6 +107,7 @@ export class LocalStorage implements Storage, MovableStorage {
   readonly #damageHold: DamageHold;
   readonly #recovered: RecoveredTails;
   readonly #retained: RetainedTails;
+  readonly #reads: CountedReads;
   readonly #cache: SegmentCache;
   readonly #objects: ObjectReader;
   readonly #reader: CatchUpReader;
@@ -153,8 +155,9 @@ export class LocalStorage implements Storage, MovableStorage {
       idleMs: REWRITE_MEMORY_IDLE_MS,
       poisonReleased: options.poisonReleased ?? false,
     });
+    this.#reads = new CountedReads(options.store);
     this.#cache = new SegmentCache({
-      store: options.store,
+      store: this.#reads,
       ranges: options.ranges,
       jobs: options.jobs,
       crc32c: options.crc32c,
@@ -415,6 +418,10 @@ export class LocalStorage implements Storage, MovableStorage {
   #forget(log: StreamLog): void {
     this.#logs.delete(log.key);
     this.#retained.forget(log);
+  }
+
+  get answeredReadCount(): number {
+    return this.#reads.answeredCount;
   }
 
   async readCheckpoint(id: StreamId): Promise<Uint8Array | undefined> {

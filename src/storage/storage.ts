@@ -62,6 +62,9 @@ export interface Storage {
   /** Called after each release, with the streams whose `durableEndOffset` rose, before any `whenDurable` of that commit resolves. */
   onReleased(listener: (streams: readonly Stream[]) => void): void;
 
+  /** How many reads of segment objects the bucket has answered. It stands still while the bucket is silent. */
+  readonly answeredReadCount: number;
+
   /** The checkpoint of a stream from its object; undefined when there is none. */
   readCheckpoint(id: StreamId): Promise<Uint8Array | undefined>;
 

@@ -476,6 +476,9 @@ export const EVENTS = {
   "share.wanted": "The older name of `balance.wanted`. The broker writes both lines.",
   "share.taken": "The older name of `balance.taken`. The broker writes both lines.",
   "partition.closed": "A partition log was closed. The line gives the reason.",
+  "partition.opened-in-background":
+    "After a start or a move, the broker has opened its partitions before clients asked for them. The message says if it has stopped at its memory limit.",
+  "partition.opening-in-background": "The broker is still opening partitions in the background. It is logged every 30 s.",
   "partition.opening-recovered":
     "Opening the partitions found in the WAL takes longer than two seconds. The line says how many are open and how many fail.",
   "records.delete-failed":
@@ -509,7 +512,8 @@ export const EVENTS = {
     "Retention or log compaction has been waiting for ten minutes, because the topic's table lacks the records. `weir table describe` says why. The wait ends after `table.hold.ms`.",
   "table.hold-lapsed":
     "Retention or log compaction has waited for `table.hold.ms`, and now removes records that the topic's table lacks. The table gets a gap, and an upsert table may stop.",
-  "partition.open-failed": "A partition log could not be opened. The next request retries.",
+  "partition.open-failed":
+    "A partition log could not be opened, or a request has stopped waiting for it because the object store is silent. The opening is retried.",
   "share.read-failed":
     "Records could not be read for a share group. Its members received a retriable error, and no delivery count was used.",
   "fetch.read-failed": "Records could not be read for a Fetch request. The client received a retriable error.",

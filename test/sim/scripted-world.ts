@@ -95,12 +95,12 @@ export abstract class ScriptedWorld {
   }
 
   /** One connection to a broker, by its node id or its host, for as long as `talk` takes. */
-  ask<Answer>(broker: number | SimHost, talk: (connection: KafkaConnection) => Promise<Answer>): Answer {
+  ask<Answer>(broker: number | SimHost, talk: (connection: KafkaConnection) => Promise<Answer>, timeoutMs?: number): Answer {
     const process = this.brokers.makeProcess("client", "client");
     const host = typeof broker === "number" ? this.getAddress(broker) : broker.address;
     let outcome: PromiseSettledResult<Answer> | undefined;
     process.post(0, "test.ask", async () => {
-      const opening = SimConnection.open(process, this.network, { host, port: KAFKA_PORT });
+      const opening = SimConnection.open(process, this.network, { host, port: KAFKA_PORT }, timeoutMs);
       // The helpers of raw-client.ts use `request` only.
       [outcome] = await Promise.allSettled([opening.then((connection) => talk(connection as unknown as KafkaConnection))]);
     });

@@ -10,11 +10,13 @@
  * record follows them, the read notes the end of the gap, and `fetch-gaps.ts` takes the reader there.
  */
 
+import { forEachAtOnce } from "../../base/collections/lists.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 import { PartitionLog } from "../../partition/partition-log.ts";
 import type { AbortedTransaction } from "../../partition/transaction-state.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
+import { MAX_PENDING_ENTRIES } from "../../protocol/lists/write-lists.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import { findCachedRange, resolveRange } from "../../storage/stream/paged-ranges.ts";
@@ -111,6 +113,11 @@ export function isInLastGap({ errorCode, slice, replica, target, fromOffset, see
   return errorCode === ErrorCodes.NONE && (slice ?? replica) === undefined && fromOffset > target.fetchOffset && fromOffset >= seenEnd;
 }
 
+/** The partition's log cannot be opened. That error is not urgent, because the consumer would repeat its request at once. */
+export function hasFailedToOpen({ errorCode, log }: TargetRead): boolean {
+  return errorCode === ErrorCodes.KAFKA_STORAGE_ERROR && log === undefined;
+}
+
 /** True when a partition has moved on since it was read. */
 export function isOutdated(read: FetchRead, isReadCommitted: boolean): boolean {
   return read.reads.some(({ log, errorCode, seenEnd }) => {
@@ -148,7 +155,7 @@ async function openAndRead(
   isUpToDate = false,
 ): Promise<FetchRead> {
   const closed = read.reads.filter(isUnopened);
-  if (closed.length > 0) await Promise.all(closed.map((one) => openLog(services, one)));
+  if (closed.length > 0) await forEachAtOnce(closed, Math.min(closed.length, MAX_PENDING_ENTRIES), (one) => openLog(services, one));
   const reading = !isUpToDate && read.reads.some(mayBeBehind) ? services.metadata.readOn() : undefined;
   if (reading === undefined) return readLogs(services, read, options);
   await reading;
@@ -320,7 +327,8 @@ function fail(one: TargetRead, errorCode: number): void {
 async function openLog(services: Services, one: TargetRead): Promise<void> {
   const found = await findServedLog(services, one.topic, one.target.partition);
   if (found instanceof PartitionLog) one.log = found;
-  else fail(one, found.isTrouble ? ErrorCodes.KAFKA_STORAGE_ERROR : found.errorCode);
+  else if (found.isTrouble) one.errorCode = ErrorCodes.KAFKA_STORAGE_ERROR;
+  else fail(one, found.errorCode);
 }
 
 function failRead(services: Services, one: TargetRead, error: unknown): void {

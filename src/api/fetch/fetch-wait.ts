@@ -13,6 +13,7 @@ import {
   type FetchRead,
   type FetchReadOptions,
   type FetchTarget,
+  hasFailedToOpen,
   isInLastGap,
   isOutdated,
   mayRead,
@@ -65,7 +66,7 @@ export async function readWhenEnough(
     const isEnough = hasOnlyGaps ? context.apiVersion >= PASSES_GAPS_FROM_VERSION : read.bytes >= minBytes;
     const leftMs = deadlineMs + (hasOnlyGaps && maxWaitMs > 0 ? GAP_DELAY_MS : 0) - clock.monotonicMs();
     const isCutShort = stopWaiting.aborted || waiters.isDraining;
-    const hasLogs = hasWoken || session?.hasSleepers === true || read.reads.some(({ log }) => log !== undefined);
+    const hasLogs = hasWoken || session?.hasSleepers === true || read.reads.some(isOwned);
     if (isEnough || read.isUrgent || leftMs <= 0 || isCutShort || !hasLogs) {
       if (fencing !== undefined && read.isUrgent) await confirmResets(fencing, read);
       if (read.bytes === 0 && fencing?.hasLease() === false)
@@ -83,6 +84,8 @@ export async function readWhenEnough(
     if (!hasMoved) await waiters.wait(logs, missingBytes, leftMs, stopWaiting, isReadCommitted);
   }
 }
+
+const isOwned = (one: TargetRead): boolean => one.log !== undefined || hasFailedToOpen(one);
 
 function listLogs({ reads }: FetchRead): Awaitable[] {
   const logs: Awaitable[] = [];

@@ -5,6 +5,8 @@
  * min and max bytes with the first batch whole (KIP-74); a partition that cannot be read answers KAFKA_STORAGE_ERROR alone. Only durable records are
  * visible; read_committed sees up to the last stable offset, with the aborted transactions among what it gets (KIP-98).
  *
+ * A partition that cannot be opened gets KAFKA_STORAGE_ERROR too, but does not end the long poll. The others are served meanwhile.
+ *
  * Unlike in Kafka, a FindCoordinator on the same connection ends the long poll (`server/request-line.ts`).
  *
  * Equal requests without a session share one encoded response (`repeated-fetches.ts`).

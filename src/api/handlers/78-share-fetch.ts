@@ -131,6 +131,7 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
     if (closed.length > 0) await Promise.all(closed.map((one) => this.#open(fetch, one, errors)));
     if (session.turn !== fetch.turn) return;
     const served = listed.filter((one) => !errors.has(one));
+    const isNoneServed = served.length === 0;
     // Partitions that clients cannot do anything about at once do not end the wait for the others.
     const isUrgent = answer.hasMoved || errors.values().some(({ code }) => code === ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     if (served.length > 0 && this.#getMaxBytes(fetch) !== undefined) {
@@ -155,6 +156,9 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
       }
       if (results.values().some((result) => typeof result !== "string")) served.length = 0;
     }
+    // A client whose partitions all cannot be opened would repeat its request at once.
+    if (isNoneServed && !isUrgent && errors.values().some(({ code }) => code === ErrorCodes.KAFKA_STORAGE_ERROR))
+      await this.#waitOut(fetch);
     if (services.fencing?.hasLease() === false) for (const one of served) errors.set(one, NOT_LEADER);
     for (const one of listed) {
       const error = errors.get(one);
@@ -162,6 +166,12 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
       else if (one.isOwed) answer.add(one);
       one.isOwed = error !== undefined;
     }
+  }
+
+  #waitOut({ context, deadlineMs }: Fetch): Promise<void> | undefined {
+    const { clock, waiters } = this.services;
+    const leftMs = deadlineMs - clock.monotonicMs();
+    return leftMs > 0 ? waiters.wait([], 1, leftMs, context.stopWaiting ?? context.connection.closed) : undefined;
   }
 
   async #open({ session, turn }: Fetch, one: SessionPartition, errors: Map<SessionPartition, ApiError>): Promise<void> {

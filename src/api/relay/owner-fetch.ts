@@ -92,7 +92,8 @@ export class OwnerFetch {
       partition.result = undefined;
       return Object.assign(one, result);
     }
-    if (this.#hasFailed || partition?.ends === undefined || this.#hasOldEnds(partition, wanted, nowMs)) {
+    if (!this.#hasFailed && partition !== undefined && hasStorageError(partition, wanted)) one.errorCode = ErrorCodes.KAFKA_STORAGE_ERROR;
+    else if (this.#hasFailed || partition?.ends === undefined || this.#hasOldEnds(partition, wanted, nowMs)) {
       one.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
       one.isUnverified = true;
     }
@@ -126,7 +127,12 @@ function hasResult(partition: PolledPartition, wanted: Wanted): boolean {
   return partition.result !== undefined && isAsked(partition, wanted);
 }
 
+function hasStorageError(partition: PolledPartition, wanted: Wanted): boolean {
+  return partition.hasStorageError && isAsked(partition, wanted);
+}
+
 /** A partition without news is answered with its ends. */
 function lacksEnds(partition: PolledPartition, wanted: Wanted): boolean {
-  return !hasResult(partition, wanted) && (partition.ends === undefined || partition.ends.highWatermark < wanted.fetchOffset);
+  if (hasResult(partition, wanted) || hasStorageError(partition, wanted)) return false;
+  return partition.ends === undefined || partition.ends.highWatermark < wanted.fetchOffset;
 }

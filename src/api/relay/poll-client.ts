@@ -47,6 +47,11 @@ export interface PolledPartition {
   ends: LogEnds | undefined;
   /** When the owner last confirmed `ends`. */
   endsMs: number;
+  /**
+   * The owner's last news was KAFKA_STORAGE_ERROR. Only the first such error is a result. Otherwise each Fetch would end at once while
+   * the owner cannot open the partition.
+   */
+  hasStorageError: boolean;
   /** For `asked`. */
   result: PollResult | undefined;
 }
@@ -91,7 +96,13 @@ export class PollClient {
     if (known !== undefined) return known;
     const reader = this.#services.storage.openRanges({ topicId: id.topicId, partition: id.partition });
     const state = { asked: undefined, isKnownToOwner: false, ownerReads: false, ends: undefined, endsMs: 0, result: undefined };
-    const partition = { handle: this.#freeHandles.pop() ?? this.#byHandle.length, topicId: id.topicId, reader, ...state };
+    const partition = {
+      handle: this.#freeHandles.pop() ?? this.#byHandle.length,
+      topicId: id.topicId,
+      reader,
+      hasStorageError: false,
+      ...state,
+    };
     this.#partitions.set(streamKey(id), partition);
     this.#byHandle[partition.handle] = partition;
     return partition;
@@ -142,6 +153,9 @@ export class PollClient {
       partition.ends = ends;
       if (outcome !== undefined) partition.ownerReads = outcome === "owner-reads";
       if (outcome === "direct") this.#directUntilMs = clock.monotonicMs() + DIRECT_MS;
+      const hadStorageError = partition.hasStorageError;
+      partition.hasStorageError = errorCode === ErrorCodes.KAFKA_STORAGE_ERROR;
+      if (hadStorageError && partition.hasStorageError) continue;
       if (slice === undefined && errorCode === ErrorCodes.NONE && divergingEpoch === undefined) continue;
       const inSlice = aborted.filter(({ firstOffset }) => firstOffset < (slice?.nextOffset ?? 0));
       partition.result = { errorCode, divergingEpoch, aborted: inSlice, slice };
@@ -189,5 +203,6 @@ function change(partition: PolledPartition, wanted: Wanted | undefined): PollCha
   if (wanted === undefined ? asked === undefined : isAsked(partition, wanted) && asked?.ownerReads === ownerReads) return undefined;
   partition.asked = wanted && { ...wanted, ownerReads };
   partition.isKnownToOwner = true;
+  partition.hasStorageError = false;
   return { handle, stream: isKnownToOwner ? undefined : wanted, position: partition.asked };
 }

@@ -106,7 +106,7 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     name: "drop-the-checkpoint",
     scenario: "restarts",
     harm: "producer state is not brought back from the checkpoint",
-    file: "src/partition/partition-registry.ts",
+    file: "src/partition/opening/log-loader.ts",
     find: "      if (checkpoint !== undefined) log.restoreCheckpoint(checkpoint, replayStart);",
     replace:
       "      if (checkpoint !== undefined) log.restoreCheckpoint({ ...checkpoint, leaderEpochs: [], producers: [], aborted: [] }, replayStart);",

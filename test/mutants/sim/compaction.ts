@@ -197,7 +197,7 @@ export const COMPACTION_MUTANTS: readonly Mutant[] = [
     name: "fork-keeps-producers",
     scenario: "forks",
     harm: "the first batch that a producer sends to a fork is taken for one that it has sent to the source",
-    file: REGISTRY,
+    file: "src/partition/opening/log-loader.ts",
     find: "        log.leaveSource();\n",
     replace: "",
   },

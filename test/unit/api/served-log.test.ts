@@ -15,7 +15,7 @@ const topic = { name: "orders", topicId: "id", configs: new Map() } as unknown a
 
 function look(open: () => Promise<string>, of?: TopicView) {
   const logger = new RecordingLogger();
-  const partitions = { findForClient: () => undefined, open } as unknown as ApiServices["partitions"];
+  const partitions = { findForClient: () => undefined, openForClient: open } as unknown as ApiServices["partitions"];
   return { logger, found: findServedLog({ partitions, logger }, of, 0) };
 }
 

@@ -54,7 +54,7 @@ describe("a hand-over", () => {
     expect(opened?.fields).toMatchObject({ partition: 1, batches: 0 });
   });
 
-  test("opens at the new owner what clients write to, and leaves the rest until somebody asks", async () => {
+  test("opens at the new owner what clients write to, and leaves the empty ones until somebody asks", async () => {
     const { cluster, a, b, topicId, ids } = await startTwo();
     await write(cluster, a, topicId, 1, 0);
     await cluster.drive(a.handOver.handOver(ids, { toNodeId: 2 }));

@@ -9,10 +9,11 @@ import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import type { CheckedBatch } from "../../../src/partition/batch/batch-validation.ts";
 import { copySlice, forEachBatch } from "../../../src/partition/batch/stored-batches.ts";
 import { HandOver } from "../../../src/partition/hand-over.ts";
+import { BackgroundOpening } from "../../../src/partition/opening/background-opening.ts";
+import { RecoveredOpening } from "../../../src/partition/opening/recovered-opening.ts";
 import { Ownership } from "../../../src/partition/ownership.ts";
 import { type AppendOutcome, PartitionLog } from "../../../src/partition/partition-log.ts";
 import { PartitionRegistry } from "../../../src/partition/partition-registry.ts";
-import { RecoveredOpening } from "../../../src/partition/recovered-opening.ts";
 import { TopicRulesCache } from "../../../src/partition/topic-rules.ts";
 import { viewOf } from "../../../src/protocol/big-endian.ts";
 import { LocalStorage } from "../../../src/storage/local-storage.ts";
@@ -67,6 +68,8 @@ export class MovingBroker {
   readonly ownership: Ownership;
   readonly partitions: PartitionRegistry;
   readonly handOver: HandOver;
+  /** It follows moves. A test starts it for the partitions that the broker has at its start. */
+  readonly background: BackgroundOpening;
   readonly recovered: RecoveredOpening;
   readonly logger: RecordingLogger;
   readonly life: Life;
@@ -86,6 +89,8 @@ export class MovingBroker {
     const topicRules = new TopicRulesCache(config);
     const shared = { storage, metadata, ownership, config, topicRules, clock, logger, onBug, crc32c: tableCrc32c };
     this.partitions = new PartitionRegistry({ ...shared, ranges: metadata.committedRanges });
+    const background = { ranges: metadata.committedRanges, bandwidth: { wasFull: false }, random: cluster.random, metrics: NO_METRICS };
+    this.background = new BackgroundOpening({ ...shared, ...background, partitions: this.partitions });
     this.handOver = new HandOver({ ...shared, partitions: this.partitions });
     this.recovered = new RecoveredOpening({
       open: (topicId, partition) => this.partitions.open(topicId, partition),

@@ -81,6 +81,28 @@ describe("opening", () => {
     expect(await send(api, -1, -1)).toEqual({ code: 0, offset: 0 });
   });
 
+  test.each([
+    ["is repeated while other reads are answered", 1, "fulfilled"],
+    ["fails if nothing else makes progress", 0, "rejected"],
+  ] as const)("a replay that has found no catch-up memory %s", async (_, answeredReads, status) => {
+    const { api: former, topicId } = harness();
+    await send(former, 1, 0);
+    const { partitions, storage } = restart(former);
+    const open = storage.openStream.bind(storage);
+    storage.openStream = (id, options) => {
+      const stream = open(id, options) as FakeStream;
+      const read = stream.read.bind(stream);
+      stream.coldBelow = 1;
+      stream.read = () => {
+        stream.read = read;
+        storage.answeredReadCount += answeredReads;
+        return Promise.reject(new Trouble({ code: "catch-up-busy", message: "no memory", retryable: true }));
+      };
+      return stream;
+    };
+    expect((await Promise.allSettled([partitions.open(topicId, 0)]))[0].status).toBe(status);
+  });
+
   test("batches that cannot be read below the end are not taken for none: it stays closed, and is tried again", async () => {
     const { api, topicId } = harness();
     await send(api, 7, 0);

@@ -178,6 +178,7 @@ export class FakeStorage implements Storage {
   hasRoom = true;
   openReservations = 0;
   opens = 0;
+  answeredReadCount = 0;
   #listeners: ((streams: readonly Stream[]) => void)[] = [];
   #durable: { promise: Promise<void>; resolve: () => void; reject: (error: Error) => void } | undefined;
   #waiting: (() => void)[] = [];

@@ -1,15 +1,15 @@
 /** What recovery found is opened in the background: bounded, internal first, and never given up while its topic is there. */
 
 import { describe, expect, test } from "bun:test";
-import { Trouble } from "../../../src/base/trouble.ts";
-import type { Lookup } from "../../../src/partition/partition-registry.ts";
-import { RecoveredOpening } from "../../../src/partition/recovered-opening.ts";
-import type { StreamId } from "../../../src/storage/types.ts";
-import { FakeMetadata } from "../support/fake-metadata.ts";
-import { ManualClock, settle } from "../support/manual-clock.ts";
-import { onBug } from "../support/on-bug.ts";
-import { RecordingLogger } from "../support/recording-telemetry.ts";
-import { SeededRandom } from "../support/seeded-random.ts";
+import { Trouble } from "../../../../src/base/trouble.ts";
+import { RecoveredOpening } from "../../../../src/partition/opening/recovered-opening.ts";
+import type { Lookup } from "../../../../src/partition/partition-registry.ts";
+import type { StreamId } from "../../../../src/storage/types.ts";
+import { FakeMetadata } from "../../support/fake-metadata.ts";
+import { ManualClock, settle } from "../../support/manual-clock.ts";
+import { onBug } from "../../support/on-bug.ts";
+import { RecordingLogger } from "../../support/recording-telemetry.ts";
+import { SeededRandom } from "../../support/seeded-random.ts";
 
 const OPEN = "not-owner" satisfies Lookup;
 const away = new Trouble({ code: "store-unavailable", message: "the store is away", retryable: true });

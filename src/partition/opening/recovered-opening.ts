@@ -5,15 +5,15 @@
  * Neighbours: `partition-registry.ts` opens; the broker's readiness shows what is left.
  */
 
-import { type Backoff, drawPauseMs } from "../base/backoff.ts";
-import type { TimerHandle } from "../base/clock.ts";
-import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
-import type { Random } from "../base/random.ts";
-import { Trouble } from "../base/trouble.ts";
-import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
-import type { StreamId } from "../storage/types.ts";
-import type { Logger } from "../telemetry/telemetry.ts";
-import type { Lookup } from "./partition-registry.ts";
+import { type Backoff, drawPauseMs } from "../../base/backoff.ts";
+import type { TimerHandle } from "../../base/clock.ts";
+import { type PeriodicOptions, PeriodicTasks } from "../../base/periodic.ts";
+import type { Random } from "../../base/random.ts";
+import { Trouble } from "../../base/trouble.ts";
+import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
+import type { StreamId } from "../../storage/types.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import type { Lookup } from "../partition-registry.ts";
 
 export interface RecoveredOpeningOptions extends PeriodicOptions {
   readonly open: (topicId: string, partition: number) => Promise<Lookup>;

@@ -1,0 +1,241 @@
+/**
+ * Rebuilds the state of one partition log. That takes the storage stream with what recovery has found of it, the newest checkpoint, and
+ * the headers of the batches above that checkpoint. `partition-registry.ts` decides whether the log then serves.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { Crc32c } from "../../base/crc32c.ts";
+import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { TaskQueue } from "../../base/work/task-queue.ts";
+import type { Config } from "../../config/config.ts";
+import type { ClusterMetadata, PartitionView } from "../../metadata/cluster-metadata.ts";
+import type { CommittedRangesPort } from "../../storage/ports.ts";
+import type { Storage } from "../../storage/storage.ts";
+import type { ReadLimits, RecordsSlice, Stream, StreamId } from "../../storage/types.ts";
+import type { Logger } from "../../telemetry/telemetry.ts";
+import { forEachHeader } from "../batch/stored-batches.ts";
+import { decodeCheckpoint } from "../checkpoint-format.ts";
+import type { Flows } from "../flows.ts";
+import { cutCheckpoint } from "../forking.ts";
+import { PartitionLog } from "../partition-log.ts";
+import { findReplayStart } from "../replay-start.ts";
+import type { TopicRulesCache } from "../topic-rules.ts";
+
+export interface LogSources {
+  readonly storage: Storage;
+  /** Where committed data lies: what is kept below a log start for its producer state. */
+  readonly ranges: CommittedRangesPort;
+  readonly metadata: Pick<ClusterMetadata, "image">;
+  readonly config: Config;
+  readonly topicRules: TopicRulesCache;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly crc32c: Crc32c;
+  /** Batches between a partition's checkpoints; see `CHECKPOINT_BATCHES`, the default. */
+  readonly checkpointBatches?: number;
+}
+
+export interface LogLoaderOptions extends LogSources {
+  readonly flows: Flows;
+  readonly onBusy: (log: PartitionLog) => void;
+  readonly onFailedRead: (id: StreamId, offset: number) => void;
+}
+
+type LogPlace = Pick<PartitionView, "leaderEpoch" | "logStartOffset" | "committedEndOffset">;
+
+/**
+ * If more logs than this are being opened, they take turns. One response of the bucket can bring the checkpoints of a thousand partitions
+ * that have moved here, and pings would wait until all of them are open.
+ */
+const OPENED_AT_ONCE = 32;
+/** The name of this work, as in `noteWork`. */
+export const OPENING = "opening partitions";
+/** Bytes read at once while producer state is rebuilt. */
+const REBUILD_READ_BYTES = 4 * 1024 * 1024;
+/** The sizes of at most so many ranges are added up for one read. */
+const SIZED_RANGES = 64;
+
+export class LogLoader {
+  readonly #options: LogLoaderOptions;
+  /** Each log that is being loaded has at most one task here. */
+  readonly #turns: TaskQueue<() => void>;
+  #loadingCount = 0;
+  #stepCount = 0;
+
+  constructor(options: LogLoaderOptions) {
+    this.#options = options;
+    this.#turns = new TaskQueue(options.clock, OPENING, (resume) => resume());
+  }
+
+  /** It rises while any log is getting closer to being open. The reads of consumers count too, because a log may wait behind them. */
+  get progress(): number {
+    return this.#stepCount + this.#options.storage.answeredReadCount;
+  }
+
+  /** Returns a log that does not serve yet. The caller closes its stream. Rejects with a Trouble, and then the stream is closed. */
+  async load({ topicId, partition }: StreamId, { leaderEpoch, logStartOffset, committedEndOffset }: LogPlace): Promise<PartitionLog> {
+    const { storage, ranges, crc32c, logger, checkpointBatches, flows, onBusy, onFailedRead } = this.#options;
+    const id = { topicId, partition };
+    const log: PartitionLog = new PartitionLog({
+      topicId,
+      partition,
+      leaderEpoch,
+      logStartOffset,
+      crc32c,
+      flows,
+      onBusy: () => onBusy(log),
+      checkpointBatches,
+      isVerificationEnabled: () => this.#options.config.getBoolean("transaction.partition.verification.enable"),
+      isLogAppendTime: () => this.#isLogAppendTime(topicId),
+      isCompacted: () => this.#isCompacted(topicId),
+      onFailedRead: (offset) => onFailedRead(id, offset),
+    });
+    const compactedEndOffset = this.#findCompactedEnd(id);
+    const stream = storage.openStream(id, { leaderEpoch, committedEndOffset, logStartOffset, compactedEndOffset, checkpointSource: log });
+    log.attachStream(stream);
+    this.#loadingCount += 1;
+    try {
+      const { bytes, forkedEnd } = await this.#readState(id);
+      if (this.#loadingCount > OPENED_AT_ONCE) await new Promise<void>((resume) => this.#turns.add(resume));
+      const stored = bytes === undefined ? undefined : decodeCheckpoint(bytes, crc32c);
+      const checkpoint = stored === undefined || forkedEnd === undefined ? stored : cutCheckpoint(stored, this.#findSharedEnd(id));
+      if (this.#lacksOwnCheckpoint(id, checkpoint?.endOffset ?? 0)) log.requireCheckpoint();
+      const findFirstKept = (offset: number): number => ranges.findRange(id, offset)?.baseOffset ?? ranges.getCommittedEnd(id);
+      const { replayStart, sourceStart } = findReplayStart(checkpoint, logStartOffset, findFirstKept);
+      if (checkpoint !== undefined) log.restoreCheckpoint(checkpoint, replayStart);
+      let batches = 0;
+      if (forkedEnd !== undefined) {
+        batches = await this.#replay(log, stream, sourceStart, forkedEnd);
+        log.leaveSource();
+      }
+      batches += await this.#replay(log, stream, Math.max(replayStart, forkedEnd ?? 0), stream.nextOffset);
+      logger.debug("partition.opened", "a partition log was opened", {
+        topicId,
+        partition,
+        term: leaderEpoch,
+        batches,
+        endOffset: stream.nextOffset,
+      });
+      this.#stepCount += 1;
+      return log;
+    } catch (error) {
+      storage.closeStream(id);
+      throw error;
+    } finally {
+      this.#loadingCount -= 1;
+    }
+  }
+
+  /** Up to where the checkpoint of a fork's source is true for the fork. */
+  #findSharedEnd(id: StreamId): number {
+    const { ranges } = this.#options;
+    return ranges.getCheckpoint(id)?.sharedEnd ?? ranges.getStateEnd(id);
+  }
+
+  /** A fork's next upload frees it from its source's checkpoint. It also corrects the end that the metadata log has for a restated one. */
+  #lacksOwnCheckpoint(id: StreamId, checkpointEnd: number): boolean {
+    const { ranges } = this.#options;
+    return checkpointEnd <= (ranges.getForkedEnd(id) ?? -1) || checkpointEnd < ranges.getStateEnd(id);
+  }
+
+  /** The newest checkpoint. `forkedEnd`: it is that of the topic that this one was forked from, up to there. */
+  async #readState(id: StreamId): Promise<{ readonly bytes: Uint8Array | undefined; readonly forkedEnd: number | undefined }> {
+    const { storage, ranges } = this.#options;
+    const findForkedEnd = (): number | undefined => {
+      const place = ranges.getCheckpoint(id);
+      return place === undefined || place.storedAs !== undefined ? ranges.getForkedEnd(id) : undefined;
+    };
+    for (;;) {
+      const forkedEnd = findForkedEnd();
+      const bytes = await storage.readCheckpoint(id);
+      // An upload that had begun when the log was closed may have brought the first one of its own.
+      if (findForkedEnd() === forkedEnd) return { bytes, forkedEnd };
+    }
+  }
+
+  /** Log compaction has been below at most. A run may rewrite a range beyond the end that it notes. */
+  #findCompactedEnd(id: StreamId): number {
+    return this.#isCompacted(id.topicId) ? this.#options.ranges.getCommittedEnd(id) : 0;
+  }
+
+  /** Brings the state up to `endOffset`; answers the number of batches read. */
+  async #replay(log: PartitionLog, stream: Stream, fromOffset: number, endOffset: number): Promise<number> {
+    const nowMs = this.#options.clock.latestWallMs();
+    let batches = 0;
+    for (let at = fromOffset; at < endOffset; ) {
+      const limits = { endOffset, maxBytes: this.#findReadBytes(stream.id, at, endOffset), atLeastOneBatch: true };
+      const slice = stream.tryRead(at, limits) ?? (await this.#read(stream, at, limits));
+      try {
+        if (slice.sizeBytes === 0) {
+          if (await this.#isCompactedAway(stream, at, endOffset)) break;
+          // Unreadable is not absent: producer state without these batches would take duplicates for new ones.
+          throw unreadable(log, at, endOffset);
+        }
+        await forEachHeader(slice, (batch, bytes) => {
+          log.replayBatch(batch, bytes, nowMs);
+          batches += 1;
+        });
+        at = slice.nextOffset;
+        this.#stepCount += 1;
+      } finally {
+        slice.release();
+      }
+    }
+    return batches;
+  }
+
+  /**
+   * A read holds its whole limit of the catch-up memory while it waits for the bucket. With 4 MiB each, only 16 logs could be loaded at a
+   * time, although most quiet partitions have a few hundred bytes to read.
+   */
+  #findReadBytes(id: StreamId, fromOffset: number, endOffset: number): number {
+    let bytes = 0;
+    for (let at = fromOffset, count = 0; at < endOffset; count++) {
+      const range = this.#options.ranges.findRange(id, at);
+      if (range === undefined || range.endOffset <= at || count === SIZED_RANGES) return REBUILD_READ_BYTES;
+      bytes += range.sizeBytes;
+      at = range.endOffset;
+    }
+    return Math.min(Math.max(bytes, 1), REBUILD_READ_BYTES);
+  }
+
+  /** After a start, thousands of logs may wait for the catch-up memory. That is no failure as long as any of them makes progress. */
+  async #read(stream: Stream, fromOffset: number, limits: ReadLimits): Promise<RecordsSlice> {
+    for (;;) {
+      const { progress } = this;
+      try {
+        return await stream.read(fromOffset, limits);
+      } catch (error) {
+        if (keepTrouble(error).code !== "catch-up-busy" || this.progress === progress) throw error;
+      }
+    }
+  }
+
+  /** Log compaction may remove the last batches below the point of a fork. The next stored batch proves that. */
+  async #isCompactedAway(stream: Stream, fromOffset: number, endOffset: number): Promise<boolean> {
+    if (endOffset >= this.#findCompactedEnd(stream.id)) return false;
+    const next = await stream.read(fromOffset, { endOffset: stream.nextOffset, maxBytes: 1, atLeastOneBatch: true });
+    const isBeyond = next.sizeBytes > 0 && next.firstOffset >= endOffset;
+    next.release();
+    return isBeyond;
+  }
+
+  #isLogAppendTime(topicId: string): boolean {
+    const topic = this.#options.metadata.image.getTopicById(topicId);
+    return topic !== undefined && this.#options.topicRules.get(topic).isLogAppendTime;
+  }
+
+  /** The coordinators rewrite their topics by themselves. */
+  #isCompacted(topicId: string): boolean {
+    const topic = this.#options.metadata.image.getTopicById(topicId);
+    return topic !== undefined && !topic.isInternal && this.#options.topicRules.get(topic).isCompacted;
+  }
+}
+
+function unreadable(log: PartitionLog, fromOffset: number, endOffset: number): Trouble {
+  return new Trouble({
+    code: "partition-unreadable",
+    message: `partition ${log.topicId}-${log.partition}: nothing can be read at offset ${fromOffset}, below its end ${endOffset}`,
+    retryable: true,
+    remedy: "Opening the partition is retried; it is unavailable until then.",
+  });
+}

@@ -1,0 +1,168 @@
+/**
+ * The openings that are under way, one for each partition, and how long a client's request waits for them.
+ *
+ * The responses of a connection leave in order, so a request that waits holds up all others. But a producer with acks=0 or without retries
+ * loses a record that is rejected. So time alone is no reason to give up. A request waits as long as any opening makes progress, even if
+ * its own takes a minute behind thousands of others. It gives up only on an opening that is *stuck*:
+ *
+ * - No opening has made progress for 6 s. Until one does, each further opening is stuck after half a second.
+ * - The partition's last opening has failed, and this one has not succeeded within half a second.
+ *
+ * A stuck opening goes on. If a retry has taken long and has failed too, clients are rejected at once for 2 s, and cause no attempt.
+ */
+import type { Clock, TimerHandle } from "../../base/clock.ts";
+import { Trouble } from "../../base/trouble.ts";
+import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
+
+export interface RunningOpeningsOptions<Result> {
+  readonly clock: Pick<Clock, "monotonicMs" | "schedule">;
+  readonly open: (id: StreamId) => Promise<Result>;
+  /** A number that changes whenever any opening makes progress. */
+  readonly getProgress: () => number;
+  readonly onFailure: (id: StreamId) => void;
+}
+
+interface Opening<Result> {
+  readonly result: Promise<Result>;
+  readonly firstTick: number;
+  /** Made for the first client that waits. */
+  forClients: PromiseWithResolvers<Result> | undefined;
+  /** Why it is stuck. */
+  stuckBy: unknown;
+}
+
+interface Failure {
+  readonly error: unknown;
+  /** By the monotonic clock. Until then no client causes another attempt. */
+  readonly pauseEndMs: number;
+}
+
+/** Time is counted in ticks, so that a process that has stood still does not take its own pause for silence of the bucket. */
+const TICK_MS = 250;
+/** A bucket that takes 3 s is only slow, and a read on a dead connection is sent again after 4 s (`objectstore/hung-calls.ts`). */
+export const SILENT_MS = 6_000;
+/** An opening that needs no read, or a few quick ones, ends within this time. The first tick may come at once. */
+export const GRACE_MS = 2 * TICK_MS;
+/** A quicker failure holds up no connection, so the next request may try again. */
+export const SLOW_FAILURE_MS = 100;
+export const RETRY_PAUSE_MS = 2_000;
+
+export class RunningOpenings<Result> {
+  readonly #options: RunningOpeningsOptions<Result>;
+  readonly #running = new Map<StreamKey, Opening<Result>>();
+  /** The partitions whose last opening has failed. */
+  readonly #failures = new Map<StreamKey, Failure>();
+  #stuckCount = 0;
+  #timer: TimerHandle | undefined;
+  #tick = 0;
+  #progress = 0;
+  #progressTick = 0;
+  #isClosed = false;
+
+  constructor(options: RunningOpeningsOptions<Result>) {
+    this.#options = options;
+  }
+
+  /** The openings that are not stuck. */
+  get promisingCount(): number {
+    return this.#running.size - this.#stuckCount;
+  }
+
+  /** Begins an opening unless one is under way, and waits for its end. */
+  join(id: StreamId): Promise<Result> {
+    return this.#findOrBegin(id).result;
+  }
+
+  /** As `join`, but it rejects as soon as the opening is stuck. */
+  joinForClient(id: StreamId): Promise<Result> {
+    const key = streamKey(id);
+    const failure = this.#running.has(key) ? undefined : this.#failures.get(key);
+    if (failure !== undefined && this.#options.clock.monotonicMs() < failure.pauseEndMs) return Promise.reject(failure.error);
+    const opening = this.#findOrBegin(id);
+    if (opening.stuckBy !== undefined) return Promise.reject(opening.stuckBy);
+    if (opening.forClients === undefined) {
+      opening.forClients = Promise.withResolvers();
+      opening.result.then(opening.forClients.resolve, opening.forClients.reject);
+    }
+    return opening.forClients.promise;
+  }
+
+  /** The partition is no longer this broker's. */
+  forget(id: StreamId): void {
+    this.#failures.delete(streamKey(id));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #findOrBegin(id: StreamId): Opening<Result> {
+    const key = streamKey(id);
+    const known = this.#running.get(key);
+    if (known !== undefined) return known;
+    // Silence counts only while something shows it.
+    if (this.#running.size + this.#failures.size === 0) this.#progressTick = this.#tick;
+    const { clock } = this.#options;
+    const beganMs = clock.monotonicMs();
+    const result = this.#options.open(id).then(
+      (opened) => {
+        this.#end(key);
+        this.#failures.delete(key);
+        return opened;
+      },
+      (error: unknown) => {
+        this.#end(key);
+        const nowMs = clock.monotonicMs();
+        const pauseMs = this.#failures.has(key) && nowMs - beganMs >= SLOW_FAILURE_MS ? RETRY_PAUSE_MS : 0;
+        this.#failures.set(key, { error, pauseEndMs: nowMs + pauseMs });
+        this.#options.onFailure(id);
+        throw error;
+      },
+    );
+    const opening = { result, firstTick: this.#tick, forClients: undefined, stuckBy: undefined };
+    this.#running.set(key, opening);
+    this.#scheduleTick();
+    return opening;
+  }
+
+  #end(key: StreamKey): void {
+    if (this.#running.get(key)!.stuckBy !== undefined) this.#stuckCount -= 1;
+    this.#running.delete(key);
+    if (this.#running.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  #scheduleTick(): void {
+    if (!this.#isClosed) this.#timer ??= this.#options.clock.schedule(TICK_MS, () => this.#onTick());
+  }
+
+  #onTick(): void {
+    this.#timer = undefined;
+    this.#scheduleTick();
+    this.#tick += 1;
+    const progress = this.#options.getProgress();
+    if (progress !== this.#progress) this.#progressTick = this.#tick;
+    this.#progress = progress;
+    const isSilent = (this.#tick - this.#progressTick) * TICK_MS >= SILENT_MS;
+    if (this.promisingCount === 0 || (!isSilent && this.#failures.size === 0)) return;
+    const silence = isSilent ? silentTrouble() : undefined;
+    for (const [key, opening] of this.#running) {
+      if (opening.stuckBy !== undefined || (this.#tick - opening.firstTick) * TICK_MS < GRACE_MS) continue;
+      opening.stuckBy = this.#failures.get(key)?.error ?? silence;
+      if (opening.stuckBy === undefined) continue;
+      this.#stuckCount += 1;
+      opening.forClients?.reject(opening.stuckBy);
+    }
+  }
+}
+
+function silentTrouble(): Trouble {
+  return new Trouble({
+    code: "partition-not-open",
+    message: `its producer state is being read, and no read has been answered for ${SILENT_MS / 1_000} s`,
+    retryable: true,
+    remedy: "Check the object store. The partition is served as soon as its state has been read.",
+  });
+}
