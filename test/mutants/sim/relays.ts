@@ -2,6 +2,11 @@
 import type { Mutant } from "../mutant.ts";
 
 const POLL_CLIENT = "src/api/relay/poll-client.ts";
+const EARLY_BATCH_CALLED_GAP = {
+  file: "src/api/produce/other-routes.ts",
+  find: "if (this.#earlyBatches.has(key)) return false;",
+  replace: 'if (key !== "") return false;',
+};
 
 export const RELAY_MUTANTS: readonly Mutant[] = [
   {
@@ -37,6 +42,22 @@ export const RELAY_MUTANTS: readonly Mutant[] = [
     find: "if (leads.every((lead) => lead <= 0)) return",
     replace: "if (leads.length >= 0) return",
     scenario: "zones-moves-back",
+  },
+  {
+    name: "own-gap-reported",
+    harm: "librdkafka hears of a gap behind a rejected batch, raises its epoch, and stores open batches twice",
+    file: "src/api/produce/rejected-pipelines.ts",
+    find: "if (isBehindRejected && answer.errorCode",
+    replace: "if (isBehindRejected && baseSequence < 0 && answer.errorCode",
+    // After a move, the leader rejects the first arrival of such a batch by itself.
+    also: [EARLY_BATCH_CALLED_GAP],
+    scenario: "zones-pipelines-calm",
+  },
+  {
+    name: "early-batch-called-gap",
+    harm: "a batch that reaches the new leader before its predecessor is called out of order",
+    ...EARLY_BATCH_CALLED_GAP,
+    scenario: "zones-calm",
   },
   {
     name: "relay-drops-aborted",

@@ -62,4 +62,28 @@ export const RELAY_RULES: readonly Mutant[] = [
     replace: "",
     tests: OUTAGES,
   },
+  {
+    name: "gap-judged-before-earlier-answer",
+    harm: "a batch is called out of order, because the rejection of the batch before it still waits for another partition",
+    file: "src/api/produce/rejected-pipelines.ts",
+    find: "all.slice(0, all.indexOf(own))",
+    replace: "all.slice(0, Math.min(0, all.indexOf(own)))",
+    tests: ["test/unit/api/produce-gaps.test.ts"],
+  },
+  {
+    name: "real-gap-hidden",
+    harm: "a producer that has given a batch up retries the next one for ever",
+    file: "src/api/produce/rejected-pipelines.ts",
+    find: "this.#behindRejected.delete(",
+    replace: "this.#behindRejected.has(",
+    tests: ["test/unit/api/produce-gaps.test.ts"],
+  },
+  {
+    name: "transaction-first-batch-unguarded",
+    harm: "a transaction's second batch overtakes its rejected first one, and librdkafka commits without it",
+    file: "src/api/produce/first-batch-guard.ts",
+    find: "if (producerId < 0 || !isTemporaryRejection(",
+    replace: "if (producerId < 0 || append.batch.isTransactional || !isTemporaryRejection(",
+    tests: ["test/unit/api/produce-gaps.test.ts"],
+  },
 ];

@@ -17,7 +17,6 @@ import type { Work } from "./meter.ts";
 const PRODUCE_VERSION = 11;
 const IN_FLIGHT = 5;
 const TRANSACTION_TIMEOUT_MS = 60_000;
-const OUT_OF_ORDER_SEQUENCE = 45;
 
 export interface Offering {
   /** The application hands over so many records at once. */
@@ -123,9 +122,7 @@ export class Producer extends Writer {
     const response = await connection.request(produceApi, PRODUCE_VERSION, this.makeRequest(batch)).catch(ignoreLoss);
     if (response !== false) {
       const { errorCode } = getPart(response);
-      const followsFailure = errorCode === OUT_OF_ORDER_SEQUENCE && unacknowledged.values().next().value !== batch;
-      if (followsFailure) connection.close();
-      else if (this.leader.accept(connection, "Produce", errorCode, response.throttleTimeMs) && unacknowledged.delete(batch))
+      if (this.leader.accept(connection, "Produce", errorCode, response.throttleTimeMs) && unacknowledged.delete(batch))
         this.complete(batch, response);
     }
     this.bell.ring();

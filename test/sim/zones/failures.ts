@@ -2,6 +2,7 @@
 import type { TestedFailure } from "../cluster-failures.ts";
 
 const WRITES = "test/sim/zones/writes.test.ts";
+const GAPS = "test/sim/zones/sequence-gaps.test.ts";
 const READS = "test/sim/zones/reads.test.ts";
 const OUTAGES = "test/sim/zones/outages.test.ts";
 
@@ -31,6 +32,15 @@ export const ZONE_FAILURES: readonly TestedFailure[] = [
     tests: [
       [WRITES, "second batch does not overtake its first"],
       [WRITES, "does not overtake a first one that its relay has refused"],
+    ],
+  },
+  {
+    failure: "A batch meets a move, and the next one reaches the new leader.",
+    closedBy: "The next one is rejected for a temporary reason too, so the producer keeps its epoch.",
+    bugs: ["own-gap-reported", "early-batch-called-gap"],
+    tests: [
+      [GAPS, "a relay rejects the batch behind one that has missed the former leader"],
+      [GAPS, "a new leader rejects a batch whose predecessor went to the former leader"],
     ],
   },
   {

@@ -54,6 +54,7 @@ function underOneStrike(name: StrikeName): Scenario {
 }
 
 const CHANGING = { clients: 1, changeEveryMs: 40_000 };
+const PIPELINED = { clients: 1, changeEveryMs: 20_000, librdkafkaPercent: 75 };
 
 export const ZONE_SCENARIOS: readonly Scenario[] = [
   inZones("long", { count: 3, kinds: ["s3", "device"] }, { ...CHANGING, soakShare: 8 }, { ...ONLY_LOGS, partitions: 2 }),
@@ -88,6 +89,14 @@ export const ZONE_SCENARIOS: readonly Scenario[] = [
     { strikes: {}, commandEveryMs: 4_000 },
     { clients: 2, changeEveryMs: 6_000, soakShare: 0 },
     { ...NO_GROUPS, rates: CALM, pauseMs: 100 },
+  ),
+  // Partitions move all the time under librdkafka's producers, with and without relays.
+  inZones("pipelines", { commandEveryMs: 3_000 }, { ...PIPELINED, soakShare: 3 }, { ...ONLY_LOGS, everyMs: 12_000, pauseMs: 300 }),
+  inZones(
+    "pipelines-calm",
+    { count: 3, strikes: {}, commandEveryMs: 1_500 },
+    { ...PIPELINED, librdkafkaPercent: 100, soakShare: 0 },
+    { ...ONLY_LOGS, rates: CALM, pauseMs: 200 },
   ),
   ...(["parcels-delayed", "relay-stops", "moves-back"] as const).map(underOneStrike),
 ];

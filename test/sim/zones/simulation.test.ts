@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { expectNothingFound } from "../expect-nothing-found.ts";
 import { runSimulation } from "../simulation.ts";
+import { FAILED_IN_PIPELINE } from "../workloads/zones/zone-producer.ts";
 
 const TIMEOUT_MS = 300_000;
 
@@ -14,6 +15,16 @@ test(
     expectNothingFound(first, 0.3);
     expect(Object.keys(first.load.relayedBytes)).toContainValues(["Produce parcel", "Fetch parcel"]);
     expect(run().traceHash).toBe(first.traceHash);
+  },
+  TIMEOUT_MS,
+);
+
+test(
+  "batches of librdkafka's producers fail while later ones are in flight, and no gap is reported",
+  () => {
+    const result = runSimulation({ seed: 1, minutes: 0.5, scenario: "zones-pipelines-calm" });
+    expectNothingFound(result, 0.5);
+    expect(result.tallies.get(FAILED_IN_PIPELINE)).toBeGreaterThan(0);
   },
   TIMEOUT_MS,
 );

@@ -95,7 +95,10 @@ async function sendOnce<Log extends PartitionName>(
       const follows = again.some((other) => other.log === log);
       const isStale = !isCurrent && code !== 0 && !(place.confirmsAnswers && FENCED.has(code));
       if (isStale) place.history.done("stale-answer");
-      if (isStale || ASKED_AGAIN.has(code) || (code === OUT_OF_ORDER_SEQUENCE && follows)) {
+      const isOwnGap = code === OUT_OF_ORDER_SEQUENCE && follows;
+      if (isOwnGap && !isStale)
+        place.history.find("self-made-gap", `${connection.host} has rejected a batch, and calls the next one out of order`);
+      if (isStale || ASKED_AGAIN.has(code) || isOwnGap) {
         if (isStale || code !== 51) channel.leave(target);
         again.push(batch);
       } else {

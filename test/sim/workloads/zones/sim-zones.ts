@@ -1,5 +1,5 @@
 /**
- * The clients of scenarios with relays. Producers and consumers that behave as Java's use the topics of `logs/`, and an operator changes
+ * The clients of scenarios with relays. Producers and consumers that behave as real ones use the topics of `logs/`, and an operator changes
  * what is relayed and where the owners are kept. The clients of the other workloads name zones too (`pickNaming`).
  */
 import {
@@ -18,13 +18,15 @@ import { type ClientPlace, readEnd } from "../sim-clients.ts";
 import { TxnChannel } from "../transactions/txn-channel.ts";
 import type { Workload, WorkloadContext } from "../workload.ts";
 import { ZoneConsumer } from "./zone-consumer.ts";
-import { ZoneProducer } from "./zone-producer.ts";
+import { type ProducerKind, ZoneProducer } from "./zone-producer.ts";
 
 export interface RelaysPlan {
   /** Each has a consumer, and one producer after the other. The first client names its zone in its id. */
   readonly clients: number;
   /** Between two changes of what is relayed, on average. Default: nothing changes. */
   readonly changeEveryMs?: number;
+  /** Of 100 producers, so many behave as librdkafka's. Default: all behave as Java's. */
+  readonly librdkafkaPercent?: number;
   /** Of a round of `soak.ts --zones`, so many seeds run this. */
   readonly soakShare: number;
 }
@@ -97,9 +99,15 @@ export class SimZones implements Workload {
     const { history, process } = place;
     while (!this.#isStopping) {
       const endMs = history.nowMs + process.random.nextFloat() * LONGEST_LIFE_MS;
-      const producer = new ZoneProducer(place, this.#logs.logs, process.random.chance(IDEMPOTENT_PERCENT));
+      const producer = new ZoneProducer(place, this.#logs.logs, this.#pickKind(process.random));
       await producer.run(() => this.#isStopping || history.nowMs > endMs);
     }
+  }
+
+  #pickKind(random: SeededRandom): ProducerKind {
+    const { librdkafkaPercent } = this.#plan;
+    if (librdkafkaPercent !== undefined && random.chance(librdkafkaPercent)) return "librdkafka";
+    return random.chance(IDEMPOTENT_PERCENT) ? "java" : "java-without-idempotence";
   }
 
   async #changeModes(place: ClientPlace, everyMs: number): Promise<void> {

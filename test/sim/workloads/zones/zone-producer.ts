@@ -1,11 +1,16 @@
 /**
- * A producer that sends as Java does. One request has the next batch of every partition that a broker leads, and five requests are in flight
- * on a connection. New batches go to the leader of the moment, also while earlier ones are open elsewhere. A batch is sent again only when
- * all before it are acknowledged.
+ * A producer with five requests in flight on a connection. It sends as Java does, or as librdkafka does.
+ *
+ * - Java: one request has the next batch of every partition that a broker leads. New batches go to the leader of the moment, also while
+ *   earlier ones are open elsewhere. A batch is sent again only when all before it are acknowledged.
+ * - librdkafka: one request has one batch. After an error or a change of leader, a partition waits until its open batches are answered, and
+ *   then sends all of them again at once. An acknowledgement also counts for all earlier batches. If a later batch gets
+ *   OUT_OF_ORDER_SEQUENCE_NUMBER, the producer raises its epoch, and sends the batches of all partitions again as new ones.
  *
  * Without idempotence nothing is sent again, and order is promised only within one connection. The model has one producer for each.
  *
  *   overtaken-batch       OUT_OF_ORDER_SEQUENCE_NUMBER for a batch that was sent when all before it were acknowledged
+ *   self-made-gap         that code for any other batch. These producers give up no batch, so only the cluster can have made the gap
  *   late-acknowledgement  a batch waits for seconds, although nothing breaks
  */
 import { initProducerIdApi, newInitProducerIdRequest } from "../../../../src/protocol/messages/init-producer-id.ts";
@@ -18,6 +23,8 @@ import { TxnChannel } from "../transactions/txn-channel.ts";
 import { produceRequest } from "../transactions/txn-requests.ts";
 import { ClusterView, skipLoss } from "./cluster-view.ts";
 
+export const FAILED_IN_PIPELINE = "a batch has failed while another one of its partition was in flight";
+
 const MAX_IN_FLIGHT = 5;
 const RETRY_MS = 100;
 const MAX_ACKNOWLEDGED_MS = 5_000;
@@ -25,16 +32,19 @@ const OUT_OF_ORDER_SEQUENCE = 45;
 const DUPLICATE_SEQUENCE = 46;
 const UNKNOWN_TOPIC_ID = 100;
 
+export type ProducerKind = "java" | "java-without-idempotence" | "librdkafka";
+
 interface Batch {
   readonly log: LogModel;
   readonly fillers: readonly number[];
   readonly madeMs: number;
   /** From its first try on. */
-  content?: { readonly producer: number; readonly firstCounter: number; readonly bytes: Buffer };
+  content?: { readonly producer: number; readonly firstCounter: number; readonly timestampMs: number };
   state: "waiting" | "sent" | "resting" | "done";
   tries: number;
   /** At its last try. */
   wasFirst: boolean;
+  connection?: SimConnection;
   unrelayedLeaderEpoch: number | undefined;
 }
 
@@ -48,19 +58,27 @@ export class ZoneProducer {
   readonly #place: ClientPlace;
   readonly #logs: readonly LogModel[];
   readonly #isIdempotent: boolean;
+  readonly #isLibrdkafka: boolean;
   readonly #view: ClusterView;
   readonly #version: number;
   /** From the first batch that is not done. */
   readonly #queues = new Map<LogModel, Batch[]>();
   readonly #inFlight = new Map<SimConnection, number>();
   readonly #numberings = new Map<SimConnection | "all", Numbering>();
+  /** librdkafka sends nothing to these partitions until their open batches are answered. */
+  readonly #draining = new Set<LogModel>();
+  /** The record that has sequence 0 under the current epoch. */
+  readonly #firstCounters = new Map<LogModel, number>();
   #producerId = -1;
+  #epoch = 0;
+  #isEpochEnding = false;
   #onDone: () => void = () => {};
 
-  constructor(place: ClientPlace, logs: readonly LogModel[], isIdempotent: boolean) {
+  constructor(place: ClientPlace, logs: readonly LogModel[], kind: ProducerKind) {
     this.#place = place;
     this.#logs = logs;
-    this.#isIdempotent = isIdempotent;
+    this.#isIdempotent = kind !== "java-without-idempotence";
+    this.#isLibrdkafka = kind === "librdkafka";
     this.#version = place.process.random.pick([7, 9, 12, 13]);
     this.#view = new ClusterView(place, logs);
     this.#view.onChange = () => this.#send();
@@ -73,7 +91,9 @@ export class ZoneProducer {
     if (this.#isIdempotent) await this.#initialise();
     for (await pace.next(); !isOver(); await pace.next()) {
       const chosen = this.#logs.filter(() => process.random.chance(40));
-      for (const log of chosen.length === 0 ? [process.random.pick(this.#logs)] : chosen) this.#add(log);
+      for (const log of chosen.length === 0 ? [process.random.pick(this.#logs)] : chosen) {
+        for (let count = this.#isLibrdkafka ? 1 + process.random.nextInt(3) : 1; count > 0; count--) this.#add(log);
+      }
       this.#send();
       while (this.#queues.values().every((queue) => queue.length >= MAX_IN_FLIGHT)) await this.#nextDone();
     }
@@ -106,19 +126,37 @@ export class ZoneProducer {
   }
 
   #send(): void {
+    if (this.#isEpochEnding && !this.#tryRaiseEpoch()) return;
     for (;;) {
       const requests = new Map<SimConnection, Batch[]>();
       for (const [log, queue] of this.#queues) {
         const batch = queue.find(({ state }) => state === "waiting" || state === "resting");
-        if (batch?.state !== "waiting" || (batch.tries > 0 && batch !== queue[0])) continue;
+        if (batch?.state !== "waiting" || (!this.#isLibrdkafka && batch.tries > 0 && batch !== queue[0])) continue;
         const leader = this.#view.tryGetLeader(log);
         const connection = leader && this.#view.tryGetConnection(leader.leaderId);
         if (connection === undefined || (this.#inFlight.get(connection) ?? 0) >= MAX_IN_FLIGHT) continue;
+        if (this.#isLibrdkafka && (requests.has(connection) || this.#mustDrain(log, connection))) continue;
         requests.set(connection, [...(requests.get(connection) ?? []), batch]);
       }
       if (requests.size === 0) return;
       for (const [connection, batches] of requests) this.#produce(connection, batches).catch((error) => this.#place.process.bug(error));
     }
+  }
+
+  #mustDrain(log: LogModel, connection: SimConnection): boolean {
+    const open = this.#queues.get(log)!.filter(({ state }) => state === "sent");
+    if (open.length === 0) this.#draining.delete(log);
+    return this.#draining.has(log) || open.some((batch) => batch.connection !== connection);
+  }
+
+  /** False: batches of the old epoch are still open. */
+  #tryRaiseEpoch(): boolean {
+    if (this.#inFlight.values().some((count) => count > 0)) return false;
+    this.#isEpochEnding = false;
+    this.#epoch++;
+    const { nextCounters } = this.#numberings.get("all")!;
+    for (const [log, [first]] of this.#queues) this.#firstCounters.set(log, first?.content?.firstCounter ?? nextCounters.get(log) ?? 0);
+    return true;
   }
 
   async #produce(connection: SimConnection, batches: readonly Batch[]): Promise<void> {
@@ -149,17 +187,22 @@ export class ZoneProducer {
     batch.tries++;
     batch.wasFirst = this.#queues.get(log)?.[0] === batch;
     batch.unrelayedLeaderEpoch = this.#place.findUnrelayedLeaderEpoch(connection.host, log);
-    if (batch.content !== undefined) return batch.content.bytes;
+    batch.connection = connection;
+    batch.content ??= this.#number(batch, connection);
+    const { producer, firstCounter, timestampMs } = batch.content;
+    const baseSequence = firstCounter - (this.#firstCounters.get(log) ?? 0);
+    const sequence = this.#isIdempotent ? { producerEpoch: this.#epoch, baseSequence } : { producerEpoch: -1, baseSequence: -1 };
+    return encodeSimBatch(producer, firstCounter, fillers, { producerId: this.#producerId, ...sequence, timestampMs });
+  }
+
+  #number({ log, fillers }: Batch, connection: SimConnection): NonNullable<Batch["content"]> {
     const key = this.#isIdempotent ? "all" : connection;
     const numbering = this.#numberings.get(key) ?? { producer: this.#place.history.takeProducerNumber(), nextCounters: new Map() };
     this.#numberings.set(key, numbering);
     const { producer, nextCounters } = numbering;
     const firstCounter = nextCounters.get(log) ?? 0;
     nextCounters.set(log, firstCounter + fillers.length);
-    const sequence = this.#isIdempotent ? { producerEpoch: 0, baseSequence: firstCounter } : { producerEpoch: -1, baseSequence: -1 };
-    const identity = { producerId: this.#producerId, ...sequence, timestampMs: this.#place.process.clock.wallMs() };
-    batch.content = { producer, firstCounter, bytes: encodeSimBatch(producer, firstCounter, fillers, identity) };
-    return batch.content.bytes;
+    return { producer, firstCounter, timestampMs: this.#place.process.clock.wallMs() };
   }
 
   /** `part` undefined: the connection was lost. */
@@ -174,7 +217,10 @@ export class ZoneProducer {
     else if (code !== undefined && code !== OUT_OF_ORDER_SEQUENCE && code !== UNKNOWN_TOPIC_ID && !RETRIABLE.has(code))
       log.find("unexpected-error", `${host} has answered ${what} with error ${code}`);
     else {
-      if (part !== undefined && code !== OUT_OF_ORDER_SEQUENCE) this.#view.noteRefusal(log, part.currentLeader);
+      if (code === OUT_OF_ORDER_SEQUENCE) {
+        log.find("self-made-gap", `${host} says that ${what} is out of order, and the producer has not given up an earlier one`);
+        this.#isEpochEnding = this.#isLibrdkafka;
+      } else if (part !== undefined) this.#view.noteRefusal(log, part.currentLeader);
       if (this.#isIdempotent) {
         this.#retryLater(batch);
         return;
@@ -188,8 +234,10 @@ export class ZoneProducer {
 
   #retryLater(batch: Batch): void {
     batch.state = "resting";
+    this.#draining.add(batch.log);
+    if (this.#queues.get(batch.log)!.some(({ state }) => state === "sent")) this.#place.history.tally(FAILED_IN_PIPELINE);
     this.#place.process.clock.schedule(RETRY_MS, () => {
-      batch.state = "waiting";
+      if (batch.state === "resting") batch.state = "waiting";
       this.#send();
     });
   }
@@ -210,6 +258,12 @@ export class ZoneProducer {
     )
       log.releases.acknowledged(Number(baseOffset), nameBroker(host));
     log.acknowledge(producer, firstCounter, fillers.length, errorCode === 0 ? Number(baseOffset) : -1);
+    if (!this.#isLibrdkafka) return;
+    const queue = this.#queues.get(log)!;
+    for (const earlier of queue.slice(0, queue.indexOf(batch))) {
+      log.acknowledge(producer, earlier.content!.firstCounter, earlier.fillers.length, -1);
+      earlier.state = "done";
+    }
   }
 }
 
