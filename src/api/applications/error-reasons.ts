@@ -91,7 +91,7 @@ const EXPLAINERS: Partial<Record<keyof typeof ErrorCodes, Explain>> = {
     "Lower the first setting, or raise the second.",
   ),
   OUT_OF_ORDER_SEQUENCE_NUMBER: fixed(
-    "a batch arrived without the batch before it, usually because that one was rejected or has timed out",
+    "a batch arrived without the batch before it, usually because that one was invalid or the producer has given it up",
     "Look for an earlier error of this producer. If there is none, raise its `delivery.timeout.ms`.",
   ),
   THROTTLING_QUOTA_EXCEEDED: fixed(
