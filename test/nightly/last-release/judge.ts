@@ -13,11 +13,13 @@ export interface Verdict {
 }
 
 const SHOWN_CHARACTERS = 1500;
-/** The JUnit report omits an error that belongs to no test, such as a failed import. */
+/** How the output and the JUnit report name an error that belongs to no test, such as a failed import. */
 const UNHANDLED = "# Unhandled error between tests";
+const UNHANDLED_TEST = "(unhandled error)";
 
 export function judgeFile(run: FileRun, allExcuses: readonly Excuse[], allowedSkips: readonly AllowedSkip[]): Verdict {
-  const { file, tests, exitCode, output } = run;
+  const { file, exitCode, output } = run;
+  const tests = run.tests.filter(({ title }) => title !== UNHANDLED_TEST);
   const excuses = allExcuses.filter((excuse) => excuse.file === file);
   const problems: string[] = [];
   let excused = 0;

@@ -1,0 +1,27 @@
+// Slow: `npm test` leaves this file to CI.
+/** The AWS SDK asks for credentials with its own HTTP client, whose timeouts depend on the runtime's `node:http`. */
+import { expect, test } from "bun:test";
+import { descriptorOf } from "../../../../src/base/socket-connection.ts";
+import { askChain } from "../../../../src/objectstore/s3/s3-client.ts";
+import { attachFilter, countDrops } from "../../../../src/server/libc.ts";
+import { setVariables } from "../../../support/variables.ts";
+
+/** The BPF program `ret #0`. */
+const DROP_ALL = Uint8Array.of(6, 0, 0, 0, 0, 0, 0, 0);
+
+test("the search for credentials ends if their endpoint never accepts the connection", async () => {
+  using listener = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { data: () => {} } });
+  expect(attachFilter(descriptorOf(listener), DROP_ALL)).toBe(true);
+  using _variables = setVariables({
+    AWS_CONTAINER_CREDENTIALS_FULL_URI: `http://127.0.0.1:${listener.port}/`,
+    AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: "",
+    AWS_EC2_METADATA_DISABLED: "true",
+    AWS_SHARED_CREDENTIALS_FILE: "/dev/null",
+    AWS_CONFIG_FILE: "/dev/null",
+    AWS_ACCESS_KEY_ID: "",
+  });
+  // Without the SDK's timeout, the kernel gives each connection up only after two minutes, and this test does not end in time.
+  const outcome = await askChain()(undefined).catch(String);
+  expect(outcome).toContain("Could not load credentials");
+  expect(countDrops(descriptorOf(listener))).toBeGreaterThan(0);
+}, 60_000);
