@@ -6,6 +6,8 @@
  * Rule: a broker receives partitions only if it has shown a sign of life after the change was requested. For example, broker 3 loses power
  * and a client then creates a topic. The controller pings brokers 2 and 3. Only broker 2 responds, so broker 3 gets no partition.
  *
+ * A change can name brokers that have responded to its sender (`started-brokers.ts`). That is such a sign of life too.
+ *
  * A broker that is suspected of having failed counts as absent without a ping. A broker that is shutting down counts as absent too.
  * Otherwise two brokers that stop together would pass their partitions back and forth.
  *
@@ -24,7 +26,7 @@ import { isAnswering, type PeerNetwork, SILENCE_MS } from "../peer/peer-network.
 import type { Change, Request } from "./changes.ts";
 import type { IsAbsent } from "./placement/placement.ts";
 
-/** Checks whether the broker's process is alive. Resolves within PRESENCE_WITHIN_MS. */
+/** Checks whether the broker's process is alive. The controller's check resolves within PRESENCE_WITHIN_MS. */
 export type CheckPresence = (broker: BrokerState, member: MemberInfo | undefined) => Promise<boolean>;
 
 /**
@@ -51,19 +53,19 @@ export function findPresent(
    */
   const asked = new Map<number, number>();
   const present = new Map<number, number>();
-  const mayReceiveAny = (broker: BrokerState): boolean =>
-    requests.some(
-      (request) =>
-        request.kind === "changes" && request.nodeId !== broker.nodeId && request.changes.some((change) => mayReceive(broker, change)),
+  const listGiving = (broker: BrokerState): readonly Change[] =>
+    requests.flatMap((request) =>
+      request.kind === "changes" && request.nodeId !== broker.nodeId ? request.changes.filter((change) => mayReceive(broker, change)) : [],
     );
   const listUnasked = (): readonly BrokerState[] =>
     log.image
       .brokers()
       .filter((broker) => broker.nodeId !== nodeId && isServing(broker) && log.image.getSuspicion(broker.nodeId) === undefined)
-      .filter((broker) => asked.get(broker.nodeId) !== broker.brokerEpoch && mayReceiveAny(broker));
+      .filter((broker) => asked.get(broker.nodeId) !== broker.brokerEpoch && listGiving(broker).length > 0);
   const ask = async (broker: BrokerState): Promise<void> => {
     asked.set(broker.nodeId, broker.brokerEpoch);
-    if (await checkPresence(broker, log.image.getMember(broker.nodeId))) present.set(broker.nodeId, broker.brokerEpoch);
+    const hasResponded = listGiving(broker).every((change) => namesResponder(change, broker));
+    if (hasResponded || (await checkPresence(broker, log.image.getMember(broker.nodeId)))) present.set(broker.nodeId, broker.brokerEpoch);
   };
   const askAll = async (first: readonly BrokerState[]): Promise<IsAbsent> => {
     for (let brokers = first; brokers.length > 0; brokers = listUnasked()) await Promise.all(brokers.map(ask));
@@ -79,14 +81,21 @@ function mayReceive({ nodeId }: BrokerState, change: Change): boolean {
   return change.kind === "create-topic" || change.kind === "create-partitions" || change.kind === "adopt";
 }
 
+function namesResponder(change: Change, { nodeId, brokerEpoch }: BrokerState): boolean {
+  const responders = change.kind === "create-topic" || change.kind === "create-partitions" ? change.responders : undefined;
+  return responders?.some((responder) => responder.nodeId === nodeId && responder.brokerEpoch === brokerEpoch) === true;
+}
+
 /**
  * Returns a check that counts a broker as present when it responds to a ping. After a broker has lost its connection or missed a ping, it
- * is not waited for again until its connection shows that it is back. `getEpoch` returns a broker's current epoch.
+ * is not waited for again until its connection shows that it is back. `getEpoch` returns a broker's current epoch. `patienceMs` counts
+ * from the first unanswered ping.
  */
 export function checkByPing(
   peers: Pick<PeerNetwork, "onLost" | "getState" | "request">,
   clock: Pick<Clock, "monotonicMs" | "sleep">,
   getEpoch: (nodeId: number) => number | undefined,
+  patienceMs = PRESENCE_WITHIN_MS,
 ): CheckPresence {
   /**
    * Maps the node id of each unresponsive broker to the broker epoch that it had then. A later epoch means that the broker has restarted,
@@ -98,10 +107,10 @@ export function checkByPing(
     const state = peers.getState(nodeId);
     if (state === undefined) return false;
     if (missed.get(nodeId) === brokerEpoch) return isAnswering(state);
-    return state.silentMs < PRESENCE_WITHIN_MS;
+    return state.silentMs < patienceMs;
   };
   return async (broker) => {
-    const withinMs = PRESENCE_WITHIN_MS - (peers.getState(broker.nodeId)?.silentMs ?? 0);
+    const withinMs = patienceMs - (peers.getState(broker.nodeId)?.silentMs ?? 0);
     const endMs = clock.monotonicMs() + withinMs;
     for (let leftMs = withinMs; leftMs > 0 && isWorthAsking(broker); leftMs = endMs - clock.monotonicMs()) {
       try {

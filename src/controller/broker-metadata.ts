@@ -49,7 +49,7 @@ import type { StreamId } from "../storage/types.ts";
 import type { KeyRequest } from "../storage/upload/object-keys.ts";
 import type { SideListing } from "../storage/wal/sides/wal-side.ts";
 import { type BrokerChannel, fencedTrouble, type Ticket } from "./broker-channel.ts";
-import type { Change, ChangeOutcome, HandedPartition, LeaveReason, MoveCause } from "./changes.ts";
+import type { Change, ChangeOutcome, HandedPartition, LeaveReason, MoveCause, Responder } from "./changes.ts";
 import type { Controller } from "./controller.ts";
 import type { Relay } from "./controller-client.ts";
 import type { GarbageCollector } from "./gc/garbage-collector.ts";
@@ -57,6 +57,7 @@ import type { KeyTracker, ObjectChange } from "./key-tracker.ts";
 import { LogPoller, type LogPollerDependencies } from "./log-poller.ts";
 import type { PageWriter } from "./page-writer.ts";
 import type { Loads } from "./placement/placement.ts";
+import type { StartedBrokers } from "./started-brokers.ts";
 
 /** The broker's settings for keeping deleted data, so that `weir topic undelete` can bring it back. */
 export interface UndeleteOptions {
@@ -78,6 +79,7 @@ export interface BrokerMetadataDependencies
   readonly relay: Relay;
   readonly controller: Controller;
   readonly collector: GarbageCollector;
+  readonly startedBrokers: StartedBrokers;
   readonly random: Random;
 }
 
@@ -204,15 +206,13 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     await this.#change({ kind: "open-wal", walId: this.#deps.walId, walEpoch, sealedLsn });
   }
 
-  async createTopics(topics: readonly NewTopic[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
-    const ticket = Symbol();
-    const work = topics.map(async (topic) => {
+  createTopics(topics: readonly NewTopic[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
+    return this.#addPartitions(topics, deadlineMs, async (topic, found, ticket) => {
       const topicId = randomUuid(this.#deps.random);
       const retention = this.#undelete?.getRetention(topic.configs);
-      const outcome = await this.#change({ kind: "create-topic", topicId, topic, ...(retention && { retention }) }, ticket);
+      const outcome = await this.#change({ kind: "create-topic", topicId, topic, ...(retention && { retention }), ...found }, ticket);
       return toTopicOutcome(outcome, () => this.image.getTopicById(topicId) ?? viewOf(topicId, topic));
     });
-    return this.#withDeadline(Promise.all(work), deadlineMs, ticket);
   }
 
   async deleteTopics(topicIds: readonly string[], deadlineMs: number, isPurged = false): Promise<readonly TopicOutcome[]> {
@@ -245,16 +245,14 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return undelete !== undefined && undelete.keptMs > 0 && allows(this.image, "pages") ? undelete : undefined;
   }
 
-  async createPartitions(changes: readonly TopicGrowth[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
-    const ticket = Symbol();
-    const work = changes.map(async (growth): Promise<TopicOutcome> => {
+  createPartitions(changes: readonly TopicGrowth[], deadlineMs: number): Promise<readonly TopicOutcome[]> {
+    return this.#addPartitions(changes, deadlineMs, async (growth, found, ticket) => {
       const { topicId } = growth;
       const before = this.image.getTopicById(topicId);
       if (before === undefined) return { kind: "unknown-topic" };
-      const outcome = await this.#change({ kind: "create-partitions", growth }, ticket);
+      const outcome = await this.#change({ kind: "create-partitions", growth, ...found }, ticket);
       return toTopicOutcome(outcome, () => this.image.getTopicById(topicId) ?? before);
     });
-    return this.#withDeadline(Promise.all(work), deadlineMs, ticket);
   }
 
   async alterConfigs(changes: readonly ConfigChange[], deadlineMs: number): Promise<readonly ConfigOutcome[]> {
@@ -531,6 +529,20 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
     return allows(this.image, "balance") ? this.#ask(change, deadlineMs) : describeFormatNeed("balance", "A mark");
   }
 
+  /** Makes one change for each item, after the wait for brokers that have just started. That wait counts towards the deadline. */
+  async #addPartitions<Item>(
+    items: readonly Item[],
+    deadlineMs: number,
+    add: (item: Item, found: { readonly responders?: readonly Responder[] }, ticket: Ticket) => Promise<TopicOutcome>,
+  ): Promise<readonly TopicOutcome[]> {
+    const { startedBrokers, clock } = this.#deps;
+    const [ticket, beganMs] = [Symbol(), clock.monotonicMs()];
+    const finding = startedBrokers.findResponders(deadlineMs, () => this.#poller.catchUp());
+    const found = finding === undefined ? {} : { responders: await finding };
+    const waitedMs = finding === undefined ? 0 : Math.min(deadlineMs, clock.monotonicMs() - beganMs);
+    return this.#withDeadline(Promise.all(items.map((item) => add(item, found, ticket))), deadlineMs, ticket, waitedMs);
+  }
+
   #submit(change: Change, deadlineMs: number): Promise<ChangeOutcome> {
     const ticket = Symbol();
     return this.#withDeadline(this.#deps.channel.submit(change, ticket), deadlineMs, ticket);
@@ -580,8 +592,8 @@ export class BrokerMetadata implements ClusterMetadata, LinkEditor, ObjectCommit
    * `ticket` are removed from the queue to the controller. If they stayed, one could be applied late and undo what the caller has since
    * done through another broker. Nothing is removed if there is no ticket, or if the deadline is 1 s or less.
    */
-  #withDeadline<T>(work: Promise<T>, deadlineMs: number, ticket?: Ticket): Promise<T> {
-    return withDeadline(this.#deps.clock, deadlineMs, work, () => {
+  #withDeadline<T>(work: Promise<T>, deadlineMs: number, ticket?: Ticket, waitedMs = 0): Promise<T> {
+    return withDeadline(this.#deps.clock, deadlineMs - waitedMs, work, () => {
       const message = `the change was not written to the metadata log within ${deadlineMs} ms; it may still be written`;
       const trouble = new Trouble({ code: "metadata-timeout", message, retryable: true });
       if (ticket !== undefined && deadlineMs > MIN_DEADLINE_MS) this.#deps.channel.withdraw(ticket, trouble);

@@ -180,8 +180,23 @@ export interface PageRepair {
   readonly members: readonly PageMember[];
 }
 
+/**
+ * A broker that has responded to the sender of a change after that change was requested (`started-brokers.ts`). A controller of release
+ * 0.4.0 or earlier ignores it, and pings that broker itself.
+ */
+export interface Responder {
+  readonly nodeId: number;
+  readonly brokerEpoch: number;
+}
+
 export type Change =
-  | { readonly kind: "create-topic"; readonly topicId: string; readonly topic: NewTopic; readonly retention?: TopicRetention | undefined }
+  | {
+      readonly kind: "create-topic";
+      readonly topicId: string;
+      readonly topic: NewTopic;
+      readonly retention?: TopicRetention | undefined;
+      readonly responders?: readonly Responder[];
+    }
   /** Deletes a topic. With `hiddenAtMs`, its data is kept as a hidden clone for `weir topic undelete`. */
   | { readonly kind: "delete-topic"; readonly topicId: string; readonly hiddenAtMs?: number | undefined }
   /** A deleted topic is kept for a while, so that `weir topic undelete` can restore it. This change removes such topics for good. */
@@ -191,7 +206,7 @@ export type Change =
    * `weir topic undelete` can restore from that clone the records that now expire.
    */
   | { readonly kind: "note-retentions"; readonly notes: readonly RetentionNote[] }
-  | { readonly kind: "create-partitions"; readonly growth: TopicGrowth }
+  | { readonly kind: "create-partitions"; readonly growth: TopicGrowth; readonly responders?: readonly Responder[] }
   | {
       readonly kind: "commit-object";
       readonly objectKey: string;
@@ -436,6 +451,8 @@ const CONFIG_OUTCOMES: readonly ConfigOutcome[] = ["done", "unknown-topic", "con
  * from that of the partition listed before it.
  */
 const PLACEMENT_BYTES = 48;
+/** A responder is not stored, but it makes the request to the controller larger. */
+const RESPONDER_BYTES = 64;
 
 /** Returns an upper estimate of the bytes that a change adds to the metadata log. It limits the size of requests and log entries. */
 export function estimateBytes(change: Change): number {
@@ -443,15 +460,17 @@ export function estimateBytes(change: Change): number {
     case "create-topic": {
       let bytes = 256 + 3 * change.topic.name.length + PLACEMENT_BYTES * (change.topic.owners?.length ?? 0);
       for (const [name, value] of change.topic.configs) bytes += 8 + 3 * (name.length + value.length);
-      bytes += 8 * (change.topic.fork?.endOffsets.length ?? 0);
+      bytes += 8 * (change.topic.fork?.endOffsets.length ?? 0) + RESPONDER_BYTES * (change.responders?.length ?? 0);
       return bytes + estimateAssignmentBytes(change.topic.assignments);
     }
     case "remove-hidden":
       return 64 + 24 * change.topicIds.length;
     case "note-retentions":
       return 64 + 256 * change.notes.length;
-    case "create-partitions":
-      return 192 + PLACEMENT_BYTES * (change.growth.owners?.length ?? 0) + estimateAssignmentBytes(change.growth.assignments);
+    case "create-partitions": {
+      const bytes = 192 + PLACEMENT_BYTES * (change.growth.owners?.length ?? 0) + RESPONDER_BYTES * (change.responders?.length ?? 0);
+      return bytes + estimateAssignmentBytes(change.growth.assignments);
+    }
     case "commit-object":
       return 256 + 3 * change.objectKey.length + 80 * change.ranges.length;
     case "replace-ranges":

@@ -44,6 +44,7 @@ import { claimNodeId } from "./node-id.ts";
 import { PageWriter } from "./page-writer.ts";
 import { DEFAULT_SNAPSHOT_EVERY_SLOTS } from "./snapshot-times.ts";
 import { occupiedTrouble } from "./sole-broker.ts";
+import { StartedBrokers } from "./started-brokers.ts";
 
 export interface OpenClusterOptions {
   /** The object store client. The caller must pass one that retries failed requests and records metrics about its requests. */
@@ -311,6 +312,7 @@ export class OpenedCluster {
       relay: clients.relay,
       controller,
       collector,
+      startedBrokers: new StartedBrokers({ log, peers, nodeId, clock }),
       walId,
       snapshotEverySlots,
       undelete: this.#options.undelete,

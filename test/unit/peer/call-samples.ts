@@ -95,6 +95,8 @@ const note = { depth: 1, hash: "00000000000000fe", objectCount: 32, storedBytes:
 const paged = { number: 7, key: "page-0", sizeBytes: 300, nodeId: 1, walId: "wal-1", page: note };
 const member = { baseOffset: 10, endOffset: 20, maxTimestampMs: 5, sizeBytes: 512, object: paged, replacedAtMs: 6 };
 
+const responders = [{ nodeId: 2, brokerEpoch: 7 }];
+
 const CHANGES: EachKind<Change> = {
   "create-topic": {
     kind: "create-topic",
@@ -108,11 +110,12 @@ const CHANGES: EachKind<Change> = {
       fork: { sourceTopicId: "AAAAAAAAAAAAAAAAAAAAAw", endOffsets: [20], isUncleaned: true, hiddenSource: "removed", takesTable: true },
     },
     retention,
+    responders,
   },
   "delete-topic": { kind: "delete-topic", topicId, hiddenAtMs: 5 },
   "remove-hidden": { kind: "remove-hidden", topicIds: [topicId] },
   "note-retentions": { kind: "note-retentions", notes: [{ topicId, retention, fork: { topicId, hiddenAtMs: 5 } }] },
-  "create-partitions": { kind: "create-partitions", growth: { topicId, totalCount: 2, ...placement } },
+  "create-partitions": { kind: "create-partitions", growth: { topicId, totalCount: 2, ...placement }, responders },
   "commit-object": {
     kind: "commit-object",
     ...object,
