@@ -18,9 +18,10 @@ export const RELEASES: readonly Release[] = [
   { version: "0.1.3", commit: "22e5ba6a", formatLevel: 15 },
   { version: "0.2.0", commit: "a0c06d0e", formatLevel: 16 },
   { version: "0.3.0", commit: "6f9a63ef", formatLevel: 17 },
+  { version: "0.4.0", commit: "ca43525f", formatLevel: 17 },
 ];
 
-/** Releases before 0.2.0 all call themselves 0.1.0, but each has registered with another format. */
+/** Releases before 0.2.0 all call themselves 0.1.0, but each has registered with another format. Later releases can share a format. */
 export function tryFindEarlyVersion(formatLevel: number | undefined): string | undefined {
   return RELEASES.find((release) => release.formatLevel === formatLevel)?.version;
 }

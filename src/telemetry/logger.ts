@@ -3,7 +3,7 @@
  * of written (`line-pace.ts`), and the count is written when their window ends. What is written, and what is remembered for it, is bounded
  * whatever clients do.
  *
- * Text: `2026-11-23T06:10:00.123Z INFO broker.started Weir 0.4.0 serves nodeId=1 clusterId=...`
+ * Text: `2026-11-23T06:10:00.123Z INFO broker.started Weir 0.5.0 serves nodeId=1 clusterId=...`
  */
 import type { Clock } from "../base/clock.ts";
 import { AUDIT_EVENTS, type EventName } from "./events.ts";

@@ -1,6 +1,6 @@
 /**
- * The clusters that releases 0.2.0 and 0.3.0 have left in `test/fixtures` open with their tenants, and their backups are restored.
- * Both name the same address of their bucket, so their tests share this file and never run at once.
+ * The clusters that releases 0.2.0 to 0.4.0 have left in `test/fixtures` open with their tenants, and their backups are restored.
+ * All name the same address of their bucket, so their tests share this file and never run at once.
  */
 import { expect } from "bun:test";
 import { rmSync } from "node:fs";
@@ -10,6 +10,8 @@ import expectedOfFormat17 from "../../fixtures/release-6f9a63ef/expected.json";
 import { ask, restoreOrders } from "../../fixtures/release-6f9a63ef/questions.ts";
 import { FixtureBrokers, toUrl } from "../../fixtures/release-a0c06d0e/brokers.ts";
 import expected from "../../fixtures/release-a0c06d0e/expected.json";
+import expectedOfOffers from "../../fixtures/release-ca43525f/expected.json";
+import { ask as askOfOffers, THIRD, tellFounding } from "../../fixtures/release-ca43525f/questions.ts";
 import { waitForOffsets } from "../../support/lake/table-rig.ts";
 import { askUntil } from "../../support/local-brokers.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
@@ -128,4 +130,38 @@ test("the backup of commit 6f9a63ef is restored without the cluster's own object
   await cluster.runOffline(`restore --from ${toUrl("vault")} --accept-data-loss`, toUrl("restored"));
   await cluster.startOn(toUrl("restored"));
   expect(await ask(cluster)).toMatchObject(expectedOfFormat17.inBackup);
+});
+
+test("the cluster of commit ca43525f opens completely, with the record of a WAL whose recovery was interrupted", async () => {
+  using folder = await unpack("ca43525f");
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  await cluster.start({ "upload.interval.ms": "200" });
+  await cluster.spawn(THIRD).waitForLog("broker.started", 120_000);
+  expect(await askOfOffers(cluster)).toMatchObject(expectedOfOffers.beforeKill);
+  expect(await cluster.read("shop.orders", "shop.app")).toMatchObject(expected.beforeKill.orders);
+  await cluster.runOffline("audit --scrub");
+});
+
+test("the backups of commit ca43525f go on only from their own bucket, and not after it was set back", async () => {
+  using folder = await unpack("ca43525f");
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  await cluster.start({ "upload.interval.ms": "200" });
+  await cluster.spawn(THIRD).waitForLog("broker.started", 120_000);
+  const backUp = (prefix: string) => cluster.runOffline(`backup create ${toUrl(prefix)}`);
+
+  cluster.bucket.intercept = tellFounding(cluster, "Sat, 02 Jan 2027 12:00:00 GMT");
+  await expect(backUp("vault")).rejects.toThrow("(backup-other-bucket)");
+  cluster.bucket.intercept = tellFounding(cluster);
+  expect(await backUp("vault")).toStartWith("point 4 ");
+  // Only a refusal that comes from the marker names it.
+  await expect(backUp("set-back")).rejects.toThrow(/delete set-back\/0+1-[0-9a-f]+ in the backup/);
+});
+
+test("the backup of commit ca43525f is restored without the cluster's own objects", async () => {
+  using folder = await unpack("ca43525f");
+  await using cluster = new FixtureBrokers(folder.path, weirExecutable);
+  for (const key of [...cluster.bucket.objects.keys()]) if (!key.startsWith("vault/")) cluster.bucket.objects.delete(key);
+  await cluster.runOffline(`restore --from ${toUrl("vault")} --accept-data-loss`, toUrl("restored"));
+  await cluster.startOn(toUrl("restored"));
+  expect(await askOfOffers(cluster)).toMatchObject(expectedOfOffers.inBackup);
 });

@@ -14,13 +14,6 @@ export interface Excuse {
 }
 
 export const EXCUSED: { readonly release: string; readonly tests: readonly Excuse[] } = {
-  release: "0.3.0",
-  tests: [
-    ...["minio", "versitygw"].map((server) => ({
-      file: "test/long/durability/store-away-at-start.test.ts",
-      title: `a store that is away at start, ${server} > slots that cannot be written and checkpoints that cannot be read are waited for too`,
-      wrongResult: "/readyz responds with 503 while the bucket keeps one partition from opening, although the broker serves all others.",
-      failure: /- +503,[\s\S]*\+ +200,[\s\S]*warning: 1 recovered partitions are not open yet/,
-    })),
-  ],
+  release: "0.4.0",
+  tests: [],
 };

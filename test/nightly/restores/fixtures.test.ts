@@ -7,24 +7,9 @@ import { getRegistryNote, isRegistryTopic } from "../../../src/metadata/registry
 import { MemoryStore } from "../../../src/objectstore/memory-store.ts";
 import { fetchApi } from "../../../src/protocol/messages/fetch.ts";
 import { expectSound, hasPages, Operator, read, startRegion, write } from "../../sim/restores/restored-region.ts";
+import { readArchive, readBucket } from "../../support/fixture-archive.ts";
 import { fetchRequest } from "../../support/raw-client.ts";
 import { fill } from "../../unit/backup/vault.ts";
-
-async function readArchive(path: string): Promise<Map<string, Uint8Array>> {
-  const files = await new Bun.Archive(await Bun.file(`${import.meta.dir}/../../fixtures/${path}`).bytes()).files();
-  return new Map(await Promise.all([...files].map(async ([name, file]) => [name.replace(/^\.\//, ""), await file.bytes()] as const)));
-}
-
-/** The cluster's bucket is the folder `store`, or a prefix in `buckets.json`. */
-async function readBucket(fixture: string): Promise<(readonly [string, Uint8Array])[]> {
-  const files = await readArchive(`${fixture}/cluster.tar.gz`);
-  const encoded: Record<string, string> = JSON.parse(new TextDecoder().decode(files.get("buckets.json")) || "{}");
-  for (const [key, text] of Object.entries(encoded)) files.set(key, Buffer.from(text, "base64"));
-  const prefix = files.has("store/weir.cluster") ? "store/" : "cluster/";
-  return [...files].flatMap(([key, bytes]) =>
-    key.startsWith(prefix) && !key.includes("/.") ? [[key.slice(prefix.length), bytes] as const] : [],
-  );
-}
 
 test.each([
   ["release-7466fd3", 9],
@@ -35,6 +20,7 @@ test.each([
   ["release-22e5ba6a", 9],
   ["release-a0c06d0e", 9],
   ["release-6f9a63ef", 9],
+  ["release-ca43525f", 9],
 ])("broker 1 serves all topics of %s after a restore by node %d", async (fixture, nodeId) => {
   const objects = await readBucket(fixture);
   const operator = new Operator(startRegion());
