@@ -43,7 +43,7 @@ function listenTrouble(setting: string, host: string, port: number, error: unkno
   }
   return new Trouble({
     code: "listen-bad-address",
-    message: `${setting}: cannot listen on ${place}: ${code ?? "the address does not resolve"}`,
+    message: `${setting}: cannot listen on ${place}: ${code === undefined || code === "ENOTFOUND" ? "the address does not resolve" : code}`,
     remedy: "name an address of this machine",
     retryable: false,
     cause: error,
