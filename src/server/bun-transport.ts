@@ -2,7 +2,7 @@
  * The `Transport` interface on Bun's TCP sockets. As measured, each `data` event brings a fresh chunk that is safe to keep, and `write`
  * returns the bytes taken and keeps nothing.
  *
- * Running out of descriptors: the runtime, when accept(2) fails with EMFILE, tries again without pause and burns a core. So accepting
+ * Running out of descriptors: the runtime accepts until accept(2) fails with EMFILE, which leaves none for files and the bucket. So accepting
  * pauses before that: the kernel gives the lowest free number, hence a new socket's number tells how many descriptors are open. While
  * paused, a duplicate keeps the listening socket, and the kernel goes on filling its backlog; a resumed listener adopts the duplicate.
  */

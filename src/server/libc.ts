@@ -8,6 +8,9 @@ const { symbols } = dlopen("libc.so.6", {
   setsockopt: { args: [FFIType.i32, FFIType.i32, FFIType.i32, FFIType.ptr, FFIType.u32], returns: FFIType.i32 },
   getsockopt: { args: [FFIType.i32, FFIType.i32, FFIType.i32, FFIType.ptr, FFIType.ptr], returns: FFIType.i32 },
   listen: { args: [FFIType.i32, FFIType.i32], returns: FFIType.i32 },
+  socket: { args: [FFIType.i32, FFIType.i32, FFIType.i32], returns: FFIType.i32 },
+  bind: { args: [FFIType.i32, FFIType.ptr, FFIType.u32], returns: FFIType.i32 },
+  shutdown: { args: [FFIType.i32, FFIType.i32], returns: FFIType.i32 },
   prctl: { args: [FFIType.i32, FFIType.u64, FFIType.u64, FFIType.u64, FFIType.u64], returns: FFIType.i32 },
   getppid: { args: [], returns: FFIType.i32 },
 });
@@ -26,6 +29,25 @@ export const closeDescriptor = (descriptor: number): void => void symbols.close(
 
 /** listen(2) on a socket that listens already sets its backlog. */
 export const setBacklog = (descriptor: number, backlog: number): boolean => symbols.listen(descriptor, backlog) === 0;
+
+const AF_UNIX = 1;
+const SOCK_STREAM = 1;
+const O_NONBLOCK = 0o4000;
+const SHUT_RD = 0;
+
+/**
+ * A listening socket that refuses every connection, so that accept(2) on it always fails with EAGAIN; -1 on failure. It is a Unix socket
+ * with an automatic name in the abstract namespace (unix(7)), and it is shut down before it listens.
+ */
+export function openEmptyListener(): number {
+  const descriptor = symbols.socket(AF_UNIX, SOCK_STREAM | O_NONBLOCK | O_CLOEXEC, 0);
+  if (descriptor < 0) return -1;
+  const address = Uint16Array.of(AF_UNIX);
+  const isBound = symbols.bind(descriptor, ptr(address), address.byteLength) === 0;
+  if (isBound && symbols.shutdown(descriptor, SHUT_RD) === 0 && setBacklog(descriptor, 0)) return descriptor;
+  closeDescriptor(descriptor);
+  return -1;
+}
 
 const IPPROTO_TCP = 6;
 const TCP_DEFER_ACCEPT = 9;

@@ -2,14 +2,15 @@
  * Limits how many connections a listener accepts in one turn of the event loop. The others wait in the kernel's backlog, where they cost
  * nothing and no deadline of theirs has begun. That also spreads the TLS handshakes and the logins that follow (decision 0059).
  *
- * The runtime accepts until accept(2) fails. So until it may accept again, the listener's descriptor refers to /dev/null. A duplicate keeps
- * the socket open and in the runtime's epoll set. Stopping the listener instead would discard the keys of its TLS session tickets.
+ * The runtime accepts until accept(2) fails. So until it may accept again, the listener's descriptor refers to a listening socket that never
+ * has a connection. There accept(2) fails with EAGAIN. After any other error, the runtime would pause the listener for about 10 ms. A
+ * duplicate keeps the real socket open and in the runtime's epoll set. Stopping the listener instead would discard the keys of its TLS
+ * session tickets.
  */
-import { openSync } from "node:fs";
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import { tryReadFile } from "../../base/system/try-read-file.ts";
-import { closeDescriptor, duplicateDescriptor, replaceDescriptor } from "../libc.ts";
+import { closeDescriptor, duplicateDescriptor, openEmptyListener, replaceDescriptor } from "../libc.ts";
 import { HANDSHAKE_MS } from "../tls-sockets.ts";
 
 /**
@@ -40,7 +41,8 @@ export function canPaceAccepting(backlog: number): boolean {
 export class AcceptPace {
   readonly #clock: Clock;
   readonly #isTls: boolean;
-  readonly #nothing = openSync("/dev/null", "r");
+  /** -1: it could not be opened, and accepting is not limited. */
+  readonly #empty = openEmptyListener();
   /** Accepted in this turn. */
   #count = 0;
   #limit = 0;
@@ -76,7 +78,7 @@ export class AcceptPace {
     if (this.#count < this.#limit || this.#hidden !== undefined) return;
     const duplicate = duplicateDescriptor(descriptor);
     if (duplicate < 0) return;
-    if (replaceDescriptor(descriptor, this.#nothing)) this.#hidden = { descriptor, duplicate };
+    if (replaceDescriptor(descriptor, this.#empty)) this.#hidden = { descriptor, duplicate };
     else closeDescriptor(duplicate);
   }
 
@@ -102,7 +104,7 @@ export class AcceptPace {
 
   close(): void {
     this.restore();
-    closeDescriptor(this.#nothing);
+    if (this.#empty >= 0) closeDescriptor(this.#empty);
   }
 
   #beginTurn(isSaturated = false): void {
