@@ -5,6 +5,7 @@ import { BACKUP_MUTANTS } from "./sim/backups.ts";
 import { BROKER_MUTANTS } from "./sim/broker.ts";
 import { CLOCK_MUTANTS } from "./sim/clocks.ts";
 import { CLUSTER_MUTANTS } from "./sim/cluster.ts";
+import { COMMIT_MUTANTS } from "./sim/commits.ts";
 import { COMPACTION_MUTANTS } from "./sim/compaction.ts";
 import { CONSUMER_MUTANTS } from "./sim/consumers.ts";
 import { FITNESS_MUTANTS } from "./sim/fitness.ts";
@@ -56,6 +57,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BROKER_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...CONSUMER_MUTANTS,
+  ...COMMIT_MUTANTS,
   ...REWRITE_MUTANTS,
   ...COMPACTION_MUTANTS,
   ...CLUSTER_MUTANTS,

@@ -1,5 +1,6 @@
 /** Every scenario by its name. */
 import { BACKUP_SCENARIOS } from "./backups/scenarios.ts";
+import { COMMIT_SCENARIOS } from "./commits/scenarios.ts";
 import { EXPRESS_SCENARIOS } from "./express/scenarios.ts";
 import { ICEBERG_SCENARIOS } from "./iceberg/scenarios.ts";
 import { MACHINE_SCENARIOS, SINGLE_STRIKE_SCENARIOS } from "./machines/scenarios.ts";
@@ -18,6 +19,7 @@ export const ALL_SCENARIOS: readonly Scenario[] = [
   ...EXPRESS_SCENARIOS,
   ...ICEBERG_SCENARIOS,
   ...BACKUP_SCENARIOS,
+  ...COMMIT_SCENARIOS,
 ];
 
 export function getScenario(name: string | undefined): Scenario {

@@ -59,6 +59,8 @@ export interface Scenario {
   readonly visitors: number;
   /** Transactional ids, each with producers that consume and produce in transactions (`sim-transactions.ts`). */
   readonly transactionWorkers: number;
+  /** Clients that commit offsets without waiting for the responses. `commits/scenarios.ts` has these scenarios. Default: none. */
+  readonly committers?: number;
   /** Writers of a compacted topic, and as many readers (`sim-changelogs.ts`). Default: none. */
   readonly changelogClients?: number;
   /** Somebody forks the compacted topic, changes its settings and deletes records and topics (`changelog-operator.ts`). Default: nobody. */

@@ -2,6 +2,7 @@
 import { SimBackups } from "../backups/sim-backups.ts";
 import { SimArchives } from "./archives/sim-archives.ts";
 import { SimChangelogs } from "./changelogs/sim-changelogs.ts";
+import { SimCommits } from "./commits/sim-commits.ts";
 import { SimConsumerGroups } from "./consumer-groups/sim-consumer-group.ts";
 import { SimIceberg } from "./iceberg/sim-iceberg.ts";
 import type { SimLogs } from "./logs/sim-logs.ts";
@@ -29,5 +30,6 @@ export function makeWorkloads(context: WorkloadContext, logs: SimLogs): Workload
   if (pages !== undefined && pages.archivists > 0) workloads.push(new SimArchives(context, pages));
   if (context.scenario.lake !== undefined) workloads.push(new SimIceberg(context, context.scenario.lake));
   if (context.scenario.backups !== undefined) workloads.push(new SimBackups(context, context.scenario.backups, transactions.model));
+  if (context.scenario.committers !== undefined) workloads.push(new SimCommits(context, context.scenario.committers));
   return workloads;
 }
