@@ -1,35 +1,38 @@
 /** The interfaces through which storage reads and commits the cluster's metadata. `metadata/` implements them. */
 import type { StreamId, WalPosition } from "./types.ts";
 
-/** A run of offsets [baseOffset, endOffset) of one stream inside one segment object. */
+/** The consecutive offsets [baseOffset, endOffset) of one stream in one segment object. */
 export interface CommittedRange {
   readonly objectKey: string;
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly maxTimestampMs: number;
-  /** Bytes of its batches before our compression. */
+  /** The size of the range's batches before Weir's own compression. */
   readonly sizeBytes: number;
   /**
-   * The stream under whose id the object holds the batches, when it is another one: this stream began as a copy of it. The range may then
-   * end within a block, at the border of a batch.
+   * Set if this stream began as a copy of another one, and the object stores the batches under that stream's id. The range may then end
+   * inside a block, at a batch boundary.
    */
   readonly storedAs?: StreamId;
-  /** The size of the whole object, for a member of a page. `CommittedRangesPort.getObjectBytes` knows only the image's objects. */
+  /**
+   * The size of the whole object. It is set for a range in a page, because `CommittedRangesPort.getObjectBytes` knows only the image's
+   * objects.
+   */
   readonly objectBytes?: number;
-  /** The object is a page: it has no blocks, and lists the ranges that make up this one (`CommittedRangesPort.readPage`). */
+  /** Set if the object is a page. A page has no blocks, and lists the ranges that make up this one (`CommittedRangesPort.readPage`). */
   readonly page?: { readonly depth: number; readonly hash: string; readonly hasYielded: boolean; readonly storedBytes?: number };
 }
 
 export interface CheckpointPlace {
   readonly objectKey: string;
   /**
-   * Where it was taken. A restated checkpoint keeps this number, and its content names its real end
+   * The offset at which the checkpoint was taken. A restated checkpoint keeps this offset, and has its real end in its content
    * (`maintenance/reclaiming/restating.ts`).
    */
   readonly endOffset: number;
-  /** As in `CommittedRange`. */
+  /** See `CommittedRange.storedAs`. */
   readonly storedAs?: StreamId;
-  /** With `storedAs`: the end of what both streams have in common. */
+  /** Set together with `storedAs`. Both streams have the same records below this offset. */
   readonly sharedEnd?: number;
 }
 
@@ -40,7 +43,7 @@ export interface CommitRange {
   readonly endOffset: number;
   readonly maxTimestampMs: number;
   readonly sizeBytes: number;
-  /** The object holds a checkpoint of this stream taken at `endOffset`. */
+  /** True if the object has a checkpoint of this stream that was taken at `endOffset`. */
   readonly hasCheckpoint: boolean;
 }
 
@@ -48,7 +51,7 @@ export interface ObjectCommit {
   readonly objectKey: string;
   readonly objectSizeBytes: number;
   readonly walId: string;
-  /** With this commit everything of the WAL below `walCommitted` is in objects (or gone, or moved). */
+  /** After this commit, all WAL entries below this position are in objects, or belong to streams that were deleted or have moved. */
   readonly walCommitted: WalPosition;
   readonly ranges: readonly CommitRange[];
 }
@@ -56,7 +59,7 @@ export interface ObjectCommit {
 /** A part of a stream that was copied into a new object. */
 export interface Replacement {
   readonly stream: StreamId;
-  /** Both borders are those of committed ranges. Equal: only the checkpoint was copied. */
+  /** Both offsets are boundaries of committed ranges. They are equal if only the checkpoint was copied. */
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly maxTimestampMs: number;
@@ -71,92 +74,106 @@ export interface ObjectReplacement {
   readonly objectKey: string;
   readonly objectSizeBytes: number;
   readonly replacements: readonly Replacement[];
-  /** The new object lacks what log compaction has removed: only with one replacement. */
+  /** Set if log compaction has removed records from the new object. There is then exactly one replacement. */
   readonly compaction?: RangeCompaction;
 }
 
 export interface RangeCompaction {
-  /** The topic's own setting `cleanup.policy`, as the run has seen it: with another one nothing is replaced. */
+  /** The topic's own `cleanup.policy`, as the compaction run saw it. If the setting has changed since, nothing is replaced. */
   readonly policy: string | undefined;
-  /** Below it, no record is superseded by another one below it. undefined: it stays where it is. */
+  /** The new compacted end. Below this offset, no record supersedes another one. If it is undefined, the compacted end does not change. */
   readonly endOffset: number | undefined;
-  /** A log that ended below it would lack records: others have superseded them that lie, or are committed, behind its end. */
+  /**
+   * The lowest offset at which a fork may end. A fork that ended earlier would lack records, because the records that superseded them lie
+   * after its end, or are committed after it.
+   */
   readonly forkLimit: number;
 }
 
 /** A segment object as the metadata log knows it. */
 export interface ObjectSummary {
-  /** In the order of commits. */
+  /** Objects are numbered in the order of their commits. */
   readonly number: number;
   readonly sizeBytes: number;
-  /** Ranges and checkpoints, of all streams, that are in it. */
+  /** The number of ranges and checkpoints in the object, over all streams. */
   readonly references: number;
 }
 
 export interface ObjectReplacementPort extends Pick<ObjectCommitPort, "writeOffObject"> {
-  /** False: the cluster's format does not know replacements yet. */
+  /** False if the cluster's format level does not support replacements yet. */
   readonly canReplace: boolean;
-  /** Undefined: the metadata log does not know the object. */
+  /** Returns undefined if the metadata log does not know the object. */
   describeObject(objectKey: string): ObjectSummary | undefined;
-  /** Up to which offset log compaction has been; 0 when it has not. */
+  /** Returns the offset up to which the log is compacted, or 0 if it was never compacted. */
   getCompactedEnd(stream: StreamId): number;
-  /** Answers per replacement whether it took place. What did not stays where it was. */
+  /** Returns for each replacement whether it was applied. The ranges of a rejected replacement stay in their old objects. */
   replaceRanges(replacement: ObjectReplacement): Promise<readonly boolean[]>;
 }
 
-/** Whose a stream is. */
+/** The WAL and leader epoch of the partition's leader. */
 export interface StreamOwner {
-  /** What is acknowledged above the committed end lies in this WAL. */
+  /** This WAL has the acknowledged records above the committed end. */
   readonly walId: string;
   readonly leaderEpoch: number;
 }
 
 /**
- * "accepted": topic id and leader epoch are current and the base equals the committed end. "gone": topic deleted, or owned under another
- * leader epoch, which begins only when everything of the earlier one is committed.
+ * The result of committing one range.
+ *
+ * - "accepted": the topic id and the leader epoch are current, and the base offset equals the committed end.
+ * - "gone": the topic was deleted, or the partition has another leader epoch. A new epoch begins only when all records of the previous one
+ *   are committed.
  */
 export type RangeOutcome = "accepted" | "gone";
 
 export interface ObjectCommitPort {
   /**
-   * Answers per range, after the metadata log holds the commit for certain. Calls are made in LSN order. Those of one turn
-   * are decided in that order, and the next ones wait for their responses. Waits out transient store faults.
+   * Returns an outcome for each range, once the commit is certainly in the metadata log. Transient errors of the object store are retried.
+   *
+   * Calls must be made in LSN order. The calls of one event-loop iteration are decided in that order. Later calls must wait for their
+   * results.
    */
   commitObject(commit: ObjectCommit): Promise<readonly RangeOutcome[]>;
-  /** The writer will never commit this object: it may be deleted. Best effort. */
+  /** Declares that the writer will never commit this object, so that it may be deleted. This is best effort. */
   writeOffObject(objectKey: string): Promise<void>;
 }
 
 export interface CommittedRangesPort {
-  /** The newest slot of the metadata log that the answers are from. */
+  /** The newest slot of the metadata log that the results reflect. */
   readonly imageSlot?: number;
-  /** The committed range that contains `offset`; else the first above it; undefined when none. It may be a page. */
+  /** Returns the committed range that contains `offset`, or else the first one above it, or else undefined. The range may be a page. */
   findRange(stream: StreamId, offset: number): CommittedRange | undefined;
   /** All committed ranges in offset order, as the image has them. Some may be pages. */
   getRanges(stream: StreamId): readonly CommittedRange[];
   /**
-   * The ranges that make up a range of the stream that is a page. Some may be pages again. Undefined: the bucket lacks the page, or the
-   * stream was deleted. Rejects with a Trouble.
+   * Reads the ranges that a page of the stream lists. Some of them may be pages too. Returns undefined if the page is not in the bucket, or
+   * if the stream was deleted. Rejects with a Trouble if the page cannot be read.
    */
   readPage(stream: StreamId, range: CommittedRange): Promise<readonly CommittedRange[] | undefined>;
-  /** As `readPage`. Undefined: the page is not in memory. With `offset`, only the first range that ends above it is needed. */
+  /**
+   * Works like `readPage`, but returns undefined if the page is not in memory. If `offset` is given, the result needs to contain only the
+   * first range that ends above it.
+   */
   getCachedPage(stream: StreamId, range: CommittedRange, offset?: number): readonly CommittedRange[] | undefined;
-  /** The same object only as long as the stream's ranges are the same. Absent or undefined: they may have changed. */
+  /**
+   * Returns a token that stays the same object only while the stream's ranges are unchanged. Without a token, the caller must assume that
+   * they have changed.
+   */
   getRangesToken?(stream: StreamId): object | undefined;
-  /** The size of a segment object. Absent or undefined: it is not known. */
+  /** Returns the size of a segment object. The size is unknown if this method is missing or returns undefined. */
   getObjectBytes?(objectKey: string): number | undefined;
-  /** Whether more than one range and its checkpoint are in the object. Absent: that is not known. */
+  /** Returns whether the object contains more than one range and its checkpoint. That is unknown if this method is missing. */
   isShared?(objectKey: string): boolean;
   getCommittedEnd(stream: StreamId): number;
-  /** Undefined: the stream was deleted. */
+  /** Returns undefined if the stream was deleted. */
   getOwner(stream: StreamId): StreamOwner | undefined;
-  /** Where the newest checkpoint lies. */
+  /** Returns the location of the stream's newest checkpoint. */
   getCheckpoint(stream: StreamId): CheckpointPlace | undefined;
-  /** The stream began as a copy of another one up to this offset; undefined: it began empty. */
+  /** Returns the offset up to which the stream is a copy of another one, or undefined if the stream began empty. */
   getForkedEnd(stream: StreamId): number | undefined;
   /**
-   * Up to where the newest checkpoint tells of the stream; 0: there is none. That of another stream, which a fork has at first, may lie
-   * above it.
+   * Returns the offset up to which the newest checkpoint describes this stream, or 0 if there is no checkpoint. A fork starts with the
+   * checkpoint of another stream, which may have been taken above this offset.
    */
   getStateEnd(stream: StreamId): number;
 }

@@ -11,7 +11,7 @@ import type { WalLocation } from "../wal/wal.ts";
 
 const INITIAL_CAPACITY = 8;
 
-/** The numbers of a row. Eight fill one cache line, so an append to one of many streams touches one line. */
+/** The fields of a row. Eight numbers fill one CPU cache line, so an append to one of many streams touches only one cache line. */
 const BASE_OFFSET = 0;
 const LAST_OFFSET = 1;
 const MAX_TIMESTAMP = 2;
@@ -30,11 +30,11 @@ export class BatchIndex {
   /** The last offset of the last batch, plus one. */
   #nextOffset = 0;
 
-  /** Sequence of the oldest batch held. */
+  /** The sequence of the oldest batch in the index. */
   get headSequence(): number {
     return this.#head;
   }
-  /** Sequence that the next batch gets. */
+  /** The sequence that the next batch will get. */
   get endSequence(): number {
     return this.#end;
   }
@@ -56,7 +56,7 @@ export class BatchIndex {
     this.#end += 1;
   }
 
-  /** Drops batches below `sequence`. Gives memory back once three quarters of the rows are empty. */
+  /** Drops the batches below `sequence`. The array shrinks when more than three quarters of its rows are empty. */
   trimTo(sequence: number): void {
     assert(sequence <= this.#end, "an index is trimmed to what it holds");
     if (sequence <= this.#head) return;
@@ -76,7 +76,7 @@ export class BatchIndex {
   #resize(capacity: number): void {
     const rows = new Float64Array(capacity * ROW);
     const mask = capacity - 1;
-    // In pieces that wrap in neither array.
+    // The rows are copied in pieces that wrap around in neither array.
     for (let sequence = this.#head; sequence < this.#end; ) {
       const [source, target] = [sequence & this.#mask, sequence & mask];
       const count = Math.min(this.#end - sequence, this.#capacity - source, capacity - target);
@@ -105,7 +105,7 @@ export class BatchIndex {
   maxTimestampMs(sequence: number): number {
     return this.#get(sequence, MAX_TIMESTAMP);
   }
-  /** `| 0` here and below: the compiler then treats the number as an integer. */
+  /** `| 0`, here and below, makes the compiler treat the number as an integer. */
   lengthBytes(sequence: number): number {
     return this.#get(sequence, LENGTH) | 0;
   }
@@ -124,7 +124,9 @@ export class BatchIndex {
     };
   }
 
-  /** Sequence of the batch that contains `offset`, else of the first above it; `endSequence` when there is none. */
+  /**
+   * Returns the sequence of the batch that contains `offset`, or else of the first batch above it. It is `endSequence` if there is none.
+   */
   find(offset: number): number {
     let low = this.#head;
     let high = this.#end;

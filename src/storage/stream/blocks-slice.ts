@@ -14,7 +14,7 @@ export class BlocksSlice implements RecordsSlice {
   #pieces: readonly BlockPiece[] | undefined;
   readonly #lease: MemoryLease;
 
-  /** Takes over the holds of `pieces` and the lease. */
+  /** The slice takes ownership of `pieces` and `lease`, and releases them. */
   constructor(firstOffset: number, nextOffset: number, pieces: readonly BlockPiece[], lease: MemoryLease) {
     this.firstOffset = firstOffset;
     this.nextOffset = nextOffset;
@@ -39,7 +39,7 @@ export class BlocksSlice implements RecordsSlice {
     return this.#viewAt(from, this.sizeBytes);
   }
 
-  /** Bytes from `from` on as far as they lie in one block, at most `maxLength` of them. */
+  /** Returns at most `maxLength` bytes of the slice, starting at `from`. The view never crosses the end of a block. */
   #viewAt(from: number, maxLength: number): Uint8Array {
     assert(this.#pieces !== undefined, "a slice is not used after its release");
     let position = 0;

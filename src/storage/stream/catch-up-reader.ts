@@ -2,12 +2,14 @@
  * Reads older records for lagging consumers: from the WAL device, the block cache or the bucket, in this order. The results are charged to
  * their own memory budget, so such reads compete with each other and never with reads of the newest records.
  *
- * A response that is being put together may hold several slices, and wait for one more: waits for the slice budget end with Trouble
- * "catch-up-busy", so that such responses cannot hold each other up for ever. Slices of the tail that the ring has left behind are loaded
- * when they head their connection's output; they have a budget of their own, which is freed by sending alone.
+ * A response that is being built may hold several slices while it waits for memory for one more. Such responses could deadlock, so a wait
+ * for the slice budget times out with Trouble "catch-up-busy".
  *
- * Claims above LARGE_BATCH_BYTES, which only a larger batch or a long slice of the tail needs, have budgets of their own: one of them may
- * need a whole budget, and would wait until all slow readers of less are done.
+ * A slice of the tail may be overwritten in the ring before it is sent. It is then loaded when it reaches the head of its connection's
+ * output queue. These loads have a separate budget, whose memory is freed just by sending.
+ *
+ * Allocations above LARGE_BATCH_BYTES have separate budgets too. Only a larger batch or a long slice of the tail needs one. It may need a
+ * whole budget, so in a shared budget it would wait until all slow readers of smaller slices had finished.
  */
 import { allocateUnfilled } from "../../base/buffer-pool.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -30,14 +32,17 @@ import { ReadAheadRoom } from "./read-ahead-room.ts";
 import type { StreamLog } from "./stream-log.ts";
 import type { TailSource } from "./tail-slice.ts";
 
-/** The limits of one read from the device: batches, and groups of them that lie apart, each of which is a device read of its own. */
+/**
+ * The most batches that one read takes from the device, and the most separate places in which they may lie. Each place costs one device
+ * read.
+ */
 const DEVICE_READ_BATCHES = 1_024;
 const DEVICE_READ_PLACES = 128;
 const BUDGET_WAIT_MS = 5_000;
-/** The read-ahead of one sequential consumer, in bytes of blocks as they lie in memory. */
+/** The usual and the largest read-ahead window of one sequential consumer, in bytes of uncompressed blocks. */
 const WINDOW_USUAL_BYTES = 16 * 1024 * 1024;
 const WINDOW_MAX_BYTES = 256 * 1024 * 1024;
-/** Times a read is planned again because the bytes moved (ring to device to object) under it. */
+/** The most attempts of one read. A read is retried if its batches move meanwhile, from the ring to the device or to an object. */
 const MOVE_ATTEMPTS = 8;
 
 export interface TailSelection {
@@ -47,7 +52,7 @@ export interface TailSelection {
   readonly nextOffset: number;
 }
 
-/** Batches from `firstSequence` on within the limits. Synchronous walk over the index; nothing is copied. */
+/** Selects the batches from `firstSequence` on that fit the limits. It only walks the index, and copies nothing. */
 export function selectTail(
   log: StreamLog,
   firstSequence: number,
@@ -97,7 +102,7 @@ interface ObjectRead {
   readonly id: StreamId;
   readonly objects: ObjectReader;
   readonly readAhead: ReadAhead;
-  /** Reading ahead only fills the cache, so it follows this broker's image and may pass the read's own end. */
+  /** Where the read-ahead stops. It only fills the cache, so it follows this broker's metadata image and may pass the end of the read. */
   readonly aheadEndOffset?: number;
 }
 
@@ -166,7 +171,7 @@ export class CatchUpReader implements TailSource {
     throw streamUnreadable(log.id, fromOffset, log.committedEndOffset);
   }
 
-  /** As `Stream.announceRead`. The WAL device answers soon enough without it. */
+  /** Implements `Stream.announceRead`. Only objects are prefetched, because the WAL device responds quickly enough. */
   announce(log: StreamLog, fromOffset: number, limits: ReadLimits, readAhead: ReadAhead): void {
     if (!this.needsObjects(log, fromOffset)) return;
     const cursor = readAhead.take(fromOffset);
@@ -204,7 +209,10 @@ export class CatchUpReader implements TailSource {
     };
   }
 
-  /** Undefined: the bytes were reused meanwhile, or are damaged, and the first of them are committed: resolve again. */
+  /**
+   * Returns undefined if the batches were overwritten meanwhile, or if they are damaged and the first of them is committed. The caller must
+   * then locate them again.
+   */
   async #readTail(
     log: StreamLog,
     sequence: number,
@@ -226,7 +234,7 @@ export class CatchUpReader implements TailSource {
     });
   }
 
-  /** Half of the budget stays free for reads that somebody waits for. */
+  /** Starts a read-ahead from the device. It leaves half of the budget free for reads that a consumer is waiting for. */
   #tryReadEarly(log: StreamLog, fromOffset: number, limits: ReadLimits): EarlyRead | undefined {
     const { index } = log;
     const sequence = index.find(fromOffset);
@@ -240,7 +248,7 @@ export class CatchUpReader implements TailSource {
     return lease && { nextOffset, slice: this.#readSelected(log, fromOffset, selection, lease).catch(ignoreTrouble) };
   }
 
-  /** Takes over the lease. */
+  /** Takes ownership of `lease`, which passes to the slice or is released. */
   async #readSelected(
     log: StreamLog,
     firstOffset: number,
@@ -257,7 +265,10 @@ export class CatchUpReader implements TailSource {
     }
   }
 
-  /** One batch is sent from the memory that the device has filled. Several have entry headers between them, so they are gathered. */
+  /**
+   * A single batch is sent from the buffer that the device has filled. Several batches have WAL entry headers between them, so they are
+   * copied into one buffer.
+   */
   async #readBatches(log: StreamLog, { firstSequence, endSequence, sizeBytes }: TailSelection): Promise<OwnPayload | undefined> {
     const place = endSequence === firstSequence + 1 && log.index.holds(firstSequence) ? placeOf(log, firstSequence) : undefined;
     if (place === undefined || this.wal.isInRing(place.location)) {
@@ -273,8 +284,8 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * From ring or device; false when some of the batches are in neither any more, or are damaged, and the first are committed: the device is
-   * a copy then.
+   * Copies batches from the ring or the device into `target`. Returns false if some of them are in neither place any more. It also returns
+   * false if they are damaged and the first is committed, because the bucket then has a good copy.
    */
   async copyTail(log: StreamLog, firstSequence: number, endSequence: number, target: Uint8Array): Promise<boolean> {
     const { index } = log;
@@ -335,7 +346,7 @@ export class CatchUpReader implements TailSource {
       const waitedMs = this.#options.clock.monotonicMs() - startMs;
       const { firstOffset, nextOffset, sizeBytes, pieces } = selection;
       cursor.noteRead(nextOffset, sizeBytes, waitedMs);
-      // Also after an empty read: a batch that does not fit into this answer comes with a later one.
+      // The cursor is kept after an empty read too, because a batch that does not fit into this response is sent in a later one.
       readAhead.put(nextOffset, cursor);
       if (sizeBytes === 0) {
         lease.release();
@@ -378,9 +389,9 @@ export class CatchUpReader implements TailSource {
   }
 
   /**
-   * TailSource: exactly the batches [firstOffset, nextOffset), wherever they lie by now: the first ones may be in objects alone, the last
-   * ones in the tail alone. Where log compaction has been, objects may have others, which are no continuation of a response that is half
-   * sent.
+   * Implements `TailSource`. It loads exactly the batches [firstOffset, nextOffset), wherever they are by now. The first ones may be only
+   * in objects, and the last ones only in the tail. Objects are not read below the compacted end. They may have different batches there,
+   * which cannot continue a response that is half sent.
    */
   readonly loadTail = async (log: StreamLog, firstOffset: number, nextOffset: number, target: Uint8Array): Promise<void> => {
     let offset = firstOffset;
@@ -426,7 +437,9 @@ export function copySelection(selection: Selection, target: Uint8Array): void {
   }
 }
 
-/** What a slice of these blocks keeps from others, though the budget counts what it sends alone. */
+/**
+ * Returns the size of the cached blocks that a slice of this selection would pin. The budget counts only the bytes that the slice sends.
+ */
 function heldBytes(selection: Selection): number {
   const { pieces } = selection;
   return pieces.reduce((sum, { held }, at) => (held === pieces[at - 1]?.held ? sum : sum + held.block.bytes.length), 0);

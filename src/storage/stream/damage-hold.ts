@@ -1,9 +1,9 @@
 /**
  * Decides which partitions stay offline after a part of the WAL is found unreadable (a *gap*). A partition is unharmed only if it has an
- * entry behind the last gap, and its offsets have no hole. Any other may have lost acknowledged records without a trace, and is not opened.
- * Meanwhile the WAL's committed position stands still, so that a restart finds the gap again.
+ * entry after the last gap, and its offsets have no hole. Any other may have lost acknowledged records without a trace, and is not opened.
+ * Meanwhile the WAL's committed position does not advance, so that a restart finds the gap again.
  *
- * A stream that came into being after this start has nothing in a gap.
+ * A stream that was created after the broker started cannot have entries in a gap.
  */
 import { nonRetryable } from "../../base/trouble.ts";
 import { type StreamId, type StreamKey, streamKey } from "../types.ts";
@@ -13,7 +13,7 @@ export class DamageHold {
   readonly #held = new Map<StreamKey, StreamId>();
   readonly #gaps: string;
 
-  /** `own`: entries of the present ownership (`findOwnEntries`). `streams`: all that were this broker's when the WAL was opened. */
+  /** `own` is the result of `findOwnEntries`. `streams` are all streams that this broker led when the WAL was opened. */
   constructor(damage: DamageReport | undefined, own: readonly RecoveredEntry[], streams: Iterable<StreamId>) {
     this.#gaps = damage?.gaps.map(({ fromLsn, toLsn }) => `${fromLsn}-${toLsn}`).join(", ") ?? "";
     const lastGapEnd = damage?.gaps.at(-1)?.toLsn;
@@ -25,7 +25,7 @@ export class DamageHold {
     }
   }
 
-  /** How many streams are held: 0 when there is no damage, or none that matters any more. */
+  /** The number of streams that are kept offline. It is 0 if the WAL is undamaged, or if all affected streams are gone. */
   get size(): number {
     return this.#held.size;
   }
@@ -38,12 +38,12 @@ export class DamageHold {
     return [...this.#held.values()];
   }
 
-  /** The stream is gone: what it may have lost does not matter. */
+  /** Forgets a stream that is gone, because its lost records no longer matter. */
   drop(key: StreamKey): void {
     this.#held.delete(key);
   }
 
-  /** Throws Trouble "stream-damaged". */
+  /** Throws Trouble "stream-damaged" if the stream is kept offline. */
   refuse(key: StreamKey): void {
     if (!this.#held.has(key)) return;
     const message = `partition ${key} is offline: the WAL cannot be read at LSN ${this.#gaps}, and acknowledged records of the partition may be lost there`;

@@ -1,23 +1,23 @@
 /**
- * Reads the WAL device ahead of sequential consumers, so that the device works while a response is on its way. A read that begins where an
- * earlier one ended, with the same limit, is taken to be followed by more of its kind. Whenever such a consumer still has to wait, one more
- * read is kept ahead of it.
+ * Reads the WAL device ahead of sequential consumers, so that the device works while a response is being sent. A consumer counts as
+ * sequential if its read begins where an earlier one ended, and has the same size limit. Each time such a consumer still has to wait, its
+ * read-ahead grows by one read.
  *
- * Invariant: every slice that was read ahead is handed to one reader, or released. That happens when its consumer has not come for IDLE_MS,
- * and at once when others need the memory.
+ * Invariant: every slice that was read ahead is handed to one reader, or released. It is released when its consumer has not read for
+ * IDLE_MS, and at once when other reads need the memory.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { RecordsSlice } from "../types.ts";
 import type { StreamLog } from "./stream-log.ts";
 
-/** The device has few threads for reads, and uploads need them too. */
+/** The most reads that are kept ahead of one consumer. The device has few threads for reads, and uploads need them too. */
 const MAX_DEPTH = 4;
 const MAX_CONSUMERS_OF_A_STREAM = 16;
 const IDLE_MS = 2_000;
 
 export interface EarlyRead {
   readonly nextOffset: number;
-  /** Undefined: it has failed. The consumer reads again, and meets the cause. */
+  /** Resolves to undefined if the read has failed. The consumer then repeats the read, and receives the error itself. */
   readonly slice: Promise<RecordsSlice | undefined>;
 }
 
@@ -29,7 +29,7 @@ interface Consumer {
   nextOffset: number;
   readonly maxBytes: number;
   depth: number;
-  /** The first begins at `nextOffset`, and each of the others where the one before it ends. */
+  /** The reads that were started ahead. The first begins at `nextOffset`, and each other one where the previous one ends. */
   readonly ahead: Ahead[];
   isIdle: boolean;
 }
@@ -40,15 +40,15 @@ export interface DeviceRead {
   /** The read may end earlier, but not later. */
   readonly nextOffset: number;
   readonly maxBytes: number;
-  /** Undefined: the batches are not on the device any more. */
+  /** Reads the batches without read-ahead. Resolves to undefined if they are no longer on the device. */
   readonly readNow: () => Promise<RecordsSlice | undefined>;
-  /** Begins the same read at another offset. Undefined: the device is not needed there, or no memory is free. */
+  /** Begins the same read at another offset. Returns undefined if the device is not needed there, or if no memory is free. */
   readonly tryBegin: (fromOffset: number) => EarlyRead | undefined;
 }
 
 export class DeviceReadAhead {
   readonly #clock: Clock;
-  /** Oldest first. A consumer is taken out while it reads. */
+  /** The sequential consumers of each stream, oldest first. A consumer is removed from its list while it reads. */
   readonly #consumers = new Map<StreamLog, Consumer[]>();
   #timer: TimerHandle | undefined;
 

@@ -8,12 +8,15 @@ import { type ObjectReader, releasePieces } from "./object-reader.ts";
 import { findCachedRange } from "./paged-ranges.ts";
 import type { StreamLog } from "./stream-log.ts";
 
-/** On the WAL device, each batch may be a read of its own. */
+/** The most batches that one call reads from the tail. On the WAL device, each batch may cost a separate read. */
 const TAIL_BATCHES = 64;
-/** The cache keeps a block that is asked for twice, so one look takes much of it. */
+/**
+ * One call copies up to this many bytes from objects, even if fewer were requested. The cache retains a block that is requested twice, so a
+ * block should be read with few calls.
+ */
 const BLOCK_COPY_BYTES = 256 * 1024;
 
-/** As `Stream.glance`. */
+/** Implements `Stream.glance`. */
 export async function glance(reader: CatchUpReader, log: StreamLog, fromOffset: number, limits: ReadLimits): Promise<Glance> {
   const sequence = log.index.find(fromOffset);
   if (!reader.needsObjects(log, fromOffset) && log.index.holds(sequence)) {
@@ -34,7 +37,7 @@ export async function glance(reader: CatchUpReader, log: StreamLog, fromOffset: 
   return { bytes, nextOffset: selection.nextOffset };
 }
 
-/** As `Stream.estimateTime`. */
+/** Implements `Stream.estimateTime`. */
 export function estimateTime({ ranges, cache }: ObjectReader, log: StreamLog, offset: number): TimeEstimate | undefined {
   if (offset >= log.tailStartOffset) {
     const { index } = log;

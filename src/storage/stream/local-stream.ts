@@ -21,7 +21,7 @@ export interface LocalStreamOptions {
   readonly wal: Wal;
   readonly releases: ReleaseTracker;
   readonly reader: CatchUpReader;
-  /** Told of each append, with its payload bytes. */
+  /** Is called after each append, with the size of its payload. */
   readonly noteAppend: (log: StreamLog, bytes: number) => void;
 }
 
@@ -119,7 +119,9 @@ export class LocalStream implements Stream {
     return await findGreatestTime(this.log, this.#reader.objects, fromOffset, Math.min(endOffset, this.log.durableEndOffset));
   }
 
-  /** What is not committed yet is still uploaded in order: the metadata log decides what becomes of it. */
+  /**
+   * Batches that are not committed yet stay in the index, and are still uploaded in order. The metadata log decides what happens to them.
+   */
   trimTo(logStartOffset: number): void {
     const log = this.log;
     assert(logStartOffset <= log.nextOffset, "the log start does not pass the log's end");
@@ -129,7 +131,7 @@ export class LocalStream implements Stream {
     log.index.trimTo(Math.min(sequence, log.committedSequence));
   }
 
-  /** Drops references to committed batches that neither ring nor device has any more. */
+  /** Drops the index entries of committed batches that are no longer in the ring or on the device. */
   #dropUnreachable(): void {
     const { index, committedSequence } = this.log;
     while (index.headSequence < committedSequence) {

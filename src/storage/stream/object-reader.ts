@@ -11,30 +11,30 @@ import { type Readiness, type ReadLimits, type StreamId, streamKey } from "../ty
 import { findCachedRange, prefetchPages, type RangeSource, resolveRange } from "./paged-ranges.ts";
 import type { Cursor } from "./read-ahead.ts";
 
-/** Batches [firstBatch, endBatch) of a block, and a hold on it. */
+/** The batches [firstBatch, endBatch) of a block, with a reference that keeps the block in memory. */
 export interface BlockPiece extends FoundBlock {
   readonly firstBatch: number;
   readonly endBatch: number;
 }
 
-/** Who has it releases `held`. */
+/** A block in memory. The receiver must release `held`. */
 export interface FoundBlock {
   readonly held: HeldBlock;
   readonly range: CommittedRange;
   readonly blockNumber: number;
 }
 
-/** Whoever has it releases its pieces. */
+/** The batches that a read has selected. The receiver must release `pieces`. */
 export interface Selection {
   readonly pieces: readonly BlockPiece[];
   readonly sizeBytes: number;
-  /** Both equal the offset that was asked for when nothing is selected and no empty batch is left out. */
+  /** `firstOffset` and `nextOffset` both equal the requested offset if nothing was selected and no empty batch was skipped. */
   readonly firstOffset: number;
   readonly nextOffset: number;
 }
 
 export interface SelectLimits extends ReadLimits {
-  /** Raw bytes behind the first block that one GET may bring along. */
+  /** How many uncompressed bytes after the first block the same GET request may fetch. */
   readonly windowBytes: number;
 }
 
@@ -46,7 +46,7 @@ export interface Located {
 }
 
 const RESOLVE_ATTEMPTS = 4;
-/** The most objects whose indexes one consumer asks for together. */
+/** The most objects whose indexes are prefetched at once for one consumer. */
 const INDEXES_AHEAD = 64;
 
 export class ObjectReader {
@@ -58,7 +58,7 @@ export class ObjectReader {
     this.cache = cache;
   }
 
-  /** A reader of the same cache that knows only these ranges of one stream. None of them is a page. */
+  /** Returns a reader that shares this cache, but knows only the given ranges of one stream. None of the ranges may be a page. */
   within(ranges: readonly CommittedRange[]): ObjectReader {
     const findRange = (_: StreamId, offset: number) => ranges.find(({ endOffset }) => offset < endOffset);
     return new ObjectReader(
@@ -68,8 +68,8 @@ export class ObjectReader {
   }
 
   /**
-   * Selects batches from the one that contains `fromOffset` (else the first above it) on. The first block is fetched; later ones are taken
-   * when at hand.
+   * Selects batches, starting with the one that contains `fromOffset`, or else with the first one above it. The first block is fetched if
+   * necessary. Later blocks are included only if they are cached.
    */
   async select(id: StreamId, fromOffset: number, limits: SelectLimits): Promise<Selection> {
     const pieces: BlockPiece[] = [];
@@ -118,7 +118,10 @@ export class ObjectReader {
     return { pieces, sizeBytes, firstOffset, nextOffset };
   }
 
-  /** The block that holds `offset`, else the first above it; undefined: metadata knows nothing at or above. */
+  /**
+   * Fetches the block that contains `offset`, or else the first block above it. Returns undefined if the metadata has no range at or above
+   * `offset`.
+   */
   async fetchBlock(id: StreamId, offset: number, windowBytes: number): Promise<FoundBlock | undefined> {
     let missingKey: string | undefined;
     for (let attempt = 0; attempt < RESOLVE_ATTEMPTS; attempt += 1) {
@@ -150,7 +153,7 @@ export class ObjectReader {
     throw segmentMissing(missing ?? "", `${streamKey(id)} at offset ${offset}`);
   }
 
-  /** The border of committed batches at `offset`, or the last one below it. Reads a block at most. */
+  /** Returns `offset` if it is a boundary between committed batches, or else the last boundary below it. It reads at most one block. */
   async findBorder(id: StreamId, offset: number): Promise<number> {
     const range = findCachedRange(this.ranges, id, offset);
     if (range === undefined || range.baseOffset >= offset) return offset;
@@ -163,7 +166,7 @@ export class ObjectReader {
     found.held.release();
     if (start === offset) return offset;
     if (before !== undefined) return before;
-    // The batches before lie in another block.
+    // The preceding batches are in another block.
     return Math.max(found.range.baseOffset, await this.#findEndBefore(id, found));
   }
 
@@ -173,7 +176,7 @@ export class ObjectReader {
     return index === undefined || first === undefined || first === blockNumber ? 0 : index.getBlock(blockNumber - 1).endOffset;
   }
 
-  /** A sequential reader goes on behind the selection: blocks of which it has had the last batch need no longer be kept for it. */
+  /** Tells the cache which blocks a sequential consumer has read to their last batch. They no longer need to be kept for that consumer. */
   notePassed(selection: Selection): void {
     for (const { held, range, blockNumber, endBatch } of selection.pieces) {
       const { block } = held;
@@ -182,7 +185,7 @@ export class ObjectReader {
     }
   }
 
-  /** The state of the block that holds `offset`. */
+  /** Returns whether the block that contains `offset` is cached or being fetched. */
   getReadiness(id: StreamId, offset: number): Readiness {
     const range = findCachedRange(this.ranges, id, offset);
     const index = range && this.cache.peekIndex(range.objectKey);
@@ -200,8 +203,8 @@ export class ObjectReader {
   }
 
   /**
-   * Asks for blocks until the window of `cursor` is full, and does not wait for them. Stops when others need the room, or at the first
-   * thing that does not work: whoever needs that block asks again, and receives the error. `cursor` may go on meanwhile.
+   * Prefetches blocks in the background until the window of `cursor` is full. It stops when other reads need the cache, or at the first
+   * error. The reader that needs the failed block requests it again, and receives the error. `cursor` may advance meanwhile.
    */
   topUp(id: StreamId, cursor: Cursor, endOffset: number): void {
     if (cursor.needsTopUp) this.#fillWindow(id, cursor, endOffset).catch(() => cursor.noteFailure());
@@ -230,8 +233,8 @@ export class ObjectReader {
   }
 
   /**
-   * Asks for the indexes of `bytes` of ranges behind the one at `fromOffset`. A stream with few records has a small range in each of many
-   * objects. One after the other, each of them would take a round trip.
+   * Prefetches the indexes for `bytes` of the ranges that follow the one at `fromOffset`. A stream with few records has a small range in
+   * each of many objects. If their indexes were fetched one by one, each would cost a round trip.
    */
   #askForIndexes(id: StreamId, fromOffset: number, endOffset: number, bytes: number): void {
     let offset = findCachedRange(this.ranges, id, fromOffset)?.endOffset ?? endOffset;

@@ -12,13 +12,13 @@ export const PAGE_MISSING = "page-missing";
 export const PAGE_REMEDY =
   "Restore the object from the bucket's versions or a backup. Otherwise run `weir audit`, which says how to repair it.";
 
-/** For a page that the newest image still leads to. */
+/** Returns the error for a page that is missing, although the newest image still refers to it. */
 export function pageMissing(key: string): Trouble {
   const message = `page ${key} is not in the store, but the metadata log names it`;
   return new Trouble({ code: PAGE_MISSING, message, remedy: PAGE_REMEDY, retryable: true });
 }
 
-/** As `findRange`, through the pages that are in memory. If the result is a page, it must be read first. */
+/** Works like `findRange`, but also searches the pages that are in memory. If the result is a page, the caller must read it first. */
 export function findCachedRange(source: RangeSource, id: StreamId, offset: number): CommittedRange | undefined {
   let range = source.findRange(id, offset);
   while (range?.page !== undefined) {
@@ -29,9 +29,9 @@ export function findCachedRange(source: RangeSource, id: StreamId, offset: numbe
   return range;
 }
 
-/** As `findRange`, but the result is never a page. Rejects with a Trouble if a page cannot be read. */
+/** Works like `findRange`, but the result is never a page. Rejects with a Trouble if a page cannot be read. */
 export async function resolveRange(source: RangeSource, id: StreamId, offset: number): Promise<CommittedRange | undefined> {
-  // Each further round follows a change of the image, or begins at a higher offset.
+  // The loop repeats only after the image has changed, or with a higher offset.
   for (let at = offset; ; ) {
     const root = source.findRange(id, at);
     if (root === undefined) return undefined;
@@ -46,14 +46,14 @@ export async function resolveRange(source: RangeSource, id: StreamId, offset: nu
   }
 }
 
-/** Begins to read the pages that lead to `offset`. Whoever needs them asks again, and receives the error. */
+/** Prefetches the pages that lead to `offset`. An error is ignored, because the reader that needs the page requests it again. */
 export function prefetchPages(source: RangeSource, id: StreamId, offset: number): void {
   if (findCachedRange(source, id, offset)?.page !== undefined) void resolveRange(source, id, offset).catch(ignoreTrouble);
 }
 
 /**
- * The ranges of `page`, which is the image's range `root` or lies below it. Undefined: the image no longer has `root`, and the caller
- * begins again. Rejects with a Trouble.
+ * Reads the ranges of `page`, which is the image's range `root` or a page below it. Returns undefined if the image no longer has `root`.
+ * The caller must then restart its search. Rejects with a Trouble if the page cannot be read.
  */
 export async function readMembers(
   source: RangeSource,

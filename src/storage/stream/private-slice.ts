@@ -12,7 +12,7 @@ export class PrivateSlice implements RecordsSlice {
   readonly #memory: Uint8Array;
   readonly #lease: MemoryLease | undefined;
 
-  /** `bytes` lie in `memory`, which belongs to the slice. */
+  /** `bytes` is a view of `memory`. The slice owns `memory`, and frees it. */
   constructor(firstOffset: number, nextOffset: number, bytes: Uint8Array, lease: MemoryLease | undefined, memory = bytes) {
     this.firstOffset = firstOffset;
     this.nextOffset = nextOffset;

@@ -1,21 +1,22 @@
 /**
- * Divides the block cache among all sequential consumers of a broker. If they asked for more than it holds, it would drop their blocks
- * unread, and each block would be fetched several times.
+ * Divides the block cache among all sequential consumers of a broker. If they prefetched more than the cache holds, it would evict their
+ * blocks unread, and each block would be fetched several times.
  *
- * A consumer may have most of what the others leave. So many consumers get equal parts, and some room is left for a new one.
- * No consumer says that it has left: it stops counting when it is idle much longer than it did before.
+ * A consumer may use most of the space that the others leave. As a result, the shares of many consumers become equal, and some space stays
+ * free for a new one. A consumer never announces that it has left. Its bytes stop counting when it has been idle much longer than ever
+ * before.
  */
 import type { Clock } from "../../base/clock.ts";
 
-/** A consumer's share of what the other consumers leave. */
+/** A consumer may use this fraction of the space that the other consumers leave. */
 const OWN_PART = 3 / 4;
-/** A share of the cache's space for read-ahead. Announced reads leave it free, because they would take all that a window gives back. */
+/** Announced reads leave this fraction of the read-ahead space free. Otherwise they would take all the space that a window releases. */
 const UNANNOUNCED_PART = 1 / 8;
 const MIN_ABSENCE_MS = 3_000;
 const MAX_ABSENCE_MS = 600_000;
 const SWEEP_INTERVAL_MS = 1_000;
 
-/** Only the room changes it. */
+/** One consumer's use of the read-ahead space. Only `ReadAheadRoom` changes it. */
 export interface RoomUser {
   countedBytes: number;
   visitMs: number;
@@ -25,7 +26,7 @@ export interface RoomUser {
 export class ReadAheadRoom {
   readonly #clock: Clock;
   readonly #capacityBytes: number;
-  /** Those with counted bytes. */
+  /** The consumers whose `countedBytes` is above 0. */
   readonly #users = new Set<RoomUser>();
   #usedBytes = 0;
   #sweptMs = Number.NEGATIVE_INFINITY;
@@ -39,7 +40,10 @@ export class ReadAheadRoom {
     return { countedBytes: 0, visitMs: this.#clock.monotonicMs(), longestPauseMs: 0 };
   }
 
-  /** How many bytes `user` may have asked for ahead. The streams of one consumer get equal parts, and leave room for announced reads. */
+  /**
+   * Returns how many bytes `user` may have prefetched. If one consumer reads several streams, they get equal shares, and leave space for
+   * announced reads.
+   */
   getShare(user: RoomUser, streamsInTurn: number): number {
     const leftBytes = this.#getLeftBytes(user);
     if (streamsInTurn === 1) return Math.floor(OWN_PART * leftBytes);
@@ -47,7 +51,7 @@ export class ReadAheadRoom {
     return Math.floor(Math.max(Math.min(commonBytes / streamsInTurn, leftBytes - (this.#capacityBytes - commonBytes)), 0));
   }
 
-  /** `bytes` for an announced read, or 0 if there is no room for them. */
+  /** Returns `bytes` if there is space for an announced read of that size, and otherwise 0. */
   getAnnouncedShare(user: RoomUser, bytes: number): number {
     return this.#getLeftBytes(user) - bytes >= UNANNOUNCED_PART * this.#capacityBytes ? bytes : 0;
   }
@@ -56,7 +60,7 @@ export class ReadAheadRoom {
     return Math.max(this.#capacityBytes - this.#usedBytes + countedBytes, 0);
   }
 
-  /** `user` has `bytes` ahead now. */
+  /** Records that `user` now has `bytes` prefetched. */
   noteUse(user: RoomUser, bytes: number): void {
     this.#usedBytes += bytes - user.countedBytes;
     user.countedBytes = bytes;
@@ -64,7 +68,7 @@ export class ReadAheadRoom {
     else this.#users.delete(user);
   }
 
-  /** The consumer is still there. */
+  /** Records that the consumer is still active, and frees the shares of consumers that have been idle for too long. */
   noteVisit(user: RoomUser): void {
     const nowMs = this.#clock.monotonicMs();
     user.longestPauseMs = Math.max(user.longestPauseMs, nowMs - user.visitMs);

@@ -1,20 +1,28 @@
 /**
- * Recognises sequential consumers of one stream: a read that begins where an earlier one ended is one of them, and its window doubles. A
- * reader that jumps starts from none, so that a lookup does not fetch what nobody reads.
+ * Detects the sequential consumers of one stream, and sizes their read-ahead windows. A read that begins where an earlier one ended is
+ * sequential, and doubles the window. A reader that seeks starts without a window, so that a lookup does not fetch blocks that nobody
+ * reads.
  *
- * Beyond its usual size a window grows only while its consumer waits for the store, so a store that answers late gets more requests at a
- * time. It shrinks when the cache has dropped a block before the consumer came to it. All windows share one room (`read-ahead-room.ts`).
+ * Beyond its usual size, a window grows only while its consumer waits for the object store. So a store with high latency gets more parallel
+ * requests. A window shrinks if the cache has evicted a block before the consumer reached it. All windows share one space in the cache
+ * (`read-ahead-room.ts`).
  *
- * What is asked for ahead is topped up when half of a usual window is used up, so that one request brings many blocks along.
+ * A window is refilled when half of its usual size has been consumed, so that one request fetches many blocks.
  */
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { ReadAheadRoom, RoomUser } from "./read-ahead-room.ts";
 
 const MAX_CURSORS = 16;
 export const FIRST_WINDOW_BYTES = 256 * 1024;
-/** A shorter wait is one for a processor or a local disk, which more requests do not shorten. */
+/**
+ * A read that takes at least this long has waited for the object store. A shorter wait is for the CPU or a local disk, and more parallel
+ * requests would not shorten it.
+ */
 const STORE_WAIT_MS = 5;
-/** A window above the usual size is at most so many times what its consumer has read. That bounds the waste if the consumer leaves. */
+/**
+ * Above the usual size, a window is at most this multiple of the bytes that its consumer has read. That limits the waste if the consumer
+ * leaves.
+ */
 const WINDOW_PER_READ_BYTE = 4;
 
 export interface WindowLimits {
@@ -23,17 +31,17 @@ export interface WindowLimits {
   readonly room: ReadAheadRoom;
 }
 
-/** One sequential consumer. Sizes are those of blocks as they lie in memory. */
+/** The read-ahead state of one sequential consumer. All sizes are those of uncompressed blocks. */
 export class Cursor {
-  /** 0 until it has gone on once, or a read was announced. */
+  /** The size of the read-ahead window. It is 0 until the consumer has read once, or has announced a read. */
   windowBytes = 0;
-  /** Somebody is topping it up. */
+  /** True while the window is being refilled. */
   isFetching = false;
-  /** As in `ReadLimits`. */
+  /** See `ReadLimits.streamsInTurn`. */
   streamsInTurn = 1;
   readonly #limits: WindowLimits;
   readonly #user: RoomUser;
-  /** Blocks that were asked for and that the consumer has not passed, in the order of their offsets. */
+  /** The requested blocks that the consumer has not yet read to their end, in offset order. */
   readonly #blocks: { readonly endOffset: number; readonly bytes: number }[] = [];
   #aheadOffset: number;
   #aheadBytes = 0;
@@ -48,16 +56,16 @@ export class Cursor {
     this.#aheadOffset = offset;
   }
 
-  /** Everything below has been asked for. */
+  /** All blocks below this offset have been requested. */
   get aheadOffset(): number {
     return this.#aheadOffset;
   }
 
-  /** Its window, as far as the other consumers leave room. */
+  /** The size of the window, limited to the space that the other consumers leave. */
   get allowedBytes(): number {
     const { room } = this.#limits;
     const shareBytes = room.getShare(this.#user, this.streamsInTurn);
-    // Less than one read of each stream would only take room from the reads that come next.
+    // A share that is smaller than one read of this stream is useless. It would only take space from the reads that come next.
     const usefulBytes = this.streamsInTurn > 1 && shareBytes < this.#lastReadBytes ? 0 : shareBytes;
     return Math.min(this.windowBytes, Math.max(usefulBytes, room.getAnnouncedShare(this.#user, this.#announcedBytes)));
   }
@@ -80,7 +88,10 @@ export class Cursor {
     this.#setAheadBytes(this.#aheadBytes + bytes);
   }
 
-  /** The block at `offset` was dropped from the cache, has moved to another object, or could not be read. So may those behind it. */
+  /**
+   * Shrinks and restarts the window, because the block at `offset` was evicted, has moved to another object, or could not be read. The same
+   * may be true of the blocks after it.
+   */
   noteLoss(offset: number): void {
     this.windowBytes = Math.min(Math.max(Math.floor(this.windowBytes / 4), FIRST_WINDOW_BYTES), this.#limits.usualBytes);
     this.#blocks.length = 0;
@@ -88,19 +99,19 @@ export class Cursor {
     this.#setAheadBytes(0);
   }
 
-  /** A page or an index cannot be read. Nothing more is asked for until the consumer has read again. */
+  /** Records that a page or an index could not be read. Prefetching pauses until the consumer has read again. */
   noteFailure(): void {
     this.#hasFailed = true;
   }
 
-  /** The consumer will soon read `bytes`. */
+  /** Records that the consumer will soon read `bytes`. */
   noteAnnounced(bytes: number): void {
     this.#announcedBytes = bytes;
     this.windowBytes = Math.max(this.windowBytes, Math.min(bytes, this.#limits.usualBytes));
     this.#limits.room.noteVisit(this.#user);
   }
 
-  /** The consumer's read has brought `readBytes` and ended before `nextOffset`. */
+  /** Records a read that returned `readBytes` and ended before `nextOffset`. */
   noteRead(nextOffset: number, readBytes: number, waitedMs: number): void {
     this.#readBytes += readBytes;
     this.#lastReadBytes = readBytes;
@@ -129,14 +140,14 @@ export class Cursor {
 
 export class ReadAhead {
   readonly #limits: WindowLimits;
-  /** Next offset that a sequential consumer will ask for -> the consumer. Oldest first. */
+  /** The cursors, oldest first. The key is the offset that the consumer is expected to request next. */
   readonly #cursors = new BoundedMap<number, Cursor>(MAX_CURSORS);
 
   constructor(limits: WindowLimits) {
     this.#limits = limits;
   }
 
-  /** The consumer of a read at `offset`: a new one, with a window of 0, if it continues nothing. */
+  /** Removes and returns the cursor that expects a read at `offset`. If there is none, it returns a new cursor with a window of 0. */
   take(offset: number): Cursor {
     const cursor = this.#cursors.get(offset);
     if (cursor === undefined) return new Cursor(this.#limits, offset);
@@ -148,7 +159,7 @@ export class ReadAhead {
     return this.#cursors.get(offset);
   }
 
-  /** The next read of `cursor` is expected at `offset`. */
+  /** Stores `cursor`, whose next read is expected at `offset`. */
   put(offset: number, cursor: Cursor): void {
     this.#cursors.set(offset, cursor);
   }

@@ -2,7 +2,7 @@
  * Holds the records that WAL recovery found, until each partition is opened or dropped. While a partition waits here, the WAL's committed
  * position must not pass it. The same holds for partitions of which a damaged WAL may have lost entries (`damage-hold.ts`).
  *
- * Only entries of the present ownership count (`findOwnEntries`).
+ * Only entries of a partition's current leader epoch count (`findOwnEntries`).
  */
 import { mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
 import type { CommittedRangesPort } from "../ports.ts";
@@ -13,9 +13,9 @@ import type { DamageHold } from "./damage-hold.ts";
 import { StreamLog } from "./stream-log.ts";
 
 /**
- * The entries that this WAL holds as the owner of their streams. A stream gets another owner or leader epoch only when everything of it is
- * committed. So whatever belongs to an earlier ownership is in objects, also when the stream is elsewhere now, and nobody needs it here.
- * Throws Trouble "bucket-behind" when an entry is newer than what the metadata log knows.
+ * Returns the entries that this WAL has written in the current leader epoch of their streams. A stream gets another leader or leader epoch
+ * only when all its batches are committed. So the entries of earlier epochs are in objects and are not needed here, even if the stream has
+ * moved to another broker. Throws Trouble "bucket-behind" if an entry has a newer leader epoch than the metadata log knows.
  */
 export function findOwnEntries(
   recovered: readonly RecoveredEntry[],
@@ -32,12 +32,12 @@ export function findOwnEntries(
 
 export class RecoveredTails {
   readonly #entries = new Map<StreamKey, RecoveredEntry[]>();
-  /** Streams with entries above their committed end, and the bytes of these. */
+  /** The streams that have entries above their committed end, with the size of those entries. */
   readonly #waiting = new Map<StreamKey, { readonly id: StreamId; bytes: number }>();
 
   readonly #damageHold: DamageHold;
 
-  /** `own`: see `findOwnEntries`. */
+  /** `own` is the result of `findOwnEntries`. */
   constructor(own: readonly RecoveredEntry[], ranges: Pick<CommittedRangesPort, "getCommittedEnd">, damageHold: DamageHold) {
     this.#damageHold = damageHold;
     for (const entry of own) {
@@ -59,7 +59,7 @@ export class RecoveredTails {
     return [...[...this.#waiting.values()].map(({ id }) => id), ...held];
   }
 
-  /** Entries of the stream above its committed end wait for its opening, or may be lost. */
+  /** Returns whether the stream has uncommitted entries that wait for it to be opened, or may have lost some. */
   isWaiting(id: StreamId): boolean {
     const key = streamKey(id);
     return this.#waiting.has(key) || this.#damageHold.has(key);
@@ -78,9 +78,10 @@ export class RecoveredTails {
   }
 
   /**
-   * The stream with its recovered tail above the committed end. Entries below it are kept for reads. Throws Trouble "stream-damaged", and
-   * goes on holding the entries, when offsets are missing between committed end and tail or within the tail, or may be missing at its end.
-   * Throws Trouble "stream-not-settled" if the leader epoch has changed since the recovery, which only a fenced process can see.
+   * Returns the stream's log, with the recovered tail above its committed end. Entries below the committed end are kept for reads.
+   *
+   * Throws Trouble "stream-damaged" if offsets are missing before the tail or within it, or may be missing at its end. The entries then
+   * stay here. Throws Trouble "stream-not-settled" if the leader epoch has changed since the recovery, which only a fenced process can see.
    */
   open(id: StreamId, options: OpenStreamOptions): StreamLog {
     const key = streamKey(id);

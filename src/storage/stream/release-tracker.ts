@@ -14,7 +14,7 @@ export class ReleaseTracker {
   #first = 0;
   #releases = 0;
 
-  /** `lsn`: first block of the commit that took the batch. */
+  /** `lsn` is the first block of the WAL commit that contains the batch. */
   noteAppend(stream: StreamLog, lsn: Lsn, endOffset: number): void {
     assert(endOffset > stream.durableEndOffset, "a batch can be read before its release", stream.key, endOffset);
     let commit = this.#commits.at(-1);
@@ -33,7 +33,7 @@ export class ReleaseTracker {
     }
   }
 
-  /** Raises the durable ends of what lies below `releasedThrough`; each stream once in the result. */
+  /** Advances the durable end of each stream with batches below `releasedThrough`. Returns those streams, each of them once. */
   release(releasedThrough: Lsn): readonly StreamLog[] {
     const risen: StreamLog[] = [];
     this.#releases += 1;

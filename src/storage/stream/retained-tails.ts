@@ -1,14 +1,14 @@
 /**
- * Limits the index entries of batches that are uploaded, but can still be read from the WAL or its memory buffer. The oldest go first,
- * which is also the order in which the WAL reuses its space. Those of a partition that is gone go with it.
+ * Limits the index entries of batches that are uploaded, but can still be read from the WAL or its memory buffer. The oldest are dropped
+ * first, which is also the order in which the WAL reuses its space. The entries of a partition that is gone are dropped with it.
  */
 import type { Lsn } from "../types.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { StreamLog } from "./stream-log.ts";
 
-/** What is held of one stream. */
+/** Counts what is retained of one stream. A run is the batches that were committed together. */
 interface RetainedLog {
-  /** Undefined: the stream is gone, and its runs are only waiting to be swept out. */
+  /** Undefined if the stream is gone. Its runs then only wait for `#sweep`. */
   log: StreamLog | undefined;
   batchCount: number;
   runCount: number;
@@ -18,7 +18,7 @@ interface RetainedRun {
   readonly of: RetainedLog;
   readonly endSequence: number;
   readonly count: number;
-  /** First block of the commit with the run's last batch: once that is reused, all of the run is. */
+  /** The first block of the WAL commit with the run's last batch. When that block is overwritten, the whole run has been overwritten. */
   readonly lastLsn: Lsn;
 }
 
@@ -27,9 +27,9 @@ export class RetainedTails {
   readonly #maxBatches: number;
   readonly #logs = new Map<StreamLog, RetainedLog>();
   #runs: RetainedRun[] = [];
-  /** Index of the oldest run that was not released. */
+  /** The index of the oldest run that has not been released. */
   #first = 0;
-  /** Runs from `first` on whose stream is gone. */
+  /** The number of runs from `#first` on whose stream is gone. */
   #goneCount = 0;
   #count = 0;
 
@@ -38,17 +38,17 @@ export class RetainedTails {
     this.#maxBatches = maxBatches;
   }
 
-  /** References to committed batches held, at most. */
+  /** An upper bound of the number of committed batches that still have index entries. */
   get batchCount(): number {
     return this.#count;
   }
 
-  /** Streams and runs in memory. */
+  /** The number of streams and runs in memory. */
   get heldCount(): number {
     return this.#logs.size + this.#runs.length;
   }
 
-  /** The log's batches up to `endSequence` are committed; `count` of them since the last call. */
+  /** Records that the log's batches below `endSequence` are committed. `count` of them are new since the last call. */
   noteCommitted(log: StreamLog, endSequence: number, count: number): void {
     if (count > 0 && log.index.holds(endSequence - 1)) {
       const of = this.#logs.get(log) ?? { log, batchCount: 0, runCount: 0 };
@@ -67,7 +67,7 @@ export class RetainedTails {
     this.#sweep();
   }
 
-  /** The stream is closed and all of it is in objects: nobody reads through this log any more. */
+  /** Forgets a stream that is closed and completely uploaded, because nobody reads through its log any more. */
   forget(log: StreamLog): void {
     const of = this.#logs.get(log);
     if (of === undefined) return;
@@ -90,7 +90,7 @@ export class RetainedTails {
     if (of.runCount === 0) this.#logs.delete(of.log);
   }
 
-  /** Rewrites the runs once most of them are of no use. */
+  /** Compacts the list of runs when most of them are released or belong to streams that are gone. */
   #sweep(): void {
     const useless = this.#first + this.#goneCount;
     if (useless <= 256 || useless * 2 <= this.#runs.length) return;

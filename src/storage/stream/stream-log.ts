@@ -2,7 +2,7 @@
  * The offsets and WAL index of one partition log. They outlive the leader's handle (`LocalStream`), because the records of a closed
  * partition are still uploaded. The uploader and the release tracker work on them directly.
  *
- * Invariant: committedEndOffset <= cutOffset <= nextOffset, durableEndOffset <= nextOffset; none of them ever falls.
+ * Invariant: committedEndOffset <= cutOffset <= nextOffset, durableEndOffset <= nextOffset; none of them ever decreases.
  */
 import { assert } from "../../base/assert.ts";
 import type { CheckpointSource, StreamId, StreamKey } from "../types.ts";
@@ -13,7 +13,7 @@ export class StreamLog {
   readonly id: StreamId;
   readonly key: StreamKey;
   readonly index = new BatchIndex();
-  /** It never changes for this log. Commits are checked against it. */
+  /** The leader epoch never changes for this log. Object commits are checked against it. */
   readonly leaderEpoch: number;
   checkpointSource: CheckpointSource | undefined;
   nextOffset: number;
@@ -21,29 +21,32 @@ export class StreamLog {
   committedEndOffset: number;
   logStartOffset: number;
   /**
-   * Log compaction may have been below: objects may hold less than ring and WAL, and whoever reads gets what objects hold. Answers that
-   * were put together before still take their bytes from ring and WAL.
+   * Log compaction may have removed records below this offset. Objects may then have fewer records than the ring and the WAL, and new reads
+   * use the objects. Responses that were built earlier still take their bytes from the ring and the WAL.
    */
   get compactedEndOffset(): number {
     return Math.min(this.#notedCompactedEnd, this.committedEndOffset);
   }
-  /** May be ahead of the committed end: the metadata log names an object before this log is notified. */
+  /** This offset may be ahead of the committed end, because the metadata log commits an object before this log is notified. */
   #notedCompactedEnd = 0;
 
-  /** Uploader: cuts were taken up to here; the first batch above is `cutSequence`. */
+  /** The uploader has taken the batches below this offset for objects. `cutSequence` is the first batch that it has not taken. */
   cutOffset: number;
   cutSequence = 0;
-  /** Uploader: batches below are in objects (or gone). */
+  /** The batches below this sequence are in objects, or are gone. The uploader maintains it. */
   committedSequence = 0;
-  /** Uploader: in its list of streams with batches above `cutOffset`. */
+  /** True while the stream is in the uploader's list of streams that have batches above `cutOffset`. */
   isDirty = false;
-  /** Payload bytes above `cutOffset`. */
+  /** The size of the batches above `cutOffset`. */
   dirtyBytes = 0;
 
-  /** Release tracker: the open commit that last took a batch of this stream, and its place in that commit's list. */
+  /**
+   * For the release tracker. `trackedLsn` is the last WAL commit that took a batch of this stream. `trackedSlot` is the stream's position
+   * in that commit's list.
+   */
   trackedLsn = -1;
   trackedSlot = 0;
-  /** Release tracker: the last release that has listed this stream. */
+  /** The number of the last release in which the release tracker returned this stream. It prevents duplicates in the result. */
   listedRelease = 0;
 
   constructor(id: StreamId, leaderEpoch: number, committedEndOffset: number, logStartOffset: number) {
@@ -58,29 +61,29 @@ export class StreamLog {
     this.cutOffset = committedEndOffset;
   }
 
-  /** Nothing of it waits for an upload or a commit. */
+  /** True if no batch waits for an upload or an object commit. */
   get isCommitted(): boolean {
     return this.committedSequence === this.index.endSequence;
   }
 
-  /** End of what was appended under this ownership; the end that was committed before it when nothing was. */
+  /** The end of the batches that were appended in this leader epoch. If there are none, it is the committed end from before the epoch. */
   get writtenEndOffset(): number {
     return this.cutSequence === this.index.endSequence ? this.cutOffset : this.nextOffset;
   }
 
-  /** Payload bytes that are not committed. */
+  /** The size of the batches that are not committed yet. */
   get waitingBytes(): number {
     let bytes = 0;
     for (let sequence = this.committedSequence; sequence < this.index.endSequence; sequence += 1) bytes += this.index.lengthBytes(sequence);
     return bytes;
   }
 
-  /** From here on, readers get what ring and WAL hold. */
+  /** Reads at or above this offset are served from the ring or the WAL. */
   get tailStartOffset(): number {
     return Math.max(this.indexStartOffset, this.compactedEndOffset);
   }
 
-  /** Offset of the first batch whose place in the WAL is known; `nextOffset` when none is. */
+  /** The base offset of the first batch whose location in the WAL is known. It is `nextOffset` if there is none. */
   get indexStartOffset(): number {
     const head = this.index.headSequence;
     return this.index.holds(head) ? this.index.baseOffset(head) : this.nextOffset;
@@ -96,7 +99,7 @@ export class StreamLog {
     this.durableEndOffset = endOffset;
   }
 
-  /** M3: the committed end never moves back. */
+  /** The committed end never decreases (rule M3). */
   advanceCommitted(endOffset: number): void {
     assert(endOffset <= this.durableEndOffset, "what is committed is durable", this.key);
     if (endOffset > this.committedEndOffset) this.committedEndOffset = endOffset;

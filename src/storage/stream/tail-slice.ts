@@ -9,7 +9,7 @@ import type { RecordsSlice } from "../types.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { StreamLog } from "./stream-log.ts";
 
-/** Fills `target` with the batches [firstOffset, nextOffset) from any place but the ring alone. */
+/** Fills `target` with the batches [firstOffset, nextOffset), even if they are no longer in the ring. */
 export type LoadTail = (log: StreamLog, firstOffset: number, nextOffset: number, target: Uint8Array) => Promise<void>;
 
 export interface TailSource {
@@ -25,7 +25,7 @@ export class TailSlice implements RecordsSlice {
   readonly #source: TailSource;
   readonly #log: StreamLog;
   readonly #firstSequence: number;
-  /** Where the last copy ended: copies go on from there. */
+  /** The batch in which the last copy ended, and its position in the slice. The next copy continues there. */
   #cursorSequence: number;
   #cursorStart = 0;
   #loaded: Uint8Array | undefined;
@@ -72,7 +72,7 @@ export class TailSlice implements RecordsSlice {
     return this.#tryViewBatchAt(from)?.subarray(from - this.#cursorStart);
   }
 
-  /** Moves the cursor to the batch that has byte `position` of the slice. Undefined: the ring does not have it. */
+  /** Moves the cursor to the batch that contains byte `position` of the slice. Returns undefined if that batch is no longer in the ring. */
   #tryViewBatchAt(position: number): Uint8Array | undefined {
     const { index } = this.#log;
     if (position < this.#cursorStart) {

@@ -1,7 +1,7 @@
 /**
- * ListOffsets by time, exact at batch level: ranges and index entries carry the greatest timestamp, so a lookup opens one object's
- * index and one block: two ranged reads, if a bound of the search does not cut through a block that hides the result behind it.
- * A page carries the greatest timestamp too, and is read only if it can hold the result.
+ * Finds the batch for a ListOffsets request by timestamp. Ranges and index entries store their maximum timestamp. So a lookup usually needs
+ * two ranged reads, for one object's index and for one block. It needs more only if a bound of the search cuts through a block, and the
+ * result lies in another one. A page also stores its maximum timestamp, and is read only if it can contain the result.
  */
 import type { CommittedRange } from "../ports.ts";
 import type { DataBlock } from "../segment/data-block.ts";
@@ -14,7 +14,9 @@ export interface TimedBatch {
   readonly maxTimestampMs: number;
 }
 
-/** First batch with lastOffset >= fromOffset, wholly below endOffset, whose greatest timestamp is at least `timestampMs`. */
+/**
+ * Returns the first batch whose maximum timestamp is at least `timestampMs`. Only batches with fromOffset <= lastOffset < endOffset count.
+ */
 export async function findFirstAtTime(
   log: StreamLog,
   objects: ObjectReader,
@@ -23,7 +25,7 @@ export async function findFirstAtTime(
   endOffset: number,
 ): Promise<TimedBatch | undefined> {
   let offset = fromOffset;
-  // While objects are read, the tail's start may move on: what it leaves behind is looked up in objects too.
+  // The start of the tail may advance while objects are read. The offsets that it has passed are then searched in objects too.
   while (offset < Math.min(endOffset, log.tailStartOffset)) {
     const objectsEnd = Math.min(endOffset, log.tailStartOffset);
     let found: TimedBatch | undefined;
@@ -46,7 +48,7 @@ export async function findFirstAtTime(
   return undefined;
 }
 
-/** The earliest of the batches with the greatest timestamp. */
+/** Returns the batch with the highest timestamp. If several have it, the earliest one is returned. */
 export async function findGreatestTime(
   log: StreamLog,
   objects: ObjectReader,
@@ -65,7 +67,8 @@ export async function findGreatestTime(
   const isCandidate = (maximum: number, base: number) =>
     best === undefined || maximum > best.maxTimestampMs || (maximum === best.maxTimestampMs && base < best.baseOffset);
   await walkRanges(log, objects, {
-    // The most promising range first, the earlier of equals: once one is known to hold its maximum, lesser ones are never opened.
+    // The range with the highest timestamp comes first, and the earlier one in a tie. Once a batch with that timestamp is found, ranges
+    // with lower ones need not be read.
     order: (ranges) => ranges.toSorted((a, b) => b.maxTimestampMs - a.maxTimestampMs || a.baseOffset - b.baseOffset),
     isWanted: (range) => overlaps(range, fromOffset, objectsEnd) && isCandidate(range.maxTimestampMs, range.baseOffset),
     visit: async (range) => {
@@ -82,13 +85,13 @@ export async function findGreatestTime(
 interface RangeWalk {
   /** Orders the image's ranges, and those of each page. */
   order(ranges: readonly CommittedRange[]): readonly CommittedRange[];
-  /** False for a page: none of its ranges is wanted. */
+  /** If this returns false for a page, all ranges of that page are skipped. */
   isWanted(range: CommittedRange): boolean;
-  /** Never receives a page. It may receive a range twice. */
+  /** It is never called with a page. It may be called twice with the same range. */
   visit(range: CommittedRange): Promise<void>;
 }
 
-/** Depth first. It begins again when a page that it is in has left the image. */
+/** Visits the ranges depth first. The walk restarts if the page that it is reading has been removed from the image. */
 async function walkRanges({ id }: StreamLog, { ranges: source }: ObjectReader, { order, isWanted, visit }: RangeWalk): Promise<void> {
   const walk = async (ranges: readonly CommittedRange[], root?: CommittedRange): Promise<boolean> => {
     for (const range of order(ranges)) {
@@ -124,8 +127,9 @@ const greatestMatch: MatchBatch = (block, first, end) => {
 };
 
 /**
- * Goes through the range's blocks in order. A block whose greatest timestamp passes `isCandidate` and that lies wholly within the bounds
- * needs no second read when the index already names the batch; else the block decides.
+ * Searches the range's blocks in order, and skips those whose maximum timestamp fails `isCandidate`. The index names each block's batch
+ * with the maximum timestamp. So a search for the maximum does not fetch a block that lies wholly within the bounds. In all other cases the
+ * block is fetched.
  */
 async function findInRange(
   log: StreamLog,
