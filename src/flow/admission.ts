@@ -1,7 +1,7 @@
 /**
- * Back-pressure for producers: admits only the records that the WAL can make durable soon, and that uploads keep up with. Beyond that,
- * producers wait in order of arrival. One that uses far less than its share passes the others. Internal appends, such as those of
- * coordinators, never wait here.
+ * Back-pressure for producers. It admits only the records that the WAL can make durable soon, and that uploads keep up with. Beyond that,
+ * producers wait in a queue, in order of arrival. A *small sender*, which uses far less than its share, bypasses the queue. Internal
+ * appends, such as those of coordinators, never wait here.
  *
  * Nothing here is needed for safety. Neighbours: `network/bandwidth.ts` has the windows, `bottleneck.ts` finds what is full,
  * `catch-up-share.ts` leaves room for consumers that are behind, and `storage/wal/reservations.ts` has the room itself.
@@ -20,16 +20,19 @@ interface Waiter {
   readonly admit: () => void;
 }
 
-/** What a sender has appended while others had to wait. It decays with RECENT_MS. */
+/** The bytes that a sender has appended while others had to wait. They decay exponentially, with the time constant RECENT_MS. */
 interface Usage {
   bytes: number;
   atMs: number;
 }
 
 const RECENT_MS = 1_000;
-/** A small sender has at most this part of an even share among at least so many, or at most `leastBytes` within `allBytes`. */
+/**
+ * Defines a small sender. Its recent bytes are at most `share` of an even split of the WAL's rate among the senders, which count as at
+ * least `leastSenders`. A sender with at most `leastBytes` is small too, unless an even split of `allBytes` is less than that.
+ */
 const SMALL = { share: 1 / 3, leastSenders: 4, leastBytes: 48 * 1024, allBytes: 1024 * 1024 };
-/** Small senders wait too if the WAL has so many windows, and so many bytes more. */
+/** Small senders wait too when the WAL's bytes in flight reach `windows` times its window, plus `bytes`. */
 const SMALL_LIMIT = { windows: 4, bytes: 4 * 1024 * 1024 };
 const THROTTLE = { fromMs: 500, times: 4, maxMs: 5_000 };
 
@@ -40,9 +43,9 @@ export class Admission {
   readonly #usages = new WeakMap<object, Usage>();
   readonly #bottleneck: Bottleneck;
   #waitingBytes = 0;
-  /** The senders of this period of RECENT_MS, and of the one before. */
+  /** The number of senders in the current period of RECENT_MS, and in the previous one. */
   #senders = { sinceMs: 0, count: 0, formerCount: 0 };
-  /** When a sender last left the line. */
+  /** When a sender was last admitted from the queue. */
   #movedMs = Number.NEGATIVE_INFINITY;
   #timer: TimerHandle | undefined;
   #isClosed = false;
@@ -64,14 +67,14 @@ export class Admission {
     );
   }
 
-  /** As in `Bottleneck`. */
+  /** See `Bottleneck.waitedMs`. */
   get waitedMs(): Readonly<Record<Resource, number>> {
     return this.#bottleneck.waitedMs;
   }
 
   /**
-   * For appends that nobody waits for, such as a link's backfill. They pause so that no sender has to. On a full network senders always
-   * wait, so only the pace of background work applies there.
+   * True if appends that no client waits for, such as a link's backfill, must pause so that producers need not. On a full network producers
+   * always wait, so only the rate limiter of background work applies there.
    */
   get mustBackgroundWait(): boolean {
     const { wal, bandwidth } = this.#options;
@@ -80,7 +83,7 @@ export class Admission {
     return this.#line.size > 0 || 4 * wal.pendingBytes >= bandwidth.wal.bytes || this.#bottleneck.areUploadsBehind;
   }
 
-  /** For /readyz and `weir cluster`. */
+  /** Returns the warnings that /readyz and `weir cluster` show. */
   getWarnings(): readonly string[] {
     if (this.catchUp.isInForce) return ["the network of this broker is full, so producers give way to consumers that are behind"];
     if (this.#options.bandwidth.wasFull) return ["the network of this broker is full, so producers may wait, and background work yields"];
@@ -88,7 +91,7 @@ export class Admission {
     return isVolumeFull ? ["the volume of this broker's WAL is at its limit, so producers may wait"] : [];
   }
 
-  /** Hot path. */
+  /** This is on the hot path. */
   tryAdmit(sender: object, bytes: number): boolean {
     this.#keepLooking();
     const isAdmitted = (this.#line.size === 0 && this.#hasRoom(bytes)) || this.#isClosed || this.#tryPass(sender, bytes);
@@ -96,7 +99,7 @@ export class Admission {
     return isAdmitted;
   }
 
-  /** Calls `reserve` when it is the sender's turn. Rejects with `signal.reason`. */
+  /** Calls `reserve` when the sender is admitted. Rejects with `signal.reason` on an abort. */
   async admit<Room>(sender: object, bytes: number, signal: AbortSignal | undefined, reserve: () => Promise<Room>): Promise<Room> {
     if (this.tryAdmit(sender, bytes)) return reserve();
     return abortableWait<Promise<Room>>(signal, (resolve) => {
@@ -113,8 +116,8 @@ export class Admission {
   }
 
   /**
-   * The throttle time of a sender that has waited. Clients give a request up after some seconds, and send it again. So a long line must
-   * wait in the clients, where that costs nothing. A sender that is alone should not pause.
+   * Returns the throttle time for a sender that has waited. Clients time a request out after some seconds, and retry it. So a long queue
+   * must move into the clients, where waiting costs nothing. A sender that is alone should not pause.
    */
   throttle(waitedMs: number): number {
     const { bandwidth } = this.#options;
@@ -125,19 +128,22 @@ export class Admission {
     return throttleMs;
   }
 
-  /** For `CallTimeout`. A sender is not rejected while the line moves, because it would only send the same bytes again. */
+  /**
+   * The time since the queue last advanced, for `CallTimeout`. A request does not time out while the queue advances, because its client
+   * would only send the same bytes again.
+   */
   get silentMs(): number {
     return this.#line.size > 0 ? this.#options.clock.monotonicMs() - this.#movedMs : Number.POSITIVE_INFINITY;
   }
 
-  /** The WAL has failed or is closing. It rejects all who wait. */
+  /** Call it when the WAL has failed or is closing. All waiting senders are admitted, and the WAL rejects them. */
   close(): void {
     this.#isClosed = true;
     this.#admitWaiting();
     this.#timer?.cancel();
   }
 
-  /** A request that is larger than the window needs it nearly empty. Small senders keep it from being empty. */
+  /** A request counts as at most half a window. Otherwise a large one would need an empty window, which small senders can prevent. */
   #hasRoom(bytes: number): boolean {
     const { wal, bandwidth } = this.#options;
     const windowBytes = bandwidth.wal.bytes;
@@ -178,7 +184,7 @@ export class Admission {
     this.#bottleneck.ownDelay.expect(clock.monotonicMs() + LOOK_EVERY_MS);
   }
 
-  /** No timer runs on an idle broker. */
+  /** The periodic poll. It stops on an idle broker, so that no timer runs there. */
   readonly #look = (): void => {
     const [bottleneck, hasLine] = [this.#bottleneck, this.#line.size > 0];
     this.#timer = undefined;

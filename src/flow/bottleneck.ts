@@ -1,10 +1,11 @@
 /**
- * Finds the resource that producers wait for: the network, the volume of the WAL, or neither. Late is not full. A request whose bytes have
- * all been acknowledged waits for a slow server, and more brokers or fewer consumers would not speed it up.
+ * Finds the resource that producers wait for: the network, the volume of the WAL, or neither. A late delivery does not prove that either is
+ * full. A request whose bytes have all been acknowledged waits for a slow server, and more brokers or fewer consumers would not speed it
+ * up.
  *
  * The network is full in three cases:
  *
- * 1. A write to the WAL's side is still sending after 0.2 s, at two looks in a row. The kernel then has a queue, which does not wait for
+ * 1. A write to the WAL's side is still sending after 0.2 s, at two consecutive polls. The kernel then has a queue, which does not wait for
  *    the receiving process.
  * 2. Producers wait, and for 3 s the WAL's window keeps deliveries at its target time. This finds a queue behind a proxy, or in an HTTP
  *    client whose sockets cannot be seen.
@@ -33,32 +34,41 @@ export interface BottleneckOptions extends StoragePort {
 
 export const LOOK_EVERY_MS = 50;
 const SIDE_SENDING_MS = 200;
-/** The responses of a slow server also pass the target time, but they do not stay there. */
+/**
+ * The window must keep deliveries at the target time for `forMs`, with at most `pauseMs` between two queued ones. The responses of a slow
+ * server also cross the target time, but they do not stay there.
+ */
 const CONTROL = { forMs: 3_000, pauseMs: 1_000 };
-/** The rest of the WAL is kept for small senders. */
+/** The WAL counts as nearly full from this share on. The rest is reserved for small senders. */
 const NEARLY_FULL = 7 / 8;
-/** An upload whose bytes cannot be seen counts as sending for `unwatchedMs`. */
+/**
+ * An upload counts as sending when it is older than `afterMs` and has made progress within `pauseMs`. If its socket cannot be observed, it
+ * counts only up to the age of `unwatchedMs`.
+ */
 const UPLOAD_SENDING = { afterMs: 1_000, pauseMs: 1_000, unwatchedMs: 12_000 };
-/** While uploads are behind, producers get this part of what uploads deliver. The rest shortens the backlog. */
+/** While uploads are behind, producers may append this share of what uploads deliver. The rest shortens the backlog. */
 const PRODUCERS_SHARE = 3 / 4;
 const OWN_DELAY_SHARE = 1 / 2;
 
 export class Bottleneck {
-  /** For how long senders have waited for each resource while it delivered. */
+  /** The total time that senders have waited for each resource while it was delivering. */
   readonly waitedMs: Record<Resource, number> = { network: 0, volume: 0 };
-  /** Of the timer that calls `look`. */
+  /** The delays of the timer that calls `look`. */
   readonly ownDelay = new OwnDelay();
   readonly #options: BottleneckOptions;
   readonly #waitedSeconds: Readonly<Record<Resource, Counter>>;
-  /** The last queue itself. The time in `Bandwidth` is later while producers pause or give way, and has no queue of the volume. */
+  /**
+   * Where and when a queue was last observed. `Bandwidth` cannot tell that. Its time is later while producers are throttled or give way to
+   * consumers, and it ignores the volume.
+   */
   #queued: { readonly resource: Resource; readonly atMs: number } = { resource: "network", atMs: Number.NEGATIVE_INFINITY };
   #wasSideSending = false;
-  /** When the kernel has last shown a queue before the side. */
+  /** When the kernel last showed a send queue for the WAL's remote side. */
   #seenMs = Number.NEGATIVE_INFINITY;
-  /** Since when the window has kept deliveries at its target time, and the last of them that has queued. */
+  /** Since when the window has kept deliveries at its target time, and when the last of them was queued. */
   readonly #control = { sinceMs: 0, atMs: Number.NEGATIVE_INFINITY };
   #countedMs = Number.NEGATIVE_INFINITY;
-  /** The backlog of uploads at the last look, and up to which size producers may add to it while uploads are behind. */
+  /** The upload backlog at the last poll, and the size up to which producers may add to it while uploads are behind. */
   readonly #backlog = { bytes: 0, allowedBytes: 0 };
   #logged: { readonly resource: Resource; readonly sinceMs: number } | undefined;
 
@@ -69,45 +79,48 @@ export class Bottleneck {
     this.#waitedSeconds = { network: declare("network"), volume: declare("volume") };
   }
 
-  /** Undefined: senders wait for a moment, for a slow server, or for an outage. */
+  /** The resource that is full. It is undefined if senders wait only briefly, for a slow server, or because of an outage. */
   get resource(): Resource | undefined {
     if (this.areUploadsBehind) return "network";
     return this.#options.clock.monotonicMs() - this.#queued.atMs < FULL_FOR_MS ? this.#queued.resource : undefined;
   }
 
-  /** Infinity: the last queue was not in the network. */
+  /** The time since the last queue. It is Infinity if that queue was not in the network. */
   get sinceNetworkQueueMs(): number {
     return this.#queued.resource === "network" ? this.#options.clock.monotonicMs() - this.#queued.atMs : Number.POSITIVE_INFINITY;
   }
 
-  /** The log has the start of an overload, and `look` has yet to log its end. */
+  /** True from the log event `overload.started` until `look` has logged `overload.ended`. */
   get isOverloaded(): boolean {
     return this.#logged !== undefined;
   }
 
-  /** While the bucket is slow or unavailable, the WAL goes on filling. So does one that has only its device, because that takes no bandwidth. */
+  /**
+   * True if the network cannot carry the upload backlog. A slow or unavailable bucket does not count, so the WAL then goes on filling. A
+   * WAL without a remote side also goes on until it is nearly full, because its writes take no bandwidth.
+   */
   get areUploadsBehind(): boolean {
     const { wal, bandwidth, getSide, getBacklogBytes, isUploadAwaited } = this.#options;
     if (bandwidth.uploads.openBytes === 0) return false;
-    // The pause of a hand-over is short only if little arrives during the upload before it.
+    // A hand-over pauses appends only briefly if few records arrive during the upload that precedes it.
     if (isUploadAwaited() && bandwidth.isFull) return [...bandwidth.uploads.open].some(({ progress }) => isBelievedToSend(progress));
     const isLong = getSide() !== undefined && getBacklogBytes() >= bandwidth.uploads.window.bytes;
     return (isLong || wal.usedShare >= NEARLY_FULL) && this.#isUploadSending(UPLOAD_SENDING.afterMs);
   }
 
   /**
-   * A backlog is no debt. Example: a burst has left 800 MB, and uploads deliver 40 MB/s. Producers do not wait 20 s for all of it. They may
-   * append 30 MB/s meanwhile.
+   * Producers do not wait for the whole backlog. For example, a burst has left 800 MB, and uploads deliver 40 MB/s. Producers do not wait
+   * 20 s for all of it. They may append 30 MB/s meanwhile.
    */
   mustAwaitUploads(): boolean {
     const { wal, getBacklogBytes, isUploadAwaited } = this.#options;
     if (!this.areUploadsBehind) return false;
-    // The bytes that are admitted now would hide an upload that has ended since the last look.
+    // The backlog is updated first. Otherwise the bytes that are admitted now would hide an upload that has finished since the last poll.
     this.#followBacklog();
     return getBacklogBytes() >= this.#backlog.allowedBytes || wal.usedShare >= NEARLY_FULL || isUploadAwaited();
   }
 
-  /** As in `Wal.onDelivered`. `hasLine`: producers wait for room in the window. */
+  /** Receives the arguments of `Wal.onDelivered`. `hasLine` says that producers are queued for room in the window. */
   noteDelivered(bytes: number, tookMs: number, isSideLast: boolean, hasLine: boolean): void {
     const { getSide, bandwidth, clock } = this.#options;
     const [window, nowMs] = [bandwidth.wal, clock.monotonicMs()];
@@ -124,11 +137,11 @@ export class Bottleneck {
     const isShown = isInControl && (nowMs - this.#control.sinceMs >= CONTROL.forMs || this.sinceNetworkQueueMs < FULL_FOR_MS);
     if (delivery === "queued" && !isSideLast) this.#noteQueue("volume", tookMs);
     else if (delivery === "queued" && (isSeen || isShown)) this.#noteSideQueue(tookMs, hasLine);
-    // Senders with one request in flight fill a network without a long queue.
+    // Senders with one request in flight can fill a network without causing a long queue.
     else if (isSideLast && window.isSlow(bytes, tookMs) && this.#isUploadSending(SIDE_SENDING_MS)) this.#countWait("network", tookMs);
   }
 
-  /** Call it every LOOK_EVERY_MS while commits are on their way, producers wait, or `isOverloaded` holds. */
+  /** Polls for a full network. Call it every LOOK_EVERY_MS while commits are in flight, producers wait, or `isOverloaded` is true. */
   look(hasLine: boolean): void {
     const { getSide, clock } = this.#options;
     this.ownDelay.noteRun(clock.monotonicMs());
@@ -143,7 +156,7 @@ export class Bottleneck {
     this.#logEnd();
   }
 
-  /** Producers wait because they give way to consumers. That is no new sign of a queue. */
+  /** Records that producers wait because they give way to consumers. That does not count as a newly observed queue. */
   noteGivingWay(): void {
     this.#countWait("network", LOOK_EVERY_MS);
     this.#options.bandwidth.noteFull();
@@ -192,7 +205,7 @@ export class Bottleneck {
     this.#logged = undefined;
   }
 
-  /** The last `forMs`, as far as they are not counted yet. */
+  /** Counts the last `forMs` as waiting time, except for the part that is already counted. */
   #countWait(resource: Resource, forMs: number): void {
     const nowMs = this.#options.clock.monotonicMs();
     const newMs = Math.min(forMs, nowMs - this.#countedMs);

@@ -1,5 +1,5 @@
 /**
- * Divides a full network between producers and the consumers that are behind, so that those consumers gain on the producers. TCP would
+ * Divides a full network between producers and the consumers that are behind, so that those consumers catch up. TCP would
  * divide it by connections, and a WAL's side has 16 of them where a consumer has one.
  *
  * Each produced byte leaves twice, to the side and in an upload. So a network of 100 MB/s carries 50 MB/s of producers. Beside one group
@@ -16,50 +16,53 @@ import { Pace } from "./network/pace.ts";
 /** The connection of a consumer. */
 export interface Reader {
   readonly closed: AbortSignal;
-  /** Missing where a relay has the connection. */
+  /** Reports how the socket's bytes move. It is missing if the consumer is connected to a relay. */
   readMovement?(): Movement | undefined;
 }
 
 interface Behind {
-  /** Any object for each partition in which the last response did not reach the end. */
+  /** One object for each partition in which the last response did not reach the end. Only the identity of the objects matters. */
   partitions: readonly object[];
-  /** Of its socket, at the last look. */
+  /** The byte counter of the consumer's socket at the last poll. */
   movedBytes: number | undefined;
   hasMoved: boolean;
 }
 
 /** Rates are in bytes a millisecond. */
 interface Limits {
-  /** What the network has carried: twice the rate of producers, and that of the consumers that are behind. */
+  /** The estimated capacity of the network. It comes from twice the rate of producers, plus the rate of the consumers that are behind. */
   readonly capacity: number;
   readonly read: number;
   readonly produced: number;
-  /** What each of the two may use. */
+  /** The rate limit of producers. `readers` is that of the consumers that are behind. */
   readonly producers: number;
   readonly readers: number;
   readonly readerCount: number;
 }
 
 const PERIOD_MS = 1_000;
-/** Rates are averages of about so many periods. */
+/** The rates are moving averages over about this number of periods. */
 const AVERAGED_PERIODS = 3;
-/** A queue is noticed only now and then, so it counts for so long. */
+/** The network counts as full for this long after a queue was seen, because a queue is noticed only now and then. */
 const QUEUE_LASTS_MS = 500;
-/** The limits end so long after the last queue, which shows whether the network is still full. */
+/** The limits end this long after the last queue. Lifting them shows whether the network is still full. */
 const AFTER_QUEUE_MS = 10_000;
-/** Limits that return within this time continue the same entry of the log. */
+/** `catch-up.ended` is logged only after this long without limits. Limits that return sooner are not logged again. */
 const LOG_END_AFTER_MS = 4_000;
-/** Responses queue if they were being sent at this share of a period's looks. Under the limits they leave sooner. */
+/**
+ * Responses count as queued if a socket was sending in this share of a period's polls. The share is lower while the limits apply, because
+ * responses then leave sooner.
+ */
 const SENDING_SHARE = { toBegin: 1 / 2, toGoOn: 1 / 4 };
-/** A socket whose bytes have not moved for so long waits for its consumer. */
+/** A socket whose bytes have not moved for this long is waiting for its consumer, and not for the network. */
 const SENDING_PAUSE_MS = 300;
-/** A group reads so many times as fast as producers write. */
+/** The target ratio between the read rate of a group that is behind and the write rate of producers. */
 const GAIN = 1.45;
-/** Consumers get a little less than what the least rate of producers leaves, because the measured capacity is rough. */
+/** Consumers get this fraction of what the minimum rate of producers leaves, because the measured capacity is only approximate. */
 const READERS_MARGIN = 0.9;
-/** Producers that get this share of their limit are held by it, and not by the network. */
+/** Producers that reach this share of their rate limit are slowed by that limit, and not by the network. */
 const AT_LIMIT = 0.8;
-/** More groups than these share what these would get. */
+/** The most groups that get a share of their own. If more groups are behind, they divide these shares. */
 const MAX_GROUPS = 3;
 const LONGEST_PAUSE_MS = 2_000;
 
@@ -75,7 +78,7 @@ export class CatchUpShare {
   #period: ReturnType<typeof makePeriod> | undefined;
   #limits: Limits | undefined;
 
-  /** When the limits were last renewed. Undefined: the log has their end. */
+  /** When the limits were last computed. It is undefined while the log shows no catch-up in progress. */
   #renewedMs: number | undefined;
 
   constructor({ clock, logger, metrics }: { clock: Pick<Clock, "monotonicMs">; logger: Logger; metrics: Metrics }) {
@@ -91,25 +94,25 @@ export class CatchUpShare {
     return this.#limits !== undefined;
   }
 
-  /** Hot path. */
+  /** This is on the hot path. */
   get mayProduce(): boolean {
     return this.#producers.pauseMs === 0;
   }
 
-  /** Hot path. */
+  /** This is on the hot path. */
   noteProduced(bytes: number): void {
     if (this.#period === undefined) return;
     this.#period.producedBytes += bytes;
     this.#producers.spend(bytes);
   }
 
-  /** Undefined: nothing limits the next response to this consumer. */
+  /** Returns the delay and the size limit of the next response to this consumer, or undefined if it is not limited. */
   findLimit(reader: Reader): { readonly pauseMs: number; readonly maxBytes: number } | undefined {
     if (this.#limits === undefined || !this.#behind.has(reader)) return undefined;
     return { pauseMs: this.#readers.pauseMs, maxBytes: Math.ceil(this.#readers.portionBytes / this.#limits.readerCount) };
   }
 
-  /** Call it only for a response that is sent. `partitions`: as in `Behind`, or undefined if there are none. */
+  /** Call it only for a response that is really sent. `partitions` is as in `Behind`, or undefined if the consumer has caught up. */
   noteResponse(reader: Reader, bytes: number, partitions: readonly object[] | undefined): void {
     const behind = this.#behind.get(reader);
     if (behind !== undefined) this.#readers.spend(bytes);
@@ -122,7 +125,10 @@ export class CatchUpShare {
     }
   }
 
-  /** Call it at short, even intervals, until the last queue of the WAL's side or of uploads lies 15 s back. */
+  /**
+   * Polls the sockets of the consumers that are behind. Call it at short, even intervals, until 15 s after the last queue of the WAL's side
+   * or of uploads.
+   */
   look(sinceQueueMs: number): void {
     if (sinceQueueMs >= AFTER_QUEUE_MS) {
       if (this.#period !== undefined) for (const behind of this.#behind.values()) behind.movedBytes = undefined;
@@ -164,13 +170,13 @@ export class CatchUpShare {
     if (former === undefined && !wasFull) return;
     const average = (before: number | undefined, now: number): number =>
       before === undefined ? now : before + (now - before) / AVERAGED_PERIODS;
-    // What a network has carried is only a lower bound of its capacity, unless it has held producers back itself.
+    // The measured throughput is only a lower bound of the capacity, unless the network itself has slowed producers down.
     const isMeasured = former === undefined || (wasFull && produced < AT_LIMIT * former.producers);
     const capacity = average(former?.capacity, isMeasured ? carried : Math.max(carried, former.capacity));
     const averageRead = average(former?.read, read);
     const averageProduced = average(former?.produced, produced);
     const producers = Math.max(averageRead / (GAIN * groupCount), capacity / (2 + 2 * groupCount));
-    // Producers that need less than their share leave the rest to consumers, apart from room to double.
+    // Producers that need less than their share leave the rest to consumers, but keep enough to double their rate.
     const readers = READERS_MARGIN * Math.max((capacity * groupCount) / (1 + groupCount), capacity - 4 * averageProduced);
     this.#limits = { capacity, read: averageRead, produced: averageProduced, producers, readers, readerCount };
     const message = "the network is full and consumers are behind, so producers give way until those have caught up";
@@ -178,7 +184,10 @@ export class CatchUpShare {
     this.#renewedMs = this.#clock.monotonicMs();
   }
 
-  /** The consumers of one group read different partitions. So the most consumers of one partition are the number of groups. */
+  /**
+   * The consumers of one group read different partitions. So the highest number of consumers on one partition estimates the number of
+   * groups.
+   */
   #takeCounts(): { readonly groupCount: number; readonly readerCount: number } {
     const byPartition = new Map<object, number>();
     let [groupCount, readerCount] = [1, 0];

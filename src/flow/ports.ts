@@ -16,10 +16,10 @@ export interface MeteredSide {
 
 export interface StoragePort {
   readonly wal: MeteredWal;
-  /** Undefined: the WAL has only its device. */
+  /** Returns undefined if the WAL has no remote side. */
   readonly getSide: () => MeteredSide | undefined;
-  /** What uploads have yet to send. */
+  /** Returns the bytes that are yet to be uploaded. */
   readonly getBacklogBytes: () => number;
-  /** A hand-over or a drain waits for uploads. */
+  /** Returns whether a hand-over or a drain waits for uploads. */
   readonly isUploadAwaited: () => boolean;
 }

@@ -1,13 +1,25 @@
 /**
- * Finds out that this broker can do less than `broker.capacity` says. It is saturated if, in 20 of 30 s, its event loop was busy, or
- * producers waited for the network, the volume or room in the WAL. Its capacity is then the work that it did in that time.
+ * Detects that this broker can do less than `broker.capacity` says, and lowers its capacity for a while. The broker is *overloaded* while
+ * its event loop is busy, or while producers wait for the network, the volume or room in the WAL. It is *calm* otherwise.
  *
- * That work is only a lower bound of what the broker can do, so the lower capacity ends again:
+ *     +---------------+        overloaded in 20 of 30 s         +----------------+
+ *     |               | --------------------------------------> |                |---+ overloaded in 20 of 30 s
+ *     |    NORMAL     |                                         |   SATURATED    |   | again: the capacity is
+ *     |               | <--- disproved: calm for 10 s, at ----- |                |<--+ measured again
+ *     | the capacity  |      95 % of the overload's work        | the capacity   |
+ *     | is as stated  |                                         | is the work of |
+ *     |               | <--- expired: calm for the hold time -- | the overload   |
+ *     +---------------+                                         +----------------+
  *
- * | After 10 s without overload, the broker    | The limit                  | The lower capacity ends                                        |
- * |--------------------------------------------|----------------------------|----------------------------------------------------------------|
- * | does as much work as in the overload       | is disproved: it has gone  | at once                                                        |
- * | does less, for example after moves         | may still be there         | after 20 s, then after 5 minutes, and twice as long each time  |
+ * The work during the overload is only a lower bound of what the broker can do, so the limit ends again. It is *disproved* if the broker
+ * does as much work without overload. If the broker does less, for example after partitions have moved, the limit may still exist. It then
+ * expires after a hold time.
+ *
+ * A *relapse* is a new saturation within a minute of a disproof, or within an hour of an expiry. The hold time is 20 s at first. It is 5
+ * minutes after a relapse, and doubles with each further one, up to an hour. A relapse after a disproof shows that the disproof was wrong,
+ * so that saturation can only expire.
+ *
+ * A *hiccup* is a saturation that was disproved, or that was brief and no relapse.
  *
  * Neighbours: `bottleneck.ts` counts the waits, and `cluster/load/health-watch.ts` reports the result to the balancer and autoscalers.
  */
@@ -27,9 +39,9 @@ const CAUSES = {
 type Cause = keyof typeof CAUSES;
 
 export interface SaturationOptions {
-  /** `broker.capacity` */
+  /** The value of `broker.capacity`. */
   readonly statedCapacity: number;
-  /** A capacity that the network or the volume has shown is at least this. */
+  /** The lowest capacity that waits for the network or the volume can result in. */
   readonly leastCapacity: number;
   readonly admission: Pick<Admission, "waitedMs">;
   readonly processor: { readBusyMs(): number };
@@ -39,15 +51,15 @@ export interface SaturationOptions {
 
 interface Limit {
   readonly cause: Cause;
-  /** What the broker did while it was overloaded. */
+  /** The broker's average work while it was overloaded. */
   readonly work: number;
   readonly capacity: number;
-  /** The network or the volume has shown it. */
+  /** True if the limit was measured from waits for the network or the volume. */
   readonly isMeasured: boolean;
 }
 
 interface Sample {
-  /** Undefined: the broker has kept up. */
+  /** Undefined if the broker was not overloaded. */
   readonly cause: Cause | undefined;
   readonly work: number;
 }
@@ -58,22 +70,28 @@ export interface LoopTime {
   readonly busyMs: number;
 }
 
-/** Code that is not compiled yet looks saturated and slow. */
+/** The warm-up time after a start. Until the JIT has compiled its code, a broker looks saturated and slow. */
 const COLD_MS = 60_000;
 const BUSY_SHARE = 0.9;
 const WAITING_SHARE = 0.5;
-/** In samples of 2 s. */
+/** The broker is saturated if `overloaded` of the last `window` samples show an overload. A sample covers 2 s. */
 const SAMPLES = { window: 15, overloaded: 10 };
-/** A busy event loop or a full WAL may have a cause other than the work. */
+/** A busy event loop or a full WAL lowers the capacity to no less than this share, because either may have a cause other than the work. */
 const LOWEST_SHARE = 0.25;
-/** A limit that returns within `relapseMs` after its disproof is a relapse. */
+/**
+ * A limit is disproved if the broker does `workShare` of the limit's work after `calmMs` without overload. A limit that returns within
+ * `relapseMs` after that is a relapse.
+ */
 const DISPROOF = { calmMs: 10_000, workShare: 0.95, relapseMs: 60_000 };
 const FIRST_HOLD_MS = 20_000;
-/** It takes 20 s to find an overload, so this one has lasted a minute at most. Clients that catch up after a hiccup cause it. */
+/**
+ * A saturation is brief if its overload ends within this time. Detection takes 20 s, so the overload has lasted a minute at most. Clients
+ * that catch up after a short stall cause such an overload.
+ */
 const BRIEF_MS = 40_000;
 /**
- * A broker or a volume recovers when its load has moved away, and must not get that load back every minute. So a verdict that returns
- * within an hour lasts for 5 minutes at least, and twice as long each time.
+ * The hold times after a relapse. A broker or a volume recovers when its load has moved away, and must not get that load back every minute.
+ * So a limit that returns within an hour lasts for at least 5 minutes, and twice as long each time.
  */
 export const RELAPSE = { withinMs: 3_600_000, firstPauseMs: 300_000, maxPauseMs: 3_600_000 };
 
@@ -98,22 +116,24 @@ export class Saturation {
     this.#warmFromMs = this.#last.atMs + COLD_MS;
   }
 
-  /** Undefined: the broker is not saturated. */
+  /** Undefined if the broker is not saturated. */
   get limit(): Pick<Limit, "capacity" | "isMeasured"> | undefined {
     return this.#limit;
   }
 
-  /** The time since the last limit has ended, if it was brief or was disproved. Otherwise Infinity. */
+  /** The time since the last saturation ended, if that one was brief or was disproved. Otherwise it is Infinity. */
   get sinceHiccupMs(): number {
     return this.#ended.wasHiccup ? this.#options.clock.monotonicMs() - this.#ended.atMs : Number.POSITIVE_INFINITY;
   }
 
-  /** The broker had run for a minute at the last sample. Until then only waits for the network and the volume count. */
+  /**
+   * True if the broker had run for a minute at the last sample. Until then, only waits for the network and the volume count as overload.
+   */
   get isWarm(): boolean {
     return this.#last.atMs >= this.#warmFromMs;
   }
 
-  /** For /readyz and `weir cluster`. */
+  /** The warning that /readyz and `weir cluster` show. */
   get warning(): string | undefined {
     const limit = this.#limit;
     if (limit === undefined) return undefined;
@@ -143,7 +163,7 @@ export class Saturation {
     const { statedCapacity, leastCapacity } = this.#options;
     const cause = overloaded.at(-1)!.cause!;
     const isMeasured = cause === "network" || cause === "volume";
-    // The average of the work lags behind a limit that has just shrunk.
+    // Only the newest samples count for the network and the volume, because the average work lags behind a limit that has just dropped.
     const counted = isMeasured ? overloaded.slice(-2) : overloaded;
     const work = counted.reduce((sum, sample) => sum + sample.work, 0) / counted.length;
     const lowest = isMeasured ? leastCapacity : Math.min(statedCapacity * LOWEST_SHARE, this.#limit?.capacity ?? statedCapacity);
@@ -165,14 +185,17 @@ export class Saturation {
     this.#samples = [];
   }
 
-  /** What the broker does without overload is not beyond its capacity. */
+  /**
+   * Ends the limit if it is disproved or has expired. Otherwise the capacity rises to at least `work`, which the broker did without
+   * overload.
+   */
   #noteCalm(work: number, nowMs: number): void {
     const { statedCapacity, logger } = this.#options;
     const limit = this.#limit;
     if (limit === undefined) return;
     const calmMs = nowMs - this.#overloadedMs;
     const holdMs = this.#relapseCount === 0 ? FIRST_HOLD_MS : longestPauseMs(RELAPSE, this.#relapseCount);
-    // A load that hovers at a real limit would disprove it again and again.
+    // After a wrong disproof, only the hold time ends the limit. A load that hovers at a real limit would disprove it again and again.
     const wasWronglyDisproved = this.#relapseCount > 0 && this.#ended.isDisproved;
     const isDisproved = calmMs >= DISPROOF.calmMs && work >= DISPROOF.workShare * limit.work && !wasWronglyDisproved;
     if (!isDisproved && calmMs < holdMs) {

@@ -22,14 +22,20 @@ export const LINES = ["parcels", "uploads", "reads", "background"] as const;
 export type Priority = "metadata" | "wal" | (typeof LINES)[number];
 
 const MEBIBYTE = 1024 * 1024;
-/** The network or the volume counts as full for so long after its last queue. */
+/** The network or the volume counts as full for this long after its last queue. */
 export const FULL_FOR_MS = 3_000;
 const LATELY_MS = 15_000;
-/** The pace slows background work down, and never stops it. */
+/** The share of the WAL's rate that background work gets on a full network. Its pauses are capped, so that it never stops completely. */
 const BACKGROUND = { share: 1 / 64, longestPauseMs: 60_000 };
-/** A full network loses packets, and TCP repeats one after 0.2 s, 0.4 s, 0.8 s and so on. */
+/**
+ * How long a request may make no progress on a full network. Such a network loses packets, and TCP retransmits after 0.2 s, 0.4 s, 0.8 s
+ * and so on.
+ */
 const PAUSE_WHILE_FULL_MS = 3_000;
-/** A request whose bytes cannot be seen is timed at this share of the known rate. Only sides and parcels expect more than 1 MB/s. */
+/**
+ * If a request's socket cannot be observed, its timeout assumes this share of the known rate. Only sides and parcels assume more than 1
+ * MB/s.
+ */
 const UNWATCHED = { share: 1 / 4, fastestBytesPerMs: 1_000 };
 
 export class Bandwidth {
@@ -38,10 +44,10 @@ export class Bandwidth {
   readonly uploads: TransferLine;
   readonly reads: TransferLine;
   readonly background: TransferLine;
-  /** For bytes of background work that reach this machine on another path than `background`. */
+  /** The rate limiter of background work. It is also for bytes that reach this machine on another path than `background`. */
   readonly backgroundPace: Pace;
   readonly #clock: Clock;
-  /** It can lie ahead, because producers that were told to pause send nothing that could queue. */
+  /** When the network was last full. The time can be in the future, because throttled producers send nothing that could queue. */
   #fullMs = Number.NEGATIVE_INFINITY;
   #sideQueuedMs = Number.NEGATIVE_INFINITY;
   #lateMs = Number.NEGATIVE_INFINITY;
@@ -54,11 +60,12 @@ export class Bandwidth {
     const makeLine = (shape: WindowShape, rules?: Partial<TransferLineOptions>): TransferLine =>
       new TransferLine({ ...shape, clock, onLate, isNetworkFull: () => this.isFull, getLimitBytes: () => Infinity, ...rules });
     this.parcels = makeLine({ queueMs: 400, firstBytes: 8 * MEBIBYTE });
-    // Where producers wait for uploads alone, fewer of them at once would only make it worse.
+    // Uploads are limited only while the WAL's side has a queue. If producers wait only for uploads, fewer parallel uploads would make that
+    // worse.
     const getLimitBytes = (): number => (clock.monotonicMs() - this.#sideQueuedMs < FULL_FOR_MS ? this.wal.bytes : Infinity);
     this.uploads = makeLine({ queueMs: 4_000, firstBytes: 512 * MEBIBYTE }, { getLimitBytes });
     this.reads = makeLine({ queueMs: 1_000, firstBytes: 16 * MEBIBYTE });
-    // A WAL that has only its device is faster than the network.
+    // The window of uploads counts too, because a WAL without a remote side is faster than the network.
     const getBytesPerMs = (): number => BACKGROUND.share * Math.min(this.wal.bytesPerMs, this.uploads.window.bytesPerMs);
     this.backgroundPace = new Pace(clock, BACKGROUND.longestPauseMs, () => (this.wasFull ? getBytesPerMs() : Infinity));
     const yielding = { pace: this.backgroundPace, getLimitBytes: () => (this.isFull ? this.wal.bytes : Infinity) };
@@ -69,7 +76,7 @@ export class Bandwidth {
     return this.#clock.monotonicMs() - this.#fullMs < FULL_FOR_MS;
   }
 
-  /** For a second copy of a request that is late. */
+  /** True if the network has room for a second copy of a request that is late. */
   get hasRoom(): boolean {
     return !this.isFull && this.parcels.waitingCount === 0;
   }
@@ -78,28 +85,29 @@ export class Bandwidth {
     return this.#clock.monotonicMs() - this.#fullMs < LATELY_MS;
   }
 
-  /** It was full lately, or transfers were late. Its latency then says nothing about a broker or a bucket. */
+  /** True if the network was recently full, or transfers were late. Latencies then say nothing about a broker or a bucket. */
   get isCongested(): boolean {
     return this.#clock.monotonicMs() - Math.max(this.#fullMs, this.#lateMs) < LATELY_MS;
   }
 
-  /** Producers wait, and bytes are being delivered. `forMs`: they were told to pause for so long. */
+  /** Records that producers wait although bytes are being delivered. `forMs` is the throttle time that they were given. */
   noteFull(forMs = 0): void {
     this.#fullMs = Math.max(this.#fullMs, this.#clock.monotonicMs() + forMs);
   }
 
-  /** The commits of the WAL wait behind other bytes. */
+  /** Records that the WAL's writes to its remote side are queued behind other bytes. */
   noteSideQueued(): void {
     this.#sideQueuedMs = this.#clock.monotonicMs();
     this.noteFull();
   }
 
-  /** For a request that begins now. `isPeerFull`: the same of the receiver's network. */
+  /** Returns the progress tracker for a request that begins now. `isPeerFull` says whether the receiver's network is full. */
   watch(priority: Priority, bytes: number, isPeerFull?: () => boolean): Progress {
     const window = priority === "wal" ? this.wal : this[priority === "metadata" ? "uploads" : priority].window;
     const fastest = priority === "wal" || priority === "parcels" ? Number.POSITIVE_INFINITY : UNWATCHED.fastestBytesPerMs;
     return new Progress(this.#clock, {
-      // A proxy acknowledges bytes long before they arrive. The window may be old, so that is believed only briefly.
+      // A proxy acknowledges bytes long before they arrive, so a request gets time to send them. That time is short, because the window may
+      // be out of date.
       getSendingMs: (isWatched) =>
         isWatched ? window.targetMs * Math.min(2, bytes / window.bytes) : bytes / Math.min(fastest, UNWATCHED.share * window.bytesPerMs),
       getPauseMs: () => (this.isFull || isPeerFull?.() === true ? PAUSE_WHILE_FULL_MS : 0),

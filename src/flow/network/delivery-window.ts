@@ -1,5 +1,5 @@
 /**
- * How many bytes may be on their way: as many as were lately delivered within a target time. While deliveries take less than that, the
+ * Limits the bytes in flight to as many as were recently delivered within a target time. While deliveries take less than that, the
  * window grows. So it limits a sender only where a queue has formed, and it needs no setting for the speed of a network or a volume.
  *
  * A smaller window shortens a queue, but it does not speed up a slow server. For example, 600 kB take 800 ms, so the window shrinks. If
@@ -7,38 +7,38 @@
  */
 
 export interface WindowShape {
-  /** For how long bytes may queue. */
+  /** How long bytes may wait in a queue. */
   readonly queueMs: number;
   readonly firstBytes: number;
 }
 
-/** `late` may be a hiccup. A `queued` delivery is late too, and began after another late one had ended. */
+/** A `late` delivery may be a single outlier. A `queued` delivery is late too, and began after another late one had ended. */
 export type Delivery = "quick" | "late" | "queued";
 
 export const LEAST_WINDOW_BYTES = 128 * 1024;
-/** So few bytes take the time of a request, and none for themselves. */
+/** Up to this size, the duration of a request is its latency alone. The transfer time of its bytes is negligible. */
 export const SMALL_BYTES = 64 * 1024;
-/** A quick delivery may have used a burst allowance, so it is believed only this far. */
+/** One delivery can raise the window to at most this multiple of its bytes, because a quick delivery may have used a burst allowance. */
 const MAX_GROWTH = 8;
-/** For so long after a queue, the window follows quick deliveries only slowly. They may have had the network for themselves. */
+/** For this long after a queue, quick deliveries raise the window only slowly. They may have had the network to themselves. */
 const SETTLING_MS = 4_000;
-/** A server that is slow for every request must leave time for growth. */
+/** The target time includes this multiple of the server's usual latency. So the window can still grow if every request is slow. */
 const USUAL_TIMES = 1.5;
 const FAR_TOO_LATE = 1.25;
 const SLOW_SERVER = { bytesShare: 1 / 3, timeShare: 0.8, forMs: 15_000, longestMs: 4_000 };
 const SLOW = { ms: 40, times: 2 };
 
 export class DeliveryWindow {
-  /** For how long the sender holds bytes back on purpose. */
+  /** How long the sender delays bytes on purpose. */
   heldMs = 0;
   readonly #queueMs: number;
   #bytes: number;
   #usualMs: number | undefined;
-  /** The first of the deliveries in a row that were far too late. */
+  /** The first of the consecutive deliveries that were far too late. */
   #farLate: { readonly bytes: number; readonly tookMs: number; readonly atMs: number } | undefined;
-  /** It lasts until a delivery is quick. Before `untilMs`, a late delivery is not taken for a queue. */
+  /** Set from the detection of a slow server until a delivery is quick. Before `untilMs`, a late delivery does not count as queued. */
   #slowServer: { readonly tookMs: number; readonly untilMs: number } | undefined;
-  /** When the first and the last of the late deliveries in a row have ended. */
+  /** When the first and the last of the consecutive late deliveries ended. */
   #late = { sinceMs: 0, atMs: Number.NEGATIVE_INFINITY };
   #notedMs = Number.NEGATIVE_INFINITY;
   #queuedMs = Number.NEGATIVE_INFINITY;
@@ -60,7 +60,10 @@ export class DeliveryWindow {
     return this.#bytes / this.targetMs;
   }
 
-  /** `bytes`: all that was delivered during one delivery, which took `tookMs`. `isNetworkFull`: bytes were seen to queue meanwhile. */
+  /**
+   * Records a delivery that took `tookMs`. `bytes` counts everything that was delivered in that time, also by other requests.
+   * `isNetworkFull` says that a queue was observed meanwhile.
+   */
   note(bytes: number, tookMs: number, nowMs: number, isNetworkFull = false): Delivery {
     if (isNetworkFull || tookMs < this.#queueMs / 2) this.#slowServer = undefined;
     if (isNetworkFull) this.#farLate = undefined;
@@ -68,7 +71,7 @@ export class DeliveryWindow {
     const { targetMs } = this;
     const fitting = Math.min((bytes * targetMs) / tookMs, MAX_GROWTH * bytes);
     const weight = nowMs - this.#queuedMs < SETTLING_MS ? (nowMs - this.#notedMs) / SETTLING_MS : 1;
-    // A few bytes that are late show a hiccup, and no limit.
+    // A small delivery that is late is an outlier, and no sign of a bandwidth limit.
     const isLate = bytes > SMALL_BYTES && tookMs > targetMs - this.#queueMs / 2;
     if (fitting > this.#bytes) this.#bytes += (fitting - this.#bytes) * weight;
     else if (isLate && tookMs > targetMs) this.#bytes = Math.max(LEAST_WINDOW_BYTES, fitting);
@@ -81,23 +84,23 @@ export class DeliveryWindow {
     return "queued";
   }
 
-  /** The window has brought a queue down to its target. It cannot do that for a slow server. */
+  /** Returns whether the window keeps the delivery time near its target. It can do that for a queue, but not for a slow server. */
   isInControl(tookMs: number): boolean {
     return this.#bytes > LEAST_WINDOW_BYTES && tookMs <= FAR_TOO_LATE * this.targetMs;
   }
 
-  /** The delivery has taken clearly longer than a few bytes do. */
+  /** Returns whether the delivery took clearly longer than a small request does. */
   isSlow(bytes: number, tookMs: number): boolean {
     return bytes > SMALL_BYTES && tookMs > SLOW.ms + SLOW.times * (this.heldMs + (this.#usualMs ?? 0));
   }
 
-  /** For a request with at most SMALL_BYTES. A single late one counts little. */
+  /** Records the latency of a request with at most SMALL_BYTES. A single outlier changes the average only a little. */
   noteUsual(tookMs: number): void {
     const usualMs = this.#usualMs ?? Math.min(tookMs, 2 * this.#queueMs);
     this.#usualMs = usualMs + (Math.min(tookMs, 2 * usualMs + 50) - usualMs) / 16;
   }
 
-  /** Another sender on the same network has met this limit. */
+  /** Shrinks the window to a rate limit that another sender on the same network has found. */
   limitTo(bytesPerMs: number): void {
     this.#bytes = Math.max(LEAST_WINDOW_BYTES, Math.min(this.#bytes, bytesPerMs * this.targetMs));
   }

@@ -1,32 +1,34 @@
-/** A limit on the rate of bytes that is in force only at times. Unlike with `base/rates/pacer.ts`, the caller asks how long it should pause. */
+/** A rate limiter for bytes that applies only at times. Unlike with `base/rates/pacer.ts`, the caller asks how long it should pause. */
 import type { Clock } from "../../base/clock.ts";
 import { payUntilMs } from "../../base/rates/paid-until.ts";
 
-/** A rate that was not used is kept for so long. */
+/** The largest burst, in milliseconds' worth of the rate. Unused rate is saved up to this amount. */
 const SAVED_MS = 500;
 
 export class Pace {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #getBytesPerMs: () => number;
   readonly #longestPauseMs: number;
-  /** When all bytes until now are within the rate. */
+  /** The time at which all bytes spent until now are within the rate. */
   #paidMs = Number.NEGATIVE_INFINITY;
 
-  /** `getBytesPerMs` returns Infinity while there is no limit. A debt is forgotten then, and so is a debt beyond `longestPauseMs`. */
+  /**
+   * `getBytesPerMs` returns Infinity while there is no limit. Earlier excess is then forgotten. No pause is longer than `longestPauseMs`.
+   */
   constructor(clock: Pick<Clock, "monotonicMs">, longestPauseMs: number, getBytesPerMs: () => number) {
     this.#clock = clock;
     this.#longestPauseMs = longestPauseMs;
     this.#getBytesPerMs = getBytesPerMs;
   }
 
-  /** The time until what was spent is within the rate. */
+  /** How long the caller must pause until the spent bytes are within the rate. */
   get pauseMs(): number {
     if (Number.isFinite(this.#getBytesPerMs())) return Math.max(0, this.#paidMs - this.#clock.monotonicMs());
     this.#paidMs = Number.NEGATIVE_INFINITY;
     return 0;
   }
 
-  /** What may be spent at once. */
+  /** The size of the largest burst. */
   get portionBytes(): number {
     return Math.ceil(this.#getBytesPerMs() * SAVED_MS);
   }

@@ -1,4 +1,4 @@
-/** Queues the network transfers of one priority, within the bytes in flight and the pace that `bandwidth.ts` allows. */
+/** Queues the network transfers of one priority, within the bytes in flight and the rate that `bandwidth.ts` allows. */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 import type { Progress } from "../../base/waits/progress.ts";
@@ -7,12 +7,12 @@ import type { Pace } from "./pace.ts";
 
 export interface TransferLineOptions extends WindowShape {
   readonly clock: Clock;
-  /** A limit beside its own window. Infinity: none. */
+  /** Returns a limit on the bytes in flight that applies in addition to the window, or Infinity if there is none. */
   readonly getLimitBytes: () => number;
-  /** A transfer waits until it is within this rate. */
+  /** A transfer waits until this rate limiter allows it. */
   readonly pace?: Pace;
   readonly isNetworkFull: () => boolean;
-  /** A large transfer was late. */
+  /** Is called when a large transfer was late. */
   readonly onLate: () => void;
 }
 
@@ -32,7 +32,7 @@ export class TransferLine {
   readonly window: DeliveryWindow;
   readonly #options: TransferLineOptions;
   readonly #waiting = new Set<Waiter>();
-  /** Oldest first, each with `#deliveredBytes` at its beginning. */
+  /** The transfers in flight, oldest first. Each maps to the value of `#deliveredBytes` when it began. */
   readonly #open = new Map<Transfer, number>();
   #openBytes = 0;
   #deliveredBytes = 0;
@@ -55,11 +55,14 @@ export class TransferLine {
     return this.#open.keys();
   }
 
-  /** Undefined: it has begun. A small transfer never waits. Rejects with `signal.reason`. Whatever has begun must be given to `end`. */
+  /**
+   * Returns undefined if the transfer may begin at once, as a small one always may. Otherwise it returns a promise, which rejects with
+   * `signal.reason` on an abort. The caller must pass every transfer that has begun to `end`.
+   */
   begin(transfer: Transfer, signal: AbortSignal | undefined): Promise<void> | undefined {
     const isFirst = this.#waiting.size === 0;
     const isSmall = transfer.bytes <= SMALL_BYTES;
-    // One that is sent cannot be slowed down, so it pays before.
+    // A transfer cannot be slowed down once it has begun, so it is charged to the rate limiter in advance.
     if (isFirst) this.#options.pace?.spend(transfer.bytes);
     if (isSmall || (isFirst && this.#hasRoom)) return this.#add(transfer);
     return abortableWait(signal, (begin) => {
@@ -77,7 +80,7 @@ export class TransferLine {
     this.#open.delete(transfer);
     this.#openBytes -= bytes;
     if (isDelivered) this.#deliveredBytes += bytes;
-    // The time of a request that was repeated says nothing about the network.
+    // The duration of a request that was retried says nothing about the network.
     if (isDelivered && !progress.isRepeated) {
       const { clock, isNetworkFull, onLate } = this.#options;
       if (bytes <= SMALL_BYTES) this.window.noteUsual(progress.ageMs);

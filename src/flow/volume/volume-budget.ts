@@ -2,10 +2,10 @@
  * Keeps a WAL below the IOPS and throughput limits of its volume. A cloud volume applies these limits to reads and writes together, and
  * beyond them it delays requests by tens of milliseconds. docs/decisions/0016 has the reasons for these rules:
  *
- * - A small commit waits for its turn, and collects more requests meanwhile (`write-pace.ts`). The first writes after a quiet time never
- *   wait.
+ * - A small commit waits for a rate limiter, and collects more requests meanwhile (`write-pace.ts`). The first writes after a quiet time
+ *   never wait.
  * - A commit that cannot save an operation by growing waits only for limits that are configured.
- * - Writes for other brokers' WAL replicas never wait, because those brokers pace them. They leave less capacity for this WAL.
+ * - Writes for other brokers' WAL replicas never wait, because those brokers limit their rate. They leave less capacity for this WAL.
  * - Reads get the capacity that writes leave (`read-queue.ts`). While no limit is known, that of a gp3 volume is assumed, and is raised as
  *   the load needs.
  * - If the volume throttles anyway, the rate that it delivered may be its limit (`stall-watch.ts`, `throttle-detector.ts`). A trial of a
@@ -24,7 +24,7 @@ import { VolumeReport } from "./volume-report.ts";
 import { WritePace } from "./write-pace.ts";
 
 const LOWEST: Rates = { operations: 200, bytes: 10_000_000 };
-/** The smallest cloud volumes allow 100 IOPS. */
+/** Throttling below both of these rates is not reported. The smallest cloud volumes allow 100 IOPS. */
 const LEAST_REPORTED: Rates = { operations: 80, bytes: 5_000_000 };
 export const USUAL_WRITES_PER_SECOND = 800;
 const FEWEST_WRITES_PER_SECOND = 150;
@@ -262,7 +262,8 @@ export class VolumeBudget {
 
   #learn(nowMs: number, throttling: Throttling): void {
     const { kind, delivered, readShare } = throttling;
-    // No volume has so low a limit. A few writes that all seem slow were mostly noticed late, by a process that is short of CPU.
+    // No volume has a limit below LEAST_REPORTED. If a few writes all seem slow, the usual cause is a process that is short of CPU and
+    // notices their completion late.
     if (delivered.operations >= LEAST_REPORTED.operations || delivered.bytes >= LEAST_REPORTED.bytes)
       this.#report.noteThrottled(throttling);
     // Some disk volumes throttle by queueing requests. The broker can react by limiting itself to the rate that it measured, but does not
