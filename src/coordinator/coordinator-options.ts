@@ -23,7 +23,7 @@ export interface CoordinatorOptions {
   readonly topicRules: TopicRulesCache;
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
-  /** Logs above it are rewritten when their state is much smaller; default REWRITE_ABOVE_BYTES. */
+  /** A log above this size is rewritten if its state is much smaller. The default is REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
   readonly movingRanges?: LogRewritesOptions["movingRanges"];
 }

@@ -4,12 +4,12 @@
  */
 import type { Clock } from "../base/clock.ts";
 
-/** How long one turn of a walk, or of a load, lasts. */
+/** How long a loop over the state, or a load, runs before it yields to the event loop. */
 export const STRETCH_MS = 5;
 
 /**
- * Visits each item in order; between two visits anything else may run, and change what the items stand for. The first stretch is part of the caller's turn. Ends early when
- * `isOver` says so after a pause.
+ * Visits each item in order. Other code may run between two visits, and change the state that the items refer to. The first slice runs
+ * synchronously in the caller. The loop ends early if `isOver` returns true after a pause.
  */
 export async function inStretches<Item>(
   clock: Clock,

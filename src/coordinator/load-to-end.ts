@@ -1,6 +1,7 @@
 /**
- * Reads a coordinator's log once, from its start to its end as it was at the open. A short read is tried again, never taken for the end (case M18), and what
- * cannot be read is not absent: the load waits, visibly, until it can be.
+ * Reads a coordinator's log once, from its start to the end that it had when it was opened. A short read is retried, and never mistaken for
+ * the end (case M18). Records that cannot be read are not treated as absent. The load reports the problem, and waits until they can be
+ * read.
  */
 import { longestPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
@@ -11,13 +12,16 @@ import { DecodeError } from "../protocol/codec-error.ts";
 import { inStretches } from "./in-stretches.ts";
 import type { ShardLog } from "./shard-log.ts";
 
-/** Small batches are replayed several at once: each replay has a cost of its own, as large as that of a batch of a few records. */
+/** Small batches are replayed together in pieces of about this size. Each replay has a fixed cost, as high as that of a small batch. */
 const PIECE_BYTES = 16 * 1024;
-/** Between two looks at a log whose end is not readable yet, and after failures longer and longer: what is damaged stays so. */
+/**
+ * The backoff of a load. A log whose end is not readable yet is polled at the first interval. After errors the interval grows, because
+ * damage does not go away.
+ */
 const RETRIES = { firstPauseMs: 100, maxPauseMs: 5000 } as const;
 
 export interface LoadProblem {
-  /** Records that are not in Kafka's format; otherwise the read itself failed, or came to nothing. */
+  /** True if the records are not in Kafka's format. False if the read itself failed, or returned nothing. */
   readonly isMalformed: boolean;
   readonly message: string;
   readonly offset: number;
@@ -28,7 +32,7 @@ export interface LoadOptions {
   readonly log: ShardLog;
   readonly clock: Clock;
   readonly bufferBytes: number;
-  /** Whole batches; records below `fromOffset` have been seen. May throw a DecodeError. */
+  /** Receives whole batches. The records below `fromOffset` have already been replayed. It may throw a DecodeError. */
   replay(bytes: Uint8Array, fromOffset: number): void;
   onProblem(problem: LoadProblem): void;
   isClosed(): boolean;
@@ -37,11 +41,11 @@ export interface LoadOptions {
 export interface RangeOptions extends Omit<LoadOptions, "replay"> {
   readonly fromOffset: number;
   readonly endOffset: number;
-  /** As `replay`, for a whole buffer. */
+  /** Works like `replay`, but receives all batches of one read. */
   take(bytes: Uint8Array, fromOffset: number): Promise<void>;
 }
 
-/** Answers the end offset; returns early when the shard is closed. */
+/** Returns the end offset. It returns early if the shard is closed. */
 export function loadToEnd(options: LoadOptions): Promise<number> {
   const { log, clock, replay, isClosed } = options;
   const take = (bytes: Uint8Array, fromOffset: number): Promise<void> => {
@@ -54,7 +58,7 @@ export function loadToEnd(options: LoadOptions): Promise<number> {
   return readRange({ ...options, fromOffset: log.log.logStartOffset, endOffset: log.log.logEndOffset, take });
 }
 
-/** Answers the offset that follows what was read; returns early when the shard is closed. */
+/** Returns the offset after the last record that was read. It returns early if the shard is closed. */
 export async function readRange({
   log,
   clock,

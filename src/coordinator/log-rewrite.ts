@@ -4,12 +4,14 @@
  * state.
  *
  * Invariants
- * - A slice of records is made from memory in the synchronous step in which it is given to the log: log order stays the order of memory.
- * - The log never begins above the last stable offset as it was when the rewrite began: all records of a transaction that was open then, or came later, stay.
- * - It begins later only when all that was written is durable and in segment objects, by the durable way that DeleteRecords takes.
- * - One slice at a time is on its way, and one log of a coordinator at a time is rewritten. When the shard ends, the rewrite ends with it: nothing is lost.
+ * - A slice of records is built from memory and appended in one synchronous step. So the log has the changes in the same order as memory.
+ * - The log start never passes the last stable offset from the beginning of the rewrite. So all records stay of a transaction that was open
+ *   then, or began later.
+ * - The log start advances only when all rewritten records are durable and in segment objects. It advances durably, as for DeleteRecords.
+ * - Only one slice is in flight at a time, and a coordinator rewrites only one log at a time.
+ * - If the shard is closed, its rewrite stops, and nothing is lost.
  *
- * Neighbours: `shard-log.ts` (the log), `group/group-state-records.ts` and `transaction/transaction-state-records.ts` (whose records).
+ * Neighbours: `shard-log.ts` has the log. `group/group-state-records.ts` and `transaction/transaction-state-records.ts` supply the records.
  */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -21,17 +23,20 @@ import type { ShardLog } from "./shard-log.ts";
 
 export interface StateRecord {
   readonly key: Uint8Array;
-  /** null: a tombstone. */
+  /** The value is null for a tombstone. */
   readonly value: Uint8Array | null;
 }
 
 /** A shard's state as the records that a replay of its log would need. */
 export interface StateRecords<Item extends StateRecord> {
-  /** What they all would take, about; must be cheap. */
+  /** Estimates the total size of the records. It must be cheap. */
   estimateBytes(): number;
-  /** Each is made when it is asked for. What comes into being meanwhile need not be among them: its own records come later in the log. */
+  /**
+   * Builds each record only when it is requested. State that is created meanwhile may be left out, because its own records come later in
+   * the log.
+   */
   records(): Iterator<Item, void>;
-  /** Undefined when a record is larger than the topic takes. */
+  /** Returns undefined if a record is larger than the topic allows. */
   build(records: readonly Item[]): readonly CheckedBatch[] | undefined;
 }
 
@@ -41,33 +46,44 @@ export interface LogRewritesOptions {
   readonly metadata: Pick<ClusterMetadata, "advanceLogStarts">;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** Default REWRITE_ABOVE_BYTES. */
+  /** The default is REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
-  /** Where logs lie in objects. Given where other brokers may have to load them: then a short log that lies in many objects is rewritten too. */
+  /**
+   * Finds the objects of a log. It is set if other brokers may have to load the logs. A short log is then rewritten too if it is spread
+   * over many objects.
+   */
   readonly movingRanges?: Pick<CommittedRangesPort, "getRanges"> | undefined;
-  /** While it is true, a log is rewritten only for its size. */
+  /** While this returns true, a log is rewritten only because of its size, and not because of its number of objects. */
   readonly keepsHistory?: (() => boolean) | undefined;
 }
 
-/** A log below this is loaded in a fraction of a second. */
+/** The default size from which a log is rewritten. A smaller log loads in a fraction of a second. */
 export const REWRITE_ABOVE_BYTES = 16 * 1024 * 1024;
-/** A load needs two requests for each object, however little of the log it holds. */
+/**
+ * The number of objects from which a short log is rewritten. A load needs two requests for each object, however little of the log it holds.
+ */
 const REWRITE_FROM_OBJECTS = 12;
-/** A log may be so many times as large as its state: it is written once for each twofold growth, and read at most threefold. */
+/**
+ * A log is rewritten when it reaches this multiple of the size of its state. So a rewrite adds one byte for every two that were appended,
+ * and a load reads at most three times the state.
+ */
 const MOST_TIMES_STATE = 3;
-/** Written at one stretch: about a millisecond, and a small part of the least log. */
+/**
+ * The most bytes that a rewrite appends in one step, which takes about a millisecond. A slice is also at most 1 / SLICES_PER_LOG of the
+ * size threshold.
+ */
 const SLICE_BYTES = 64 * 1024;
 const SLICES_PER_LOG = 8;
-/** Pause after a slice, in times of what it took. */
+/** The pause after a slice, as a multiple of the time that the slice took. */
 const PAUSE_TIMES = 3;
 const MIN_PAUSE_MS = 1;
-/** Between two looks at whether segment objects hold what was written, and between two tries to move the log's start. */
+/** The interval for polling whether the rewritten records are in segment objects, and for retrying to advance the log start. */
 const LOOK_EVERY_MS = 1_000;
 const ADVANCE_DEADLINE_MS = 60_000;
-/** Between two looks at the size the log grows by this part of the least. */
+/** The size is checked again after the log has grown by an eighth of the threshold. */
 const LOOKS_PER_GROWTH = 8;
 
-/** What the rewrites of one coordinator share. */
+/** The settings, metrics and lock that all rewrites of one coordinator share. */
 export class LogRewrites {
   readonly options: LogRewritesOptions;
   readonly aboveBytes: number;
@@ -95,7 +111,7 @@ export class LogRewrites {
     );
   }
 
-  /** Resolves when all who asked before have ended theirs, with what ends this one. */
+  /** Waits until all earlier callers have released the lock. Returns the function that releases it. */
   async takeTurn(): Promise<() => void> {
     const { promise, resolve } = Promise.withResolvers<void>();
     const before = this.#lastTurn;
@@ -117,11 +133,11 @@ export class LogRewrite<Item extends StateRecord> {
   readonly #state: StateRecords<Item>;
   #isRunning = false;
   #isLoaded = false;
-  /** The size at which it is worth looking again. */
+  /** The log size at which the need for a rewrite is checked again. */
   #nextLookBytes: number;
   /** The committed end when the log's objects were last counted. */
   #countedEnd = 0;
-  /** What the last rewrite wrote, over what had been estimated. */
+  /** The bytes that the last rewrite wrote, divided by their estimate. */
   #correction = 1;
 
   constructor(shared: LogRewrites, log: ShardLog, state: StateRecords<Item>) {
@@ -132,7 +148,7 @@ export class LogRewrite<Item extends StateRecord> {
     log.watchGrowth(() => this.#startIfDue());
   }
 
-  /** The state is all in memory. */
+  /** Call it when the whole state is in memory. */
   onLoaded(): void {
     this.#isLoaded = true;
     this.#startIfDue();
@@ -153,7 +169,10 @@ export class LogRewrite<Item extends StateRecord> {
     void this.#run(estimatedBytes);
   }
 
-  /** Once after each upload: what a rewrite would free, if that lies in many objects. Otherwise 0. */
+  /**
+   * Returns the bytes that a rewrite would free if they are spread over many objects, and otherwise 0. It checks only once after each
+   * upload.
+   */
   #findScatteredBytes(): number {
     const { movingRanges, keepsHistory } = this.#shared.options;
     const { log } = this.#log;
@@ -170,7 +189,7 @@ export class LogRewrite<Item extends StateRecord> {
     const { clock } = this.#shared.options;
     const endTurn = await this.#shared.takeTurn();
     try {
-      // Whoever appended just now comes first.
+      // The rewrite yields first, so that the append that triggered it can finish.
       await clock.sleep(0);
       if (this.#log.isClosed) return;
       await this.#rewrite(estimatedBytes, endTurn);
@@ -191,7 +210,7 @@ export class LogRewrite<Item extends StateRecord> {
     const written = await this.#write();
     if (written === "too-large") {
       this.#nextLookBytes = log.sizes.bytes * 2;
-      // Not again after each upload.
+      // This keeps the failed rewrite from being retried after each upload.
       this.#countedEnd = Number.POSITIVE_INFINITY;
       logger.warn(
         "coordinator.rewrite-failed",
@@ -223,7 +242,7 @@ export class LogRewrite<Item extends StateRecord> {
     });
   }
 
-  /** Appends the records of the whole state; returns early when the log is closed. */
+  /** Appends the records of the whole state. It returns early if the log is closed. */
   async #write(): Promise<Progress | "too-large"> {
     const { clock } = this.#shared.options;
     const progress: Progress = { records: 0, bytes: 0 };
@@ -245,12 +264,12 @@ export class LogRewrite<Item extends StateRecord> {
     }
   }
 
-  /** False when the shard ended before. */
+  /** Advances the log start to `offset`. Returns false if that was rejected, or if the shard was closed first. */
   async #moveStart(offset: number, writtenEnd: number): Promise<boolean> {
     const { clock, metadata } = this.#shared.options;
     const { log } = this.#log;
     const { topicId, partition, leaderEpoch } = log;
-    // Nothing that segment objects hold is given up for what only the WAL holds.
+    // Records in segment objects are not deleted while their replacements are only in the WAL.
     while (!this.#log.isClosed && log.stream.committedEndOffset < writtenEnd) await clock.sleep(LOOK_EVERY_MS);
     while (!this.#log.isClosed) {
       try {

@@ -5,13 +5,13 @@
 
 interface Step {
   readonly endOffset: number;
-  /** All bytes counted when the log ended there. */
+  /** The total of all bytes that had been counted when the log ended at `endOffset`. */
   readonly totalBytes: number;
 }
 
 export class LogSizes {
   readonly #stepBytes: number;
-  /** In order of offset. */
+  /** The samples, in offset order. */
   #steps: Step[] = [];
   #end: Step = { endOffset: 0, totalBytes: 0 };
   #trimmedBytes = 0;
@@ -20,17 +20,17 @@ export class LogSizes {
     this.#stepBytes = stepBytes;
   }
 
-  /** Where the last batch that was noted ends. */
+  /** The end offset of the last batch that was recorded. */
   get endOffset(): number {
     return this.#end.endOffset;
   }
 
-  /** From the log's start to its end. */
+  /** The size of the log from its start to its end. */
   get bytes(): number {
     return this.#end.totalBytes - this.#trimmedBytes;
   }
 
-  /** The batch that ends at `endOffset` is in the log; one that was noted before counts once. */
+  /** Records the batch that ends at `endOffset`. A batch that was already recorded is ignored. */
   note(endOffset: number, sizeBytes: number): void {
     if (endOffset <= this.#end.endOffset) return;
     this.#end = { endOffset, totalBytes: this.#end.totalBytes + sizeBytes };
@@ -41,7 +41,7 @@ export class LogSizes {
     return Math.max(0, this.#totalBelow(offset) - this.#trimmedBytes);
   }
 
-  /** The log begins at `offset` from now on. */
+  /** Records that the log start has advanced to `offset`. */
   trimTo(offset: number): void {
     this.#trimmedBytes = Math.max(this.#trimmedBytes, this.#totalBelow(offset));
     this.#steps = this.#steps.filter(({ endOffset }) => endOffset > offset);

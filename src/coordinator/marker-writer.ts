@@ -1,26 +1,25 @@
 /**
- * The interface that writes a transaction's commit or abort markers to its partitions. The coordinator asks through this interface, so that
- * a cluster can implement it over the network (WriteTxnMarkers) where the partition has another owner; `transaction/local-marker-writer.ts`
- * is for partitions of this broker.
+ * The interface that writes a transaction's commit or abort markers to its partitions. A cluster implements it with WriteTxnMarkers
+ * requests for partitions that other brokers lead. `transaction/local-marker-writer.ts` implements it for the partitions of this broker.
  */
 import type { TransactionMarker } from "../partition/transaction-ports.ts";
 import type { TopicPartition } from "./topic-partition.ts";
 
 export type MarkerResult =
-  /** In the log, and durable. */
+  /** The marker is in the log, and is durable. */
   | "written"
-  /** The topic or partition is no more: nothing is left to end. */
+  /** The topic or partition no longer exists, so it needs no marker. */
   | "gone"
-  /** Its owner is not here, or it is being opened or loaded. */
+  /** The broker is not the partition's leader, or the partition is being opened or loaded. */
   | "not-owner"
-  /** A later producer has the id: this transaction's end was written by somebody else. */
+  /** The producer id has a newer epoch, so somebody else has already ended this transaction. */
   | "stale-epoch"
-  /** A later coordinator has written. */
+  /** A coordinator with a newer epoch has written to the partition. */
   | "coordinator-fenced"
-  /** No room, or storage is in trouble: later. */
+  /** Storage has no room, or is failing. The caller should retry later. */
   | "not-now";
 
 export interface MarkerWriter {
-  /** In the order of `partitions`. Never rejects. */
+  /** Returns the results in the order of `partitions`. It never rejects. */
   write(marker: TransactionMarker, partitions: readonly TopicPartition[], signal: AbortSignal): Promise<readonly MarkerResult[]>;
 }

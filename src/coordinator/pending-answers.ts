@@ -8,7 +8,7 @@ export type WaitFailure = "not-available" | "not-coordinator";
 
 export interface PendingAnswer<T> {
   readonly promise: Promise<T | WaitFailure>;
-  /** The first call counts. */
+  /** Only the first call has an effect. */
   readonly resolve: (value: T | WaitFailure) => void;
 }
 
@@ -40,7 +40,7 @@ export class PendingAnswers {
     return { promise, resolve: settle };
   }
 
-  /** False once the answer has ended, for example because its time is over. */
+  /** Returns false once the response is settled, for example by its timeout. */
   isOpen<T>({ resolve }: PendingAnswer<T>): boolean {
     return this.#open.has(resolve);
   }

@@ -6,25 +6,25 @@ import { buildBatch, type RecordHeader, type RecordInput } from "../protocol/rec
 
 export type PlainRecord = Pick<RecordInput, "key" | "value" | "headers">;
 
-/** A batch's header, and what its records need besides key and value, at most. */
+/** Upper bounds for the size of a batch header, and for the overhead of a record and of a record header. */
 export const BATCH_HEADROOM_BYTES = 128;
 const RECORD_HEADROOM_BYTES = 32;
 const HEADER_HEADROOM_BYTES = 10;
 const NO_HEADERS: readonly RecordHeader[] = [];
 
-/** Bytes of a record in a batch, at most. The names of its headers must be ASCII. */
+/** Returns an upper bound for the size of a record in a batch. The names of its headers must be ASCII. */
 export function recordBytes({ key, value, headers }: PlainRecord): number {
   let bytes = (key?.length ?? 0) + (value?.length ?? 0) + RECORD_HEADROOM_BYTES;
   if (headers !== undefined) for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0) + HEADER_HEADROOM_BYTES;
   return bytes;
 }
 
-/** The records of each batch, in order. A record that is too large for any batch is alone in its own. */
+/** Splits the records into batches, in order. A record that exceeds the size limit gets a batch of its own. */
 export function inBatches<Item extends PlainRecord>(records: Iterable<Item>, maxBatchBytes: number): Generator<Item[]> {
   return groupBySize(records, maxBatchBytes - BATCH_HEADROOM_BYTES, recordBytes);
 }
 
-/** Who sends offsets within a transaction. */
+/** The producer that commits offsets within a transaction. */
 export interface TransactionalProducer {
   readonly producerId: number;
   readonly producerEpoch: number;

@@ -8,17 +8,17 @@ import { DecodeError } from "../protocol/codec-error.ts";
 import { COMPRESSION_MASK } from "../protocol/record-batch.ts";
 import { type DecodedRecord, iterateRecords } from "../protocol/records.ts";
 
-/** Content of a compressed batch must not take more memory than this. */
+/** The most memory that one batch may take after decompression. */
 const MAX_DECOMPRESSED_BYTES = 128 * 1024 * 1024;
 
-/** Says that a record, and what else its batch holds from there on if `isRest`, is left out. */
+/** Reports that the record at `offset` is skipped. If `isRest` is true, the rest of its batch is skipped too. */
 export type SetAside = (offset: number, reason: string, isRest: boolean) => void;
 
 export interface ReplayOptions {
-  /** Records below it are left out. */
+  /** Records below this offset are skipped. */
   readonly fromOffset: number;
   readonly decompress: Decompress;
-  /** Changes nothing when it throws a DecodeError. */
+  /** It must leave the state unchanged if it throws a DecodeError. */
   replay(record: DecodedRecord): void;
   readonly setAside: SetAside;
 }

@@ -6,8 +6,8 @@
  * - Batches are appended in the order given, also when some had to wait for room.
  * - `done` of an append runs when it and all before it are durable. After `close`, or after `onLost`, none runs any more.
  *
- * The queue of what waits for room is bounded by what it waits for: each entry belongs to a request whose frame is still charged to the memory
- * budget, or to one change of a group's state.
+ * The queue of batches that wait for room needs no limit of its own. Each entry belongs to a request whose frame is still charged to the
+ * memory budget, or to one change of a group's state.
  */
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
@@ -26,9 +26,9 @@ export interface ShardLogOptions {
   readonly log: PartitionLog;
   readonly storage: Storage;
   wallMs(): number;
-  /** How exactly the log's sizes are known. Default: 64 KiB. */
+  /** The precision of the log's size estimates. The default is 64 KiB. */
   readonly sizeStepBytes?: number | undefined;
-  /** Appends are no longer possible, or their outcome is not known: the coordinator has to give up the partition. Called once. */
+  /** Is called once, when appends are no longer possible or their outcome is unknown. The coordinator must then unload the partition. */
   readonly onLost: (reason: string) => void;
 }
 
@@ -41,7 +41,7 @@ export class ShardLog {
   readonly #options: ShardLogOptions;
   readonly #waiting: WaitingBatch[] = [];
   readonly #closing = new AbortController();
-  /** Who waits until a number of batches is durable, in order. */
+  /** Each callback waits until `count` batches are durable. The lowest count comes first. */
   readonly #durableWaiters: { readonly count: number; readonly callback: () => void }[] = [];
   #isReserving = false;
   /** Resolves when the newest wait for room has ended. */
@@ -60,7 +60,7 @@ export class ShardLog {
     return this.#closing.signal.aborted;
   }
 
-  /** Batches that are not durable yet. */
+  /** The number of batches that are not durable yet. */
   get pendingCount(): number {
     return this.#givenCount - this.#durableCount;
   }
@@ -75,8 +75,9 @@ export class ShardLog {
   }
 
   /**
-   * For an append that may be refused, whose outcome must be known in the same moment: `write` runs when nothing that was given before waits for room any more
-   * and there is room for it. Undefined when the log is closed first. Rejects with a Trouble when there is no room for ever, or storage has failed.
+   * Makes an append that may be rejected, and whose outcome the caller needs synchronously. `write` runs when no earlier batch waits for
+   * room, and there is room for this one. Returns undefined if the log is closed first. Rejects with a Trouble if there will never be room,
+   * or if storage has failed.
    */
   async appendInTurn<Outcome>(sizeBytes: number, write: (reservation: Reservation) => Outcome): Promise<Outcome | undefined> {
     const { storage } = this.#options;
@@ -99,18 +100,18 @@ export class ShardLog {
     }
   }
 
-  /** Counts what `appendInTurn` has just written: `done` runs when it is durable. */
+  /** Counts the batch that `appendInTurn` has just written. `done` runs when that batch is durable. */
   noteAppended(done: () => void): void {
     this.#givenCount += 1;
     this.#settleWhenDurable(done);
   }
 
-  /** `listener` runs in the step in which something was appended: it must append nothing itself. */
+  /** `listener` runs synchronously after each append, so it must not append anything itself. */
   watchGrowth(listener: () => void): void {
     this.#onGrown = listener;
   }
 
-  /** Resolves with true when everything given so far is durable, with false when the log is closed first. */
+  /** Resolves to true when all batches submitted until now are durable, or to false if the log is closed first. */
   allDurable(): Promise<boolean> {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const onClosed = (): void => resolve(false);
@@ -123,7 +124,7 @@ export class ShardLog {
     return promise;
   }
 
-  /** Calls `callback` when everything appended so far is durable: at once when nothing is pending, never after `close`. */
+  /** Calls `callback` when all batches submitted until now are durable, or at once if none is pending. It is never called after `close`. */
   whenDurable(callback: () => void): void {
     if (this.isClosed) return;
     if (this.pendingCount === 0) callback();
@@ -176,7 +177,7 @@ export class ShardLog {
     this.#settleWhenDurable(next.done);
   }
 
-  /** A batch of at most so many bytes was appended, or nothing. */
+  /** Records an append of at most `sizeBytes`. It does nothing if the log has not grown. */
   #noteGrowth(sizeBytes: number): void {
     const { logEndOffset } = this.log;
     if (logEndOffset <= this.sizes.endOffset) return;
@@ -209,7 +210,10 @@ export class ShardLog {
 
   // --- load ---
 
-  /** Whole batches from `fromOffset`, below `endOffset`. Empty when what is readable has not come so far. Rejects with a Trouble. */
+  /**
+   * Reads whole batches from `fromOffset` up to the high watermark. The result is empty if the high watermark is not above `fromOffset`
+   * yet. Rejects with a Trouble if the read fails.
+   */
   async read(fromOffset: number, maxBytes: number): Promise<{ readonly bytes: Uint8Array; readonly nextOffset: number }> {
     const limits = { endOffset: this.log.highWatermark, maxBytes, atLeastOneBatch: true, isScan: true };
     const slice = this.log.tryRead(fromOffset, limits) ?? (await this.log.read(fromOffset, limits, this.#closing.signal));

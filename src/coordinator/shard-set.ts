@@ -3,10 +3,11 @@
  * first use, or at startup if it has data.
  *
  * Invariants
- * - At most one shard per partition; one that has ended, or whose partition log was closed, is never answered from again.
+ * - A partition has at most one shard. A shard never serves a request after it, or its partition log, has been closed.
  * - A key's partition is Kafka's: abs(hashCode) modulo the topic's partitions.
  *
- * Neighbours: `shard-log.ts` (the log of a shard), `group/group-coordinator.ts` and `transaction/transaction-coordinator.ts` (whose shards they are).
+ * Neighbours: `shard-log.ts` (the log of a shard), `group/group-coordinator.ts` and `transaction/transaction-coordinator.ts` (the
+ * coordinators).
  */
 import type { Clock } from "../base/clock.ts";
 import { messageOf } from "../base/trouble.ts";
@@ -22,9 +23,9 @@ import { shardOfKey } from "./shard-of-key.ts";
 export type ShardState = "loading" | "active" | "closed";
 
 export type ShardError =
-  /** This broker does not own the key's partition (or no longer, or the topic is not there). */
+  /** This broker does not lead the key's partition, or the topic does not exist. */
   | "not-coordinator"
-  /** The partition is being read. */
+  /** The partition is being loaded. */
   | "loading"
   /** The broker is stopping, or the topic cannot be created now. */
   | "not-available";
@@ -32,9 +33,9 @@ export type ShardError =
 export interface LogShard {
   readonly partition: number;
   readonly state: ShardState;
-  /** False when the partition log was closed under it. */
+  /** False if the shard's partition log has been closed. */
   readonly isServing: boolean;
-  /** Ends when the shard is active or closed; does not reject. */
+  /** Resolves when the shard is active or closed. It never rejects. */
   load(): Promise<void>;
   /** Waiting requests receive "not-coordinator". */
   close(): void;
@@ -48,7 +49,7 @@ export interface ShardSetOptions<Shard extends LogShard> {
   readonly ownership: Ownership;
   readonly partitions: PartitionRegistry;
   readonly storage: Storage;
-  /** The topic as it is created when somebody needs it first. */
+  /** Describes the internal topic, which is created on first use. */
   describeTopic(): NewTopic;
   createShard(log: ShardLog, topicId: string): Shard;
   onLoaded(shard: Shard): void;
@@ -56,11 +57,11 @@ export interface ShardSetOptions<Shard extends LogShard> {
   onUnloaded(shard: Shard, reason: string, level: "info" | "warn"): void;
   onOpenFailed(partition: number, message: string): void;
   onTopicNotCreated(message: string): void;
-  /** Logs above it may be rewritten; default REWRITE_ABOVE_BYTES. */
+  /** A log above this size may be rewritten. The default is REWRITE_ABOVE_BYTES. */
   readonly rewriteAboveBytes?: number | undefined;
 }
 
-/** Partitions that are read at the same time: each holds a load buffer. */
+/** The most partitions that are loaded at the same time. Each of them holds a load buffer. */
 const MAX_PARALLEL_LOADS = 4;
 /** The number of size samples in a log that is just long enough to be rewritten. */
 const SIZE_STEPS = 16;
@@ -72,7 +73,7 @@ export class ShardSet<Shard extends LogShard> {
   readonly #loadQueue: (() => void)[] = [];
   #runningLoads = 0;
   #creation: Promise<TopicView | undefined> | undefined;
-  /** The broker serves: partitions that come to it later are read as they come. */
+  /** True once the broker serves requests. A partition that it gains after that is loaded at once. */
   #isServing = false;
   #isClosed = false;
 
@@ -85,7 +86,7 @@ export class ShardSet<Shard extends LogShard> {
     return this.#isClosed;
   }
 
-  /** Partitions being opened: their shards are not among `all` yet. */
+  /** The number of partitions that are being opened. `all` does not include their shards yet. */
   get openingCount(): number {
     return this.#opening.size;
   }
@@ -94,7 +95,7 @@ export class ShardSet<Shard extends LogShard> {
     return this.#shards.values();
   }
 
-  /** Node id of the key's coordinator. Creates the topic when it is not there yet. */
+  /** Returns the node id of the key's coordinator. It creates the topic if that does not exist yet. */
   async findOwner(key: string): Promise<number | "not-available"> {
     const { metadata, topicName } = this.#options;
     const topic = metadata.image.getTopic(topicName) ?? (await this.#createTopic());
@@ -103,7 +104,7 @@ export class ShardSet<Shard extends LogShard> {
     return owner < 0 ? "not-available" : owner;
   }
 
-  /** Which partition of the topic a key lives in; undefined while there is no topic. */
+  /** Returns the key's partition of the internal topic, or undefined if the topic does not exist yet. */
   partitionOf(key: string): number | undefined {
     const topic = this.#options.metadata.image.getTopic(this.#options.topicName);
     return topic === undefined ? undefined : shardOfKey(key, topic.partitionCount);
@@ -148,14 +149,14 @@ export class ShardSet<Shard extends LogShard> {
     return shard.state === "loading" ? "loading" : "not-coordinator";
   }
 
-  /** By id: a shard that held on to the topic as it is now would hold all of its object ranges. */
+  /** It takes only the topic id. A shard that kept the current view of the topic would keep all its object ranges in memory. */
   #open(topicId: string, partition: number): Promise<Shard | ShardError> {
     return this.#opening.getOrInsertComputed(partition, () =>
       this.#openLog(topicId, partition).finally(() => this.#opening.delete(partition)),
     );
   }
 
-  /** Resolves when the log is open; an empty one is active then, another one is being read. */
+  /** Resolves when the log is open. The shard of an empty log is active by then. Any other shard is still loading. */
   async #openLog(topicId: string, partition: number): Promise<Shard | ShardError> {
     const { partitions, storage, clock, createShard, onOpenFailed, rewriteAboveBytes } = this.#options;
     try {
@@ -195,7 +196,7 @@ export class ShardSet<Shard extends LogShard> {
     }
   }
 
-  /** Reads all partitions that are this broker's and hold anything; requests are told to wait meanwhile. */
+  /** Loads all non-empty partitions that this broker leads. Until a partition is loaded, its requests get the error "loading". */
   loadOwned(): void {
     const { metadata, ownership, partitions, topicName } = this.#options;
     const topic = metadata.image.getTopic(topicName);
@@ -221,7 +222,7 @@ export class ShardSet<Shard extends LogShard> {
     shard.close();
   }
 
-  /** The registry was notified before: the logs of lost partitions are closed. */
+  /** The partition registry is notified first, so the logs of lost partitions are already closed. */
   #onOwnershipChange({ gained, newLeaderEpoch }: OwnershipChange): void {
     if (this.#isClosed) return;
     for (const shard of [...this.#shards.values()]) if (!shard.isServing) this.#unload(shard, "its partition is no longer on this broker");
@@ -229,7 +230,7 @@ export class ShardSet<Shard extends LogShard> {
     if (this.#isServing && [...gained, ...newLeaderEpoch].some((id) => id.topicId === topicId)) this.loadOwned();
   }
 
-  /** Later requests are refused. */
+  /** Closes all shards. Later requests are rejected. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -1,28 +1,33 @@
 /**
- * Many timers on one clock timer: a binary heap by due time. A coordinator has one per member (10,000 members and more), and most are pushed
- * back long before they are due: pushing back only notes the new time, and the heap is put right when the old one comes.
+ * Runs many timers on one timer of the clock, with a binary heap that is ordered by due time. A coordinator has a timer for each member,
+ * and may have more than 10,000 members. Most timers are postponed long before they are due. So postponing only stores the new time, and
+ * the heap is corrected when the old time arrives.
  *
- * Invariant: a timer is in the heap exactly while it is started, at a due time not after the one it was last given.
+ * Invariant: a timer is in the heap exactly while it is started. Its time in the heap is never later than its real due time.
  */
 import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
 
 /**
- * What a timer's due time rests on. "own": something that happened here. "load": nothing, since the log does not say how much time was left.
- * "move": the time that was left at the former coordinator. "hearsay": a request that no coordinator has answered.
+ * Where a timer's due time comes from.
+ *
+ * - "own": an event at this coordinator.
+ * - "load": a new timeout after a load, because the log does not say how much time was left.
+ * - "move": the time that was left at the previous coordinator.
+ * - "hearsay": a request that no coordinator has answered.
  */
 export type TimerOrigin = "own" | "load" | "move" | "hearsay";
 
 export class Timer {
   readonly callback: () => void;
   readonly #queue: TimerQueue;
-  /** When it is to run; meaningless unless started. */
+  /** When the timer fires. The value is meaningless unless the timer is started. */
   dueMs = 0;
   /** Each start sets it to "own". */
   origin: TimerOrigin = "own";
-  /** Where the heap has it; not above `dueMs`. */
+  /** The time by which the heap orders this timer. It is never later than `dueMs`. */
   heapDueMs = 0;
-  /** Place in the heap, -1 when not started. */
+  /** The timer's position in the heap, or -1 if it is not started. */
   index = -1;
 
   constructor(queue: TimerQueue, callback: () => void) {
@@ -34,7 +39,7 @@ export class Timer {
     return this.index >= 0;
   }
 
-  /** Runs the callback once, `delayMs` from now; a start before is forgotten. */
+  /** Runs the callback once, `delayMs` from now. This replaces any earlier start. */
   start(delayMs: number): void {
     this.#queue.startTimer(this, delayMs);
   }
@@ -63,7 +68,7 @@ export class TimerQueue {
     return new Timer(this, callback);
   }
 
-  /** For `Timer`. */
+  /** Only `Timer` calls this. */
   startTimer(timer: Timer, delayMs: number): void {
     timer.origin = "own";
     timer.dueMs = this.#clock.monotonicMs() + Math.max(0, delayMs);
@@ -73,12 +78,12 @@ export class TimerQueue {
     this.#arm();
   }
 
-  /** For `Timer`. */
+  /** Only `Timer` calls this. */
   cancelTimer(timer: Timer): void {
     if (timer.isStarted) this.#remove(timer);
   }
 
-  /** Nothing runs after it. */
+  /** Cancels all timers. */
   close(): void {
     for (const timer of this.#heap) timer.index = -1;
     this.#heap.length = 0;
@@ -104,7 +109,7 @@ export class TimerQueue {
     if (this.#isRunning) return;
     const first = this.#heap[0];
     const dueMs = first === undefined ? Number.POSITIVE_INFINITY : first.heapDueMs;
-    // A wake that comes too early finds nothing due. That costs less than a new timer of the clock for each answered commit.
+    // The clock's timer may fire too early, and then finds nothing due. That is cheaper than setting a new one for each offset commit.
     if (dueMs >= this.#wakeMs) return;
     this.#wake?.cancel();
     this.#wakeMs = dueMs;
