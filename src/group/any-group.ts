@@ -4,7 +4,7 @@ import type { ConsumerGroup } from "./consumer/consumer-group.ts";
 import type { ShareGroup } from "./share/share-group.ts";
 import type { StreamsGroup } from "./streams/streams-group.ts";
 
-/** Its coordinator makes the assignment. */
+/** A group whose assignment is computed by the coordinator. */
 export type AnyMemberGroup = ConsumerGroup | ShareGroup | StreamsGroup;
 
 export type AnyGroup = ClassicGroup | AnyMemberGroup;

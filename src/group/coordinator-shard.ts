@@ -3,11 +3,14 @@
  * written to the log before its response.
  *
  * Invariants
- * - State = what the records in the log say, up to what is pending; a response leaves only when all that it tells is durable.
- * - A load ends at the log end as it was when it began (case M18): a short read is tried again, never taken for the end.
- * - When an append fails, or the partition goes away, the whole shard ends: waiting requests receive "not-coordinator", and the next coordinator reads the log.
+ * - The state in memory equals the log's records, including those that are not durable yet. A response is sent only when all that it
+ *   reports is durable.
+ * - A load reads up to the log end from when it began (case M18). A short read is retried, and never mistaken for the end.
+ * - If an append fails or the partition moves away, the whole shard closes. Waiting requests receive "not-coordinator", and the next
+ *   coordinator loads the log.
  *
- * Neighbours: `coordinator/shard-log.ts` (the log), `group-records.ts` (its format), `classic/classic-group.ts`, `group-coordinator.ts` (which groups are whose).
+ * Neighbours: `coordinator/shard-log.ts` (the log), `group-records.ts` (its format), `classic/classic-group.ts`, `group-coordinator.ts`
+ * (finds a group's shard).
  */
 
 import { forEachInTurns } from "../base/collections/in-turns.ts";
@@ -83,11 +86,11 @@ export class CoordinatorShard implements GroupHost, LogShard {
   readonly offsets = new OffsetStore();
   readonly pending = new PendingOffsets();
   readonly kinds: GroupKinds;
-  /** Where the load ended, and when by the monotonic clock. */
+  /** The offset at which the load ended, and its monotonic time. */
   loaded: { readonly endOffset: number; readonly atMs: number } | undefined;
   readonly #transactional: TransactionalCommits;
   readonly #groups = new Map<string, AnyGroup>();
-  /** Classic groups whose record names no leader; while the shard is loading. */
+  /** The classic groups whose record names no leader. It is used only during the load. */
   readonly #leaderless = new Set<string>();
   readonly #stored = new StoredGroups();
   readonly #options: ShardOptions;
@@ -132,7 +135,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return this.#state;
   }
 
-  /** False when the partition log was closed under it. */
+  /** False if the shard's partition log has been closed. */
   get isServing(): boolean {
     return this.#log.log.isServing;
   }
@@ -162,7 +165,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- load ---
 
-  /** Ends when the shard is active or closed; does not reject. */
+  /** Resolves when the shard is active or closed. It never rejects. */
   async load(): Promise<void> {
     const { clock, logger, settings, decompress, partition } = this.#options;
     const startedMs = clock.monotonicMs();
@@ -185,7 +188,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     for (const group of this.#groups.values()) {
       if (group.kind !== "classic") continue;
       group.startSessions();
-      // Members get the chance to commit, and the last to come are turned away.
+      // In a rebalance all members can still commit their offsets. The last ones to rejoin are then rejected.
       if (group.roster.size > this.maxSize) group.rebalance("the group has more members than group.max.size");
       else if (this.#leaderless.has(group.groupId))
         group.rebalance("its partitions have not been assigned since it became a classic group");
@@ -230,7 +233,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
   }
 
   #applyOffset(groupId: string, at: TopicPartition, committed: CommittedOffset | undefined, producerId?: number, isRestated = false): void {
-    // Offsets of a group that nobody ever joined: a group without a protocol type.
+    // Offsets of a group that no member has ever joined create a classic group without a protocol type.
     if (committed !== undefined) this.#getOrCreate(groupId);
     applyOffset(this, groupId, at, committed, producerId, isRestated);
   }
@@ -265,7 +268,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return promise;
   }
 
-  /** `former`: an empty group of another type, whose place it takes. */
+  /** `former` is an empty group of another type, which the new group replaces. */
   #createClassic(groupId: string, former: AnyMemberGroup | undefined): ClassicGroup {
     const group = new ClassicGroup(groupId, this);
     const tombstones = former?.tombstones() ?? [];
@@ -290,7 +293,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return group?.kind === "classic" ? group.heartbeat(identity, generation) : "unknown-member";
   }
 
-  /** The last one's leave is answered when the empty group is durable: it would come back with its member. Others begin a rebalance, which writes nothing. */
+  /**
+   * The last member gets its response only when the empty group is durable. Otherwise a load could bring that member back. Any other leave
+   * starts a rebalance, which writes nothing.
+   */
   leave(groupId: string, identities: readonly LeavingMember[]): readonly LeaveResult[] | Promise<readonly LeaveResult[] | GroupError> {
     const group = this.#groups.get(groupId);
     if (group?.kind === "consumer") return this.kinds.consumer.leaveMany(group, identities);
@@ -301,7 +307,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- offsets ---
 
-  /** Per offset: undefined when it is durable. `isNewClient`: knows "group-not-found" (OffsetCommit v9). */
+  /**
+   * The result for an offset is undefined once it is durable. `isNewClient` says that the client understands "group-not-found"
+   * (OffsetCommit v9).
+   */
   commit(request: CommitRequest, isNewClient: boolean): Promise<GroupError | readonly (GroupError | undefined)[]> {
     const { groupId, generation } = request;
     const known = this.#groups.get(groupId);
@@ -313,7 +322,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return this.putOffsets(groupId, request.offsets, request.retentionMs);
   }
 
-  /** Whoever the group's members are. A link calls it too. */
+  /** Stores offsets without checking the group's membership. A cluster link calls it too. */
   putOffsets(groupId: string, offsets: CommitRequest["offsets"], retentionMs?: bigint): ReturnType<CoordinatorShard["commit"]> {
     const nowMs = this.wallMs();
     const expireTimestampMs = retentionMs === undefined ? undefined : BigInt.asIntN(64, BigInt(nowMs) + retentionMs);
@@ -329,7 +338,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     ).then((failure) => failure ?? results);
   }
 
-  /** An error for the whole request, from the committer and the offsets that are not rejected singly. */
+  /** Returns an error for the whole request. It checks the committer, and those offsets that are not rejected individually. */
   #findCommitError(group: AnyGroup, request: CommitRequest | TransactionalCommitRequest, kind: CommitKind): GroupError | undefined {
     if (group.kind === "classic") return group.findCommitError(request, request.generation, kind.isTransactional);
     const { offsetMetadataMaxBytes } = this.#options.settings;
@@ -339,10 +348,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- transactions ---
 
-  /** Offsets that count when the producer's transaction commits. Per offset: undefined when it is durable. */
+  /** Stores offsets that take effect when the producer's transaction commits. The result for an offset is undefined once it is durable. */
   commitTransactional(request: TransactionalCommitRequest, onApplied?: () => void): Promise<TransactionalCommitResult> {
     const answer = this.#answers.create<TransactionalCommitResult>();
-    // Rejects when the log is closed, or storage has failed: the shard ends then.
+    // The commit rejects if the log is closed or storage has failed. The shard closes in both cases.
     this.#transactional.commit(request, answer, onApplied).catch(() => answer.resolve("not-coordinator"));
     return answer.promise;
   }
@@ -364,14 +373,16 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- reading and deleting ---
 
-  /** Resolves with undefined when all that was committed so far is durable: what is read now may be returned then. */
+  /**
+   * Resolves with undefined when all writes until now are durable. The state that the caller has just read may then be sent to a client.
+   */
   whenDurable(): Promise<GroupError | undefined> {
     const { promise, resolve } = this.#answers.create<GroupError | undefined>();
     this.#log.whenDurable(() => resolve(undefined));
     return promise;
   }
 
-  /** Whether the member may receive offsets (OffsetFetch v9). */
+  /** Returns undefined if the member may fetch offsets (OffsetFetch v9). */
   findFetchError(groupId: string, fetcher: OffsetFetcher | undefined): GroupError | undefined {
     const group = this.#groups.get(groupId);
     return group === undefined || group.kind === "classic" ? undefined : group.findFetchError(fetcher);
@@ -381,7 +392,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     for (const kind of Object.values(this.kinds)) kind.noteTopicsChanged();
   }
 
-  /** Offsets of a group; the caller awaits `whenDurable` before it tells them. */
+  /** Deletes offsets of a group, and resolves when their tombstones are durable. */
   deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<GroupError | readonly (GroupError | undefined)[]> {
     const group = this.#groups.get(groupId);
     if (group === undefined || group.kind === "share") return Promise.resolve("group-not-found");
@@ -427,14 +438,14 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- housekeeping ---
 
-  /** Offsets whose time is up, and groups that have nothing left. */
+  /** Removes expired offsets, and empty groups that have no offsets left. */
   expire(turns = new Turns(this.#options.clock, "the expiry of offsets")): Promise<void> {
     return forEachInTurns(turns, [...this.#groups.values()], (group) => this.#isClosed() || this.#expire(group));
   }
 
   #expire(group: AnyGroup): void {
     const { groupId } = group;
-    // What a share group has acknowledged lies elsewhere, and does not expire.
+    // A share group's acknowledgements are stored in another topic, and do not expire.
     if (this.#groups.get(groupId) !== group || group.kind === "share") return;
     const { settings, metrics, image } = this.#options;
     const [nowMs, retentionMs] = [this.#options.clock.earliestWallMs(), settings.offsetsRetentionMs];
@@ -442,7 +453,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const isPending = (at: TopicPartition): boolean => {
       if (this.pending.has(groupId, at)) return true;
       if (linked === undefined) return false;
-      // A link writes only the offsets that change, and all of a topic when the group moves in it. The group may have been empty for longer.
+      // A link writes only the offsets that change, and all offsets of a topic when the group switches over for that topic. The group may
+      // have been empty for longer than that, so the retention counts from the commit.
       const { topicId, commitTimestampMs } = this.offsets.get(groupId, at)!;
       return isFollowed(getGroupState(image(), linked, topicId)) || nowMs - commitTimestampMs < retentionMs;
     };
@@ -461,7 +473,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     if (isUnused) void this.#removeGroup(group, "the group was deleted: it is empty and has no offsets");
   }
 
-  /** Offsets of topics that are gone: `isGone` says so of a topic's name and the id that the commit was made for. */
+  /** Removes the offsets of deleted topics. `isGone` receives a topic's name, and the topic id for which the offset was committed. */
   removeOffsetsOf(isGone: (topic: string, topicId: string) => boolean): Promise<void> {
     const undecided: [string, TopicPartition][] = [];
     for (const { groupId, at, committed } of this.pending.all()) {
@@ -484,7 +496,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     void this.#removeOffsets(gone);
   }
 
-  /** Nothing is answered after it but "not-coordinator". */
+  /** After this call, every request gets "not-coordinator". */
   close(): void {
     if (this.#state === "closed") return;
     this.#state = "closed";
@@ -497,7 +509,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- appends ---
 
-  /** Applies and appends; resolves when durable, or with why nothing was done. Memory and log take it in the same order. */
+  /**
+   * Applies and appends the records in one step, so that memory and log have the same order. Resolves when they are durable, or with an
+   * error.
+   */
   #write(records: readonly GroupRecord[], apply: () => void): Promise<GroupError | undefined> {
     const { promise, resolve } = this.#answers.create<GroupError | undefined>();
     const failure = this.#append(records, () => resolve(undefined), apply);
@@ -523,7 +538,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   // --- what groups ask of their host ---
 
-  /** The members of a group that a link has just moved here were held, and all ask again within HELD_JOIN_MS. */
+  /** The delay is shorter for a group that a link has just moved here. Its members were held back, and all retry within HELD_JOIN_MS. */
   getInitialDelayMs({ groupId, generation }: GroupView): number {
     const { settings, image } = this.#options;
     const hasJustMoved = generation === 0 && LINKED_GROUPS.get(image(), groupId)?.state === "moved";
@@ -534,7 +549,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
     return this.#options.settings.maxSize;
   }
 
-  /** For stamps. */
+  /** Returns the time for timestamps. */
   wallMs(): number {
     return this.#options.clock.latestWallMs();
   }

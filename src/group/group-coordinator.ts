@@ -63,7 +63,7 @@ import { type ShareOffset, StateCalls } from "./share/state-calls.ts";
 
 export interface GroupCoordinatorOptions extends CoordinatorOptions, MovePorts {
   readonly random: Random;
-  /** Asked before offsets of a transaction are taken. */
+  /** Verifies a transaction before its offsets are accepted. */
   readonly gate: TransactionGate;
   readonly shareState: ShareStatePort;
   readonly shareOwners: ShareOwnersPort;
@@ -75,7 +75,7 @@ const OFFSETS_IN_STEP = 256;
 
 export interface TopicOffsetsWanted {
   readonly topic: string;
-  /** The topic's id now, Kafka's zero UUID when it is not known. */
+  /** The topic's current id, or Kafka's zero UUID if it is unknown. */
   readonly topicId: string;
   readonly partitions: readonly number[];
 }
@@ -88,16 +88,16 @@ export interface TopicOffsets {
 export interface FetchedOffset {
   readonly partition: number;
   readonly committed: CommittedOffset | undefined;
-  /** A transaction is about to change it, and only stable offsets were asked for (KIP-447). */
+  /** True if an open transaction may change the offset, and the client requires stable offsets (KIP-447). */
   readonly isUnstable: boolean;
 }
 
 export class GroupCoordinator {
   /** Set once, when the broker is constructed. */
   gate: GroupGate | undefined;
-  /** Also set then: another broker's partition, as `lag/lag-sampler.ts` has seen it last. */
+  /** Returns what `lag/lag-sampler.ts` last saw of another broker's partition. It is set once, like `gate`. */
   getSampled: GetSampled | undefined;
-  /** Also set then. */
+  /** It is set once, like `gate`. */
   onGroupDeleted: ((groupId: string) => void) | undefined;
   readonly history: GroupHistory;
   readonly #options: GroupCoordinatorOptions;
@@ -176,17 +176,17 @@ export class GroupCoordinator {
 
   // --- whose group ---
 
-  /** Node id of the group's coordinator. Creates the topic when it is not there yet. */
+  /** Returns the node id of the group's coordinator. It creates __consumer_offsets if that does not exist yet. */
   findCoordinator(groupId: string): Promise<number | GroupError> {
     return this.#shards.findOwner(groupId);
   }
 
-  /** The partition of __consumer_offsets that a group's offsets lie in; undefined while there is no such topic. */
+  /** Returns the group's partition of __consumer_offsets, or undefined if that topic does not exist yet. */
   partitionOf(groupId: string): number | undefined {
     return this.#shards.partitionOf(groupId);
   }
 
-  /** For a request that changes the group, which must pass the gate first. */
+  /** Returns the shard for a request that changes the group. Such a request must pass the gate first. */
   #admit(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Promise<CoordinatorShard | GroupError> {
     const held = this.gate?.tryHold(groupId, use, listTopics);
     return held === undefined
@@ -194,7 +194,7 @@ export class GroupCoordinator {
       : held.then<CoordinatorShard | GroupError>((error) => error ?? this.#shards.shardOf(groupId));
   }
 
-  /** For the gate's own reads and writes. */
+  /** Runs `work` on the group's shard without passing the gate. The gate uses it for its own reads and writes. */
   async withShard<Answer>(groupId: string, work: (shard: CoordinatorShard) => Answer | Promise<Answer>): Promise<Answer | GroupError> {
     const shard = await this.#shards.shardOf(groupId);
     return shard instanceof CoordinatorShard ? work(shard) : shard;
@@ -237,7 +237,7 @@ export class GroupCoordinator {
     );
   }
 
-  /** Reads the groups of all partitions that are this broker's and hold anything; requests are told to wait meanwhile. */
+  /** Loads all non-empty partitions that this broker leads. Until a partition is loaded, its requests get the error "loading". */
   loadOwned(): void {
     this.#shards.loadOwned();
   }
@@ -251,7 +251,7 @@ export class GroupCoordinator {
     for (const shard of this.#shards.all()) if (shard.state === "active") this.#removeOffsetsOfGoneTopics(shard);
   }
 
-  /** Topics that are deleted, also those of the same name that came after. */
+  /** Removes the offsets of deleted topics, even if a new topic has the same name. */
   #removeOffsetsOfGoneTopics(shard: CoordinatorShard): void {
     const { metadata } = this.#options;
     void shard.removeOffsetsOf((name, topicId) => {
@@ -266,7 +266,7 @@ export class GroupCoordinator {
     for (const shard of [...this.#shards.all()]) if (shard.state === "active") await shard.expire(turns);
   }
 
-  /** Members of groups that have just moved away may not know it yet. */
+  /** True while members of groups that have just moved away may not know their new coordinator. */
   get hasStaleMembers(): boolean {
     return !this.#moves.staleMembers.isEmpty;
   }
@@ -276,7 +276,7 @@ export class GroupCoordinator {
     return this.#moves.whenDelivered(withinMs);
   }
 
-  /** Who waits is told to look for another coordinator; later requests are refused. */
+  /** Waiting requests are told to find another coordinator. Later requests are rejected. */
   close(): void {
     if (this.#shards.isClosed) return;
     this.#tasks.close();
@@ -284,7 +284,10 @@ export class GroupCoordinator {
     this.#timers.close();
   }
 
-  /** A request to a group of one of the types in `group-kinds.ts`. One that joins the group or changes its offsets says so in `entry`. */
+  /**
+   * Runs a request on a group of one of the types in `group-kinds.ts`. A request that joins the group or changes its offsets must pass
+   * `entry`.
+   */
   async ask<Answer>(
     groupId: string,
     request: (kinds: GroupKinds) => Answer | Promise<Answer>,
@@ -303,19 +306,22 @@ export class GroupCoordinator {
     return refuseJoin(request.memberId, shard);
   }
 
-  /** For a member of the consumer protocol that brings none (ConsumerGroupHeartbeat v0): a UUID as Kafka writes it. */
+  /** Returns a member id for a consumer that sends none (ConsumerGroupHeartbeat v0). It is a UUID in Kafka's format. */
   newMemberId(): string {
     return randomUuid(this.#options.random);
   }
 
-  /** A heartbeat of the consumer protocol (KIP-848). `onApplied` is as for `commit`. */
+  /** Handles a heartbeat of the consumer protocol (KIP-848). `onApplied` is as for `commit`. */
   heartbeatConsumer(request: ConsumerHeartbeat, onApplied?: () => void): Promise<HeartbeatAnswer | Refusal> {
     const { memberEpoch, pattern = "", topics = [] } = request;
     const used = pattern === "" ? topics : "any";
     return this.beat("consumer", request, ({ consumer }) => consumer.heartbeat(request, onApplied), memberEpoch === 0 ? used : undefined);
   }
 
-  /** A heartbeat of one of the newer protocols. `joinedTopics`: of one that joins the group, or that subscribes to these topics. */
+  /**
+   * Handles a heartbeat of a consumer, share or streams group. `joinedTopics` is set if the member joins the group, or subscribes to these
+   * topics.
+   */
   async beat<Answer extends object>(
     type: keyof GroupKinds,
     request: LeavingHeartbeat,
@@ -348,7 +354,7 @@ export class GroupCoordinator {
     return shard;
   }
 
-  /** Clients do not retry a leave. One that is refused because of a move takes effect all the same. */
+  /** Clients do not retry a leave. So a leave that is rejected because the coordinator moves is forwarded to the new one. */
   async leave(groupId: string, identities: readonly LeavingMember[]): Promise<GroupError | readonly LeaveResult[]> {
     const shard = await this.#shards.shardOf(groupId);
     const results = shard instanceof CoordinatorShard ? await shard.leave(groupId, identities) : shard;
@@ -362,8 +368,11 @@ export class GroupCoordinator {
   // --- offsets ---
 
   /**
-   * Per offset: undefined when it is durable. `isNewClient`: knows "group-not-found" (OffsetCommit v9). `onApplied` is called when the commit
-   * has its place in the log's order, or is rejected. Before that it may wait for a link or for the log to open, and a later one could pass it.
+   * The result for an offset is undefined once it is durable. `isNewClient` says that the client understands "group-not-found"
+   * (OffsetCommit v9).
+   *
+   * `onApplied` is called when the commit has its place in the log's order, or is rejected. Before that it may wait for a link or for the
+   * log to open, and a later commit could overtake it.
    */
   async commit(
     request: CommitRequest,
@@ -379,8 +388,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Durable offsets of the partitions wanted, or of all that the group has committed. `requireStable`: KIP-447. `fetcher`: undefined when the client does not
-   * say who it is.
+   * Returns the durable offsets of the `wanted` partitions, or else all offsets of the group. KIP-447 defines `requireStable`. `fetcher` is
+   * undefined if the client does not identify itself as a member.
    */
   async fetch(
     groupId: string,
@@ -401,13 +410,16 @@ export class GroupCoordinator {
     );
     if (found instanceof Promise) {
       found = await found;
-      // The group may have moved between two turns.
+      // The group may have moved while the search yielded to the event loop.
       if (shard.state !== "active" || !shard.isServing) return "not-coordinator";
     }
     return (await shard.whenDurable()) ?? found;
   }
 
-  /** Offsets that count when the producer's transaction commits; answered when durable. `onApplied` is called if they are appended. */
+  /**
+   * Commits offsets that take effect with the producer's transaction, and resolves when they are durable. `onApplied` is called if they are
+   * appended.
+   */
   async commitTransactional(request: TransactionalCommitRequest, onApplied?: () => void): Promise<TransactionalCommitResult> {
     const shard = await this.#admitCommit(request);
     return shard instanceof CoordinatorShard ? shard.commitTransactional(request, onApplied) : shard;
@@ -417,7 +429,7 @@ export class GroupCoordinator {
     return this.#admit(groupId, generation >= 0 ? "member" : "commit", () => offsets.map(({ topic }) => topic));
   }
 
-  /** The end of a transaction in a partition of __consumer_offsets. Rejects with a Trouble. */
+  /** Writes the marker that ends a transaction in a partition of __consumer_offsets. Rejects with a Trouble. */
   async writeMarker(partition: number, marker: TransactionMarker): Promise<MarkerResult> {
     const shard = await this.#shards.shardAt(partition);
     return shard instanceof CoordinatorShard ? shard.writeMarker(marker) : "not-owner";
@@ -435,7 +447,7 @@ export class GroupCoordinator {
     return shard instanceof CoordinatorShard ? shard.deleteGroup(groupId) : shard;
   }
 
-  /** A classic group. */
+  /** Describes a classic group. The result for any other group is "other-type". */
   async describe(groupId: string): Promise<GroupDescription | GroupError | "other-type"> {
     const shard = await this.#shards.shardOf(groupId);
     if (!(shard instanceof CoordinatorShard)) return shard;
@@ -457,7 +469,7 @@ export class GroupCoordinator {
     return this.#shards.all();
   }
 
-  /** All groups of this broker. */
+  /** Lists all groups that this broker coordinates. */
   list(): readonly ListedGroup[] | GroupError {
     if (this.#shards.isClosed) return "not-available";
     if (this.#shards.openingCount > 0) return "loading";
@@ -491,7 +503,7 @@ function listSubscribed({ protocolType, protocols }: JoinRequest): UsedTopics {
 }
 
 function* listCommitted({ offsets }: CoordinatorShard, groupId: string): Generator<TopicOffsetsWanted> {
-  // The names are copied, because a topic that is removed and committed again between two turns would be listed twice.
+  // The names are copied. Otherwise a topic that is removed and committed again while the generator is paused would be listed twice.
   for (const topic of [...offsets.ofGroup(groupId).keys()]) {
     const committed = offsets.ofGroup(groupId).get(topic);
     if (committed !== undefined) yield { topic, topicId: ZERO_UUID, partitions: [...committed.keys()] };

@@ -1,26 +1,31 @@
 /** The check before a client may use a group that may still be active on the source of a cluster link. `link/groups/` implements it. */
 import type { GroupError } from "./group-types.ts";
 
-/** A held join is answered after this time, so that its client does not ask more often. */
+/** A JoinGroup that is held back gets its response after this time, so that its client does not retry more often. */
 export const HELD_JOIN_MS = 1_000;
 
 /**
- * "join" is JoinGroup, and "heartbeat" the first heartbeat of the newer protocols. "member": a member fetches or commits offsets, or changes
- * its subscription. It may have got a further topic since it joined.
+ * How a request uses a group. "join" is JoinGroup, and "heartbeat" is the first heartbeat of the newer protocols. "member" means that a
+ * member fetches or commits offsets, or changes its subscription. It may have got another topic since it joined.
  */
 export type GroupUse = "join" | "heartbeat" | "member" | "commit" | "administration";
 
-/** The topics that a request names. "any": it has a pattern, concerns the whole group, or comes from no consumer. */
+/**
+ * The topics that a request names. It is "any" if the request has a pattern, concerns the whole group, or does not come from a consumer.
+ */
 export type UsedTopics = readonly string[] | "any";
 
 export interface GroupGate {
-  /** Undefined: the request goes on at once. Otherwise it waits, and is refused with the error if there is one. */
+  /**
+   * Returns undefined if the request may continue at once. Otherwise the request waits for the promise, and is rejected if that has an
+   * error.
+   */
   tryHold(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Promise<GroupError | undefined> | undefined;
 }
 
-/** What a coordinator has of a group. */
+/** Whether a group is in use at its coordinator. */
 export interface GroupPresence {
   readonly hasMembers: boolean;
-  /** It has members, offsets or the state of a share group. */
+  /** True if the group has members or offsets, or is a share group. */
   readonly isUsed: boolean;
 }

@@ -1,13 +1,13 @@
 /**
- * The group types with server-side assignment: consumer, share and streams. A new type is a folder and a line here. Classic groups are the
- * shard's own.
+ * The group types with server-side assignment: consumer, share and streams. A new type needs a folder, and an entry here. The shard handles
+ * classic groups itself.
  */
 import { ConsumerGroups, type ConsumerGroupsOptions } from "./consumer/shard-consumer-groups.ts";
 import type { ShardOptions } from "./shard-options.ts";
 import { ShareGroups } from "./share/shard-share-groups.ts";
 import { StreamsGroups } from "./streams/shard-streams-groups.ts";
 
-/** Once for each shard. */
+/** It is called once for each shard. */
 export function serveKinds(options: ShardOptions & ConsumerGroupsOptions) {
   return {
     consumer: new ConsumerGroups(options),

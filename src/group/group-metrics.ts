@@ -23,11 +23,11 @@ export interface GroupCounts {
   countOffsets(): number;
   countPending(): number;
   countLoading(): number;
-  /** At most LAG_SERIES_MAX of them are asked for. */
+  /** A scrape reads at most LAG_SERIES_MAX of the lags. */
   readLags(): Iterable<GroupLag>;
 }
 
-/** A scrape costs some microseconds for each; their labels are the clients' own, so they must have a limit. */
+/** The most series of a lag metric. Each costs a scrape some microseconds, and clients choose the labels, so their number needs a limit. */
 export const LAG_SERIES_MAX = 5_000;
 
 /** One gauge for each type of group. */

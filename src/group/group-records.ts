@@ -29,7 +29,7 @@ import { type CommittedOffset, type GroupRecord, NO_BYTES } from "./group-types.
 import { OffsetRecordReader } from "./offsets/offset-record-reader.ts";
 
 const OFFSET_VALUE_VERSION = 4;
-/** The only one with an expiry; it has no leader epoch and no topic id. */
+/** This is the only version with an expiry time. It has no leader epoch and no topic id. */
 const OFFSET_VALUE_VERSION_WITH_EXPIRY = 1;
 const GROUP_VALUE_VERSION = 3;
 
@@ -78,7 +78,7 @@ export function encodeGroup(
   return { key: groupKey(group.groupId), value: encodeRecordValue(groupMetadataRecord, value, GROUP_VALUE_VERSION) };
 }
 
-/** A group that somebody has begun to join: nothing is known of it but that it exists. */
+/** Encodes a group that its first member is joining. The record only says that the group exists. */
 export function encodeNewGroup(group: GroupView): GroupRecord {
   const currentStateTimestamp = BigInt(group.stateTimestampMs ?? -1);
   const value = newGroupMetadataValue({ protocolType: "", generation: 0, protocol: null, leader: null, currentStateTimestamp });
@@ -106,15 +106,15 @@ function groupKey(group: string): Uint8Array {
 
 // --- batches ---
 
-/** Bytes that a record needs besides its key and value, at most. */
+/** An upper bound for the size of a record besides its key and value. */
 const RECORD_HEADROOM_BYTES = 64;
 
-/** On a record that is restated; its value is empty. Kafka's tools pass over headers. */
+/** This header marks a restated offset (`group-state-records.ts`), and has no value. Kafka's tools ignore headers. */
 const RESTATED_HEADER = "weir.restated";
 const RESTATED: readonly RecordHeader[] = [{ key: RESTATED_HEADER, value: null }];
 const NO_HEADERS: readonly RecordHeader[] = [];
 
-/** Batches of at most `maxBatchBytes` with these records in order; undefined when one record alone is larger. */
+/** Packs the records in order into batches of at most `maxBatchBytes`. Returns undefined if a single record is too large. */
 export function buildBatches(
   records: readonly GroupRecord[],
   nowMs: number,
@@ -128,7 +128,7 @@ export function buildBatches(
   return Array.from(groupBySize(records, maxBytes, sizeOf), (together) => buildOne(together, nowMs, crc32c));
 }
 
-/** One batch of a transaction, without sequences: a coordinator wrote it. Undefined when it would be too large. */
+/** Builds one transactional batch. It has no sequence numbers, because the coordinator writes it. Returns undefined if it is too large. */
 export function buildTransactionalBatch(
   records: readonly GroupRecord[],
   producer: TransactionalProducer,
@@ -154,7 +154,10 @@ interface OffsetVisit {
 }
 
 export interface RecordVisitor {
-  /** `producerId`: of the transaction that the offset is part of; undefined outside of one. `isRestated`: it was committed before what is pending. */
+  /**
+   * `producerId` identifies the offset's transaction, if it has one. `isRestated` says that a log rewrite has repeated the offset, so it is
+   * older than the pending ones.
+   */
   onOffset(
     group: string,
     at: TopicPartition,
@@ -164,15 +167,15 @@ export interface RecordVisitor {
   ): void;
   /** The producer's transaction has ended. */
   onMarker(producerId: number, isCommit: boolean): void;
-  /** undefined: deleted. `record`: where `stored` was read from. */
+  /** `stored` is undefined if the group was deleted. `record` is the record that it was decoded from. */
   onGroup(groupId: string, stored: StoredGroup | undefined, record: GroupRecord): void;
-  /** A record of another type of group, or of a Kafka to come. May throw DecodeError. */
+  /** Receives a record of another group type, or of a newer Kafka version. It may throw DecodeError. */
   onOther(recordType: number, key: Uint8Array, value: Uint8Array | null): void;
-  /** A record that is not in Kafka's format, or that says what cannot be. */
+  /** Receives a record that is not in Kafka's format, or that describes an impossible state. */
   readonly onUnreadable: SetAside;
 }
 
-/** Every record of whole batches, in order; those below `fromOffset` are left out. */
+/** Visits the records of whole batches in order, and skips those below `fromOffset`. */
 export function replayBatches(bytes: Uint8Array, fromOffset: number, decompress: Decompress, visitor: RecordVisitor): void {
   const view = viewOf(bytes);
   forEachBatch(bytes, view, (batch) => {
@@ -192,7 +195,7 @@ export function replayBatches(bytes: Uint8Array, fromOffset: number, decompress:
 
 const offsetReader = new OffsetRecordReader();
 
-/** The short way for a batch of committed offsets alone. False: nothing was visited, it holds something else. */
+/** The fast path for a batch that has only offset commits. If the batch has anything else, it visits nothing and returns false. */
 function replayOffsets(
   bytes: Uint8Array,
   view: DataView,
@@ -259,7 +262,7 @@ function visitOffset(
   visitor.onOffset(group, at, committed, producerId, isRestated);
 }
 
-/** DecodeError for members that no group can have (`ClassicGroup`). */
+/** Throws DecodeError if the members would violate the invariants of `ClassicGroup`. */
 function toStoredGroup(value: GroupMetadataValue): StoredGroup {
   const { members, protocol } = value;
   const instanceIds = members.flatMap(({ groupInstanceId }) => groupInstanceId ?? []);

@@ -2,11 +2,11 @@
  * Turns all groups and committed offsets of a __consumer_offsets partition back into records, to compact its log. Offsets keep their commit
  * times.
  *
- * Read from memory record by record, while the groups go on: what changes after its record was made is said by a later record of its own, and what is gone
- * by then had its tombstone. So each record is made from what is there in that moment, never from what was kept since an earlier one.
+ * The records are built one by one while the groups keep changing. A later change writes its own record, and an earlier deletion has
+ * written its tombstone. So each record must be built from the current state, and never from a copy that was taken earlier.
  *
- * An offset that a transaction is about to replace is restated: it was committed before what is pending, though it comes later in the log, and a replay must not take it
- * for a newer one.
+ * An offset that an open transaction may replace is marked as *restated*. It was committed before the pending offset, although it now comes
+ * later in the log. A replay must not mistake it for the newer one.
  */
 import type { StateRecords } from "../coordinator/log-rewrite.ts";
 import type { AnyGroup, AnyMemberGroup } from "./any-group.ts";
@@ -18,13 +18,13 @@ import type { PendingOffsets } from "./offsets/pending-offsets.ts";
 
 export interface GroupState {
   readonly groups: ReadonlyMap<string, AnyGroup>;
-  /** What the log says of classic groups. */
+  /** The last stored record of each classic group. */
   readonly stored: StoredGroups;
   readonly offsets: OffsetStore;
   readonly pending: PendingOffsets;
 }
 
-/** For estimates: records that are made to see how large they are. */
+/** The number of samples that are encoded to estimate the average size of a record. */
 const SAMPLES = 64;
 /** The size of a classic group's record besides its value. */
 const GROUP_OVERHEAD_BYTES = 48;
@@ -58,7 +58,7 @@ export class GroupStateRecords implements StateRecords<GroupRecord> {
       return;
     }
     for (const record of group.records()) {
-      // Deleted or converted since: its tombstones are in the log.
+      // If the group was deleted or converted meanwhile, its tombstones are already in the log.
       if (groups.get(groupId) !== group) return;
       yield record;
     }

@@ -1,11 +1,11 @@
 /** The requests and results of the group coordinator. Errors are values, which `api/group-answers.ts` maps to Kafka's codes. */
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 
-/** Why a request to a group is not done. */
+/** Why a request to a group has failed. */
 export type GroupError =
-  /** This broker does not own the group's partition of __consumer_offsets (or no longer, or the topic is not there). */
+  /** This broker does not lead the group's partition of __consumer_offsets, or that topic does not exist. */
   | "not-coordinator"
-  /** The partition is being read. */
+  /** The partition is being loaded. */
   | "loading"
   /** The broker is stopping, or the topic cannot be created now. */
   | "not-available"
@@ -22,23 +22,23 @@ export type GroupError =
   | "metadata-too-large"
   /** A heartbeat of a streams group contradicts the group's topology. */
   | "invalid-request"
-  /** A state of the group does not fit into one batch of __consumer_offsets. */
+  /** A record of the group does not fit into one batch of __consumer_offsets. */
   | "record-too-large"
-  /** Offsets in a transaction: a later producer has the transactional id. */
+  /** A transactional commit is fenced, because a newer producer has the transactional id. */
   | "stale-producer-epoch"
-  /** Offsets in a transaction: it ended while they were on their way. */
+  /** The transaction ended while its offsets were in flight. */
   | "invalid-transaction-state"
-  /** A member of the consumer protocol has to give up all it has, and rejoin. */
+  /** A member of the consumer protocol must give up all its partitions, and rejoin. */
   | "fenced-member-epoch"
-  /** Offsets of a member that is not, or no longer, in that epoch. */
+  /** An offset request has a member epoch that is not the member's current one. */
   | "stale-member-epoch"
   /** Another member has the instance id, and has not left. */
   | "unreleased-instance"
   | "invalid-regular-expression"
-  /** A member of the consumer protocol has to commit by a version of OffsetCommit that knows member epochs. */
+  /** A member of the consumer protocol must commit with a version of OffsetCommit that has member epochs. */
   | "unsupported-version";
 
-/** The transaction coordinator says no, in Kafka's code. */
+/** A rejection by the transaction coordinator, with Kafka's error code. */
 export interface TransactionRefusal {
   readonly gateCode: number;
 }
@@ -48,43 +48,43 @@ export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" 
 
 export interface MemberProtocol {
   readonly name: string;
-  /** Opaque to the coordinator; may be a view of the request's frame. */
+  /** The coordinator treats these bytes as opaque. They may be a view of the request's frame. */
   readonly metadata: Uint8Array;
 }
 
-/** Who asks, as DescribeGroups shows it. */
+/** The client of a request, as DescribeGroups shows it. */
 export interface ClientIdentity {
   readonly clientId: string;
-  /** "/127.0.0.1", as Java writes an InetAddress. */
+  /** The address in the form "/127.0.0.1", as Java prints an InetAddress. */
   readonly clientHost: string;
 }
 
 export interface ClientZone {
-  /** By the client's id, listener or address. No record keeps it. */
+  /** The zone is derived from the client's id, listener or address. It is not stored in any record. */
   readonly zone?: string | undefined;
 }
 
-/** For the group's history. */
+/** The details of a join that only the group's history uses. */
 export interface JoinOrigin {
-  /** Shows that a process which has left is back. */
+  /** The connection shows whether a process that has left has come back. */
   readonly connectionId?: number | undefined;
-  /** In the client's words (KIP-800). */
+  /** The reason that the client has sent (KIP-800). */
   readonly reason?: string | undefined;
 }
 
 export interface JoinRequest extends ClientIdentity, ClientZone, JoinOrigin {
   readonly groupId: string;
-  /** "" for a client that has none yet. */
+  /** It is "" if the client has no member id yet. */
   readonly memberId: string;
   readonly groupInstanceId: string | undefined;
   readonly protocolType: string;
-  /** In the member's order of preference. */
+  /** The protocols in the member's order of preference. */
   readonly protocols: readonly MemberProtocol[];
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
-  /** KIP-394, from JoinGroup v4: a new dynamic member receives its id and has to rejoin with it. */
+  /** True from JoinGroup v4 on. A new dynamic member then receives its id, and must rejoin with it (KIP-394). */
   readonly requiresKnownMemberId: boolean;
-  /** KIP-814, from JoinGroup v9: a static leader that comes back is told to leave the assignment as it is. */
+  /** True from JoinGroup v9 on. A static leader that restarts is then told to keep the assignment (KIP-814). */
   readonly supportsSkippingAssignment: boolean;
 }
 
@@ -97,7 +97,7 @@ export interface JoinedMember {
 export interface JoinAnswer {
   readonly error?: GroupError;
   readonly memberId: string;
-  /** -1 with an error. */
+  /** It is -1 if there is an error. */
   readonly generation: number;
   readonly protocolType: string | undefined;
   readonly protocolName: string | undefined;
@@ -115,7 +115,7 @@ export interface SyncRequest {
   /** Undefined before SyncGroup v5. */
   readonly protocolType: string | undefined;
   readonly protocolName: string | undefined;
-  /** From the leader; values may be views of the request's frame. */
+  /** Only the leader sends assignments. The values may be views of the request's frame. */
   readonly assignments: ReadonlyMap<string, Uint8Array>;
 }
 
@@ -126,20 +126,20 @@ export interface SyncAnswer {
   readonly assignment: Uint8Array;
 }
 
-/** Who a request comes from: checked against the group's members (KIP-345: an instance id belongs to one member id). */
+/** The sender of a request, which is checked against the group's members. An instance id belongs to one member id (KIP-345). */
 export interface MemberIdentity {
   readonly memberId: string;
   readonly groupInstanceId: string | undefined;
 }
 
-/** Who asks for offsets (OffsetFetch v9): a member, by its epoch. */
+/** The member that fetches offsets, with its epoch (OffsetFetch v9). */
 export interface OffsetFetcher {
   readonly memberId: string;
   readonly memberEpoch: number;
 }
 
 export interface LeavingMember extends MemberIdentity {
-  /** In the client's words (KIP-800). */
+  /** The reason that the client has sent (KIP-800). */
   readonly reason?: string | undefined;
 }
 
@@ -172,15 +172,15 @@ export interface ListedGroup {
   readonly state: string;
 }
 
-/** `generation`: of a classic group, or the member's epoch; -1 from a client that is not a member. */
+/** `generation` is the generation of a classic group, or else the member epoch. It is -1 if the client is not a member. */
 export interface Committer extends MemberIdentity {
   readonly generation: number;
 }
 
 export interface CommitKind {
-  /** Producers of transactions need not say for whom they commit (KIP-447). */
+  /** A transactional producer need not name the member for which it commits (KIP-447). */
   readonly isTransactional: boolean;
-  /** By a version of the request that knows member epochs. */
+  /** True if the request's version supports member epochs. */
   readonly isNewClient: boolean;
 }
 
@@ -188,36 +188,36 @@ export interface CommittedPartition extends TopicPartition {
   readonly topicId: string;
 }
 
-/** One offset of a commit. The numbers are the client's: any int64. */
+/** One offset of a commit. The client may send any int64. */
 export interface OffsetToCommit extends CommittedPartition {
   readonly offset: bigint;
-  /** -1: none. */
+  /** It is -1 if the client has sent none. */
   readonly leaderEpoch: number;
   readonly metadata: string;
 }
 
 export interface CommitRequest extends MemberIdentity {
   readonly groupId: string;
-  /** -1: not a member's commit. */
+  /** It is -1 if the client is not a member. */
   readonly generation: number;
-  /** Milliseconds from now; undefined: the broker's retention. */
+  /** How long the offsets are retained, from now. If it is undefined, the broker's retention applies. */
   readonly retentionMs: bigint | undefined;
   readonly offsets: readonly OffsetToCommit[];
 }
 
-/** Offsets that count when the producer's transaction commits. */
+/** A commit of offsets that take effect when the producer's transaction commits. */
 export interface TransactionalCommitRequest extends MemberIdentity {
   readonly groupId: string;
-  /** -1: not a member's commit. */
+  /** It is -1 if the client is not a member. */
   readonly generation: number;
   readonly transactionalId: string;
   readonly producerId: number;
   readonly producerEpoch: number;
   /** The request itself adds the partition of the offsets to the transaction (TxnOffsetCommit v5, transaction.version 2). */
   readonly addsPartition: boolean;
-  /** False: the transaction coordinator is not asked (`transaction.partition.verification.enable`). */
+  /** If this is false, the transaction coordinator is not asked (`transaction.partition.verification.enable`). */
   readonly isVerified: boolean;
-  /** Knows "group-not-found" (TxnOffsetCommit v6). */
+  /** True if the client understands "group-not-found" (TxnOffsetCommit v6). */
   readonly isNewClient: boolean;
   readonly offsets: readonly OffsetToCommit[];
 }
@@ -228,18 +228,18 @@ export interface CommittedOffset {
   readonly offset: bigint;
   readonly leaderEpoch: number;
   readonly metadata: string;
-  /** Wall clock, ms. */
+  /** A wall-clock time. */
   readonly commitTimestampMs: number;
-  /** From clients that set a retention (OffsetCommit v2-4). */
+  /** It is set only if the client has sent a retention time (OffsetCommit v2-4). */
   readonly expireTimestampMs: bigint | undefined;
 }
 
 /** A record of __consumer_offsets. */
 export interface GroupRecord {
   readonly key: Uint8Array;
-  /** null: a tombstone. */
+  /** The value is null for a tombstone. */
   readonly value: Uint8Array | null;
-  /** Says again what was said before: what is pending in transactions came later (`group-state-records.ts`). */
+  /** True if a log rewrite repeats this offset, so that pending transactional offsets are newer (`group-state-records.ts`). */
   readonly isRestated?: boolean;
 }
 
@@ -262,7 +262,7 @@ export function refuseSync(error: GroupError): SyncAnswer {
   return { error, protocolType: undefined, protocolName: undefined, assignment: NO_BYTES };
 }
 
-/** Both are known, and not the same. */
+/** Returns true if both values are known, and are different. */
 export function differs(asked: string | undefined, known: string | undefined): boolean {
   return asked !== undefined && known !== undefined && asked !== known;
 }

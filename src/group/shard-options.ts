@@ -21,7 +21,7 @@ export interface ShardSettings {
   readonly offsetMetadataMaxBytes: number;
   readonly loadBufferBytes: number;
   readonly offsetsRetentionMs: number;
-  /** How long an answer waits for what it needs to be durable. */
+  /** The longest time that a response waits for its writes to become durable. */
   readonly commitTimeoutMs: number;
 }
 
@@ -29,7 +29,7 @@ export interface ShardOptions {
   readonly partition: number;
   readonly topicName: string;
   readonly topicId: string;
-  /** Asked before offsets of a transaction are taken. */
+  /** Verifies a transaction before its offsets are accepted. */
   readonly gate: TransactionGate;
   readonly settings: ShardSettings;
   readonly config: Config;
@@ -42,10 +42,10 @@ export interface ShardOptions {
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
   readonly rewrites: LogRewrites;
-  /** Largest batch that the topic takes now. */
+  /** Returns the topic's current limit on the size of a batch. */
   maxBatchBytes(): number;
   image(): ImageView;
-  /** Rises when topics come, go or grow. */
+  /** The version increases when topics are created, deleted or get more partitions. */
   topicsVersion(): number;
   onGroupDeleted?(groupId: string): void;
   readonly patterns: PatternMatches;

@@ -1,6 +1,6 @@
 /**
- * One classic group: Kafka's rebalance protocol (KIP-62, KIP-134, KIP-345, KIP-394, KIP-814) as a state machine. No IO: what is to be stored goes to
- * its host, time comes from the timers it is given.
+ * One classic group: Kafka's rebalance protocol (KIP-62, KIP-134, KIP-345, KIP-394, KIP-814) as a state machine. It does no IO. Its host
+ * stores its state, and provides its timers.
  *
  *     Empty --join--> PreparingRebalance --all joined, or time up--> CompletingRebalance --leader's assignment stored--> Stable
  *                        ^      |                                          |                                              |
@@ -9,8 +9,8 @@
  *     any --deleted or moved away--> Dead
  *
  * Invariants
- * - A rebalance ends: members that do not come are dropped when its time is up, and a group with no members becomes Empty.
- * - The generation rises by one per rebalance, never falls, and every response of a join names the one it was made in.
+ * - Every rebalance ends. Members that do not rejoin within its timeout are removed, and a group without members becomes Empty.
+ * - The generation rises by one per rebalance, and never decreases. Each JoinGroup response has the generation in which it was made.
  * - An assignment is handed out only when it is durable.
  *
  * Neighbours: `group-roster.ts` (members), `coordinator-shard.ts` (its host), `subscription.ts`.
@@ -40,7 +40,7 @@ import type { GroupHost, GroupView, StoredGroup } from "./group-host.ts";
 import { copyProtocols, GroupRoster, hasSameProtocols, idsOf, type Member, metadataOf } from "./group-roster.ts";
 import { CONSUMER_PROTOCOL_TYPE, hasOtherTopics, readGroupTopics } from "./subscription.ts";
 
-/** A new member's first join may wait as long as this: its client cannot be seen to have gone. */
+/** The longest time that a new member's first JoinGroup may wait. It needs a limit, because nothing shows whether that client has gone. */
 const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60 * 1000;
 
 export class ClassicGroup implements GroupView, HistoryGroup {
@@ -57,12 +57,12 @@ export class ClassicGroup implements GroupView, HistoryGroup {
   #subscribedTopics: ReadonlySet<string> | undefined;
   /** Dynamic members that have received their id and have not rejoined (KIP-394), each with its timer. */
   readonly #pendingJoins = new Map<string, Timer>();
-  /** Members that were answered their join and have not sent their sync. */
+  /** The members that have received their JoinGroup response, and have not sent SyncGroup yet. */
   readonly #pendingSyncs = new Set<string>();
   /** Runs while the group waits for its members to join. */
   readonly joinTimer: Timer;
   readonly #syncTimer: Timer;
-  /** During the initial rebalance: somebody came, so it may wait on. */
+  /** True if a member has joined during the current delay of the initial rebalance, which is then extended. */
   #hasNewMember = false;
   /** What is left of the initial rebalance delay. */
   #remainingDelayMs = 0;
@@ -100,7 +100,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     return this.#generation;
   }
 
-  /** Undefined for a group that only ever stored offsets. */
+  /** Undefined for a group that has only ever stored offsets. */
   get protocolType(): string | undefined {
     return this.#protocolType;
   }
@@ -109,7 +109,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     return this.#protocolName;
   }
 
-  /** Wall clock of the last change of state, ms. */
+  /** The wall-clock time of the last change of state. */
   get stateTimestampMs(): number | undefined {
     return this.#stateTimestampMs;
   }
@@ -122,12 +122,12 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     return this.#protocolType === CONSUMER_PROTOCOL_TYPE;
   }
 
-  /** The topics that members of a consumer group subscribe to; undefined when that is not known. */
+  /** The topics that the members of a consumer group subscribe to, or undefined if they are not known. */
   get subscribedTopics(): ReadonlySet<string> | undefined {
     return this.#subscribedTopics;
   }
 
-  /** When it cannot be known, a consumer group counts as subscribed to everything. */
+  /** If its subscriptions are not known, a consumer group counts as subscribed to every topic. */
   isSubscribedTo(topic: string): boolean {
     return this.#subscribedTopics?.has(topic) ?? this.usesConsumerProtocol;
   }
@@ -156,7 +156,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
 
   // --- join ---
 
-  /** `answer` is called once, maybe much later. */
+  /** `answer` is called exactly once, possibly much later. */
   join(request: JoinRequest, answer: (answer: JoinAnswer) => void): void {
     assert(this.#state !== "Dead", "a dead group is joined");
     const { memberId } = request;
@@ -171,7 +171,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     const { maxSize } = this.#host;
     switch (this.#state) {
       case "PreparingRebalance":
-        // Those who wait already are in; counting them, not all members, lets the last to come be turned away after the limit was lowered.
+        // Only the members that have already rejoined count. So if the limit was lowered, the last members to rejoin are rejected.
         return this.roster.get(memberId)?.answerJoin !== undefined || this.roster.awaitingJoinCount < maxSize;
       case "CompletingRebalance":
       case "Stable":
@@ -238,7 +238,8 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     const isUnchanged = hasSameProtocols(member, request.protocols);
     const keepsGeneration = isUnchanged && (this.#state === "CompletingRebalance" || (this.#state === "Stable" && !isLeader));
     if (keepsGeneration) {
-      // Its answer was lost, or it only asks: the generation stands. A leader of a stable group that rejoins wants a rebalance.
+      // The member has lost its response, or only asks again, so the generation stays. If the leader of a stable group rejoins, it wants a
+      // rebalance instead.
       answer(this.#describeGeneration(member, isLeader && this.#state === "CompletingRebalance"));
       return;
     }
@@ -261,7 +262,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     if (answer !== undefined) this.roster.awaitJoin(member, answer);
   }
 
-  /** A static member has restarted: it gets a new id, and the process that had the old one is fenced (KIP-345). */
+  /** Handles the restart of a static member. It gets a new member id, and the process that had the old one is fenced (KIP-345). */
   #replaceStatic(request: JoinRequest, oldId: string, newId: string, answer: (answer: JoinAnswer) => void): void {
     const old = this.roster.get(oldId);
     assert(old !== undefined, "an instance id names a member that is gone");
@@ -280,12 +281,12 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     if (keepsGeneration) {
       this.#keepGenerationFor(member, old, request, formerLeader);
     } else if (this.#state === "CompletingRebalance") {
-      // The leader may be assigning to the old id just now.
+      // The leader may be assigning partitions to the old member id right now.
       this.#prepareRebalance(`static member ${newId} replaces ${oldId}`);
     } else this.#rebalanceOrComplete(`static member ${newId} replaces ${oldId}`);
   }
 
-  /** Nothing that the assignment depends on has changed: no rebalance, the new id only has to be stored. */
+  /** Stores the new member id without a rebalance, because nothing that the assignment depends on has changed. */
   #keepGenerationFor(member: Member, old: Member, request: JoinRequest, formerLeader: string): void {
     this.#host.store(this, this.roster.copyAssignments(), (failure) => {
       if (failure !== undefined) {
@@ -304,7 +305,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
       const isLeader = this.roster.leaderId === member.memberId;
       const skipAssignment = request.supportsSkippingAssignment && isLeader;
       const told = this.#describeGeneration(member, skipAssignment);
-      // Older leaders would assign again if they learned that they lead: they receive the former id (KIP-345).
+      // An older client would compute a new assignment if it learned that it is the leader. So it receives the former leader id (KIP-345).
       this.roster.answerJoin(member, {
         ...told,
         skipAssignment,
@@ -345,7 +346,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     this.joinTimer.start(delayMs);
   }
 
-  /** True when the rebalance went on. An initial one waits for its time, however many have come. */
+  /** Returns true if the join phase has ended. An initial rebalance always waits for its delay, however many members have joined. */
   #completeJoinIfAll(): boolean {
     if (this.#wasEmptyBefore || !this.#hasAllJoined()) return false;
     this.#completeJoin();
@@ -369,14 +370,17 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     this.joinTimer.start(delayMs);
   }
 
-  /** All have come or the time is up: who has not come is dropped (static members only by their session), and the next generation begins. */
+  /**
+   * Begins the next generation, when all members have joined or the rebalance has timed out. Dynamic members that have not rejoined are
+   * removed. Static members are removed only by their session timeout.
+   */
   #completeJoin(): void {
     this.joinTimer.cancel();
     const absent = [...this.roster.all()].filter((member) => member.answerJoin === undefined && member.groupInstanceId === undefined);
     for (const member of absent) this.#remove(member, "rebalance-timeout");
     if (absent.length > 0) this.#host.onMembersExpired(this, idsOf(absent), "did not rejoin in time");
     if (this.roster.size > 0 && !this.roster.electJoinedLeader()) {
-      // Only static members, and none has come: their sessions decide.
+      // Only static members are left, and none has rejoined. The group waits until one rejoins, or their sessions expire.
       this.joinTimer.start(this.roster.maxRebalanceTimeoutMs());
       return;
     }
@@ -405,11 +409,11 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     this.#moveTo("Empty");
     this.#subscribedTopics = readGroupTopics(this);
     this.#host.history.noteSettled(this, undefined);
-    // If it cannot be stored, the former generation comes back with the next load and its sessions run out.
+    // A failed write is harmless. The next load then restores the previous generation, whose sessions expire.
     this.#host.store(this, new Map(), () => {});
   }
 
-  /** Members of the generation that never asked for their assignment are dropped: they would block their partitions. */
+  /** Removes the members that never sent SyncGroup in this generation, because nobody would consume their partitions. */
   #onSyncTimer(): void {
     if (!this.#canRebalance() || this.#pendingSyncs.size === 0) return;
     const late = [...this.#pendingSyncs].map((memberId) => this.roster.get(memberId)).filter((member) => member !== undefined);
@@ -433,7 +437,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
       answer(this.#describeAssignment(member));
       return;
     }
-    // A sync that waited before belongs to a request whose client has sent another.
+    // This replaces a SyncGroup that is still waiting, because its client has sent a new one.
     member.answerSync = answer;
     if (this.roster.leaderId === member.memberId) this.#storeAssignment(request);
   }
@@ -454,7 +458,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     for (const { memberId } of this.roster.all()) assignments.set(memberId, copyBytes(request.assignments.get(memberId) ?? NO_BYTES));
     const generation = this.#generation;
     this.#host.store(this, assignments, (failure) => {
-      // Somebody joined meanwhile: the next generation decides.
+      // If a member has joined meanwhile, this assignment is obsolete, and the next generation gets a new one.
       if (this.#state !== "CompletingRebalance" || this.#generation !== generation) return;
       if (failure !== undefined) {
         this.#failSyncs(failure);
@@ -489,13 +493,13 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     return this.#state === "PreparingRebalance" ? "rebalance-in-progress" : undefined;
   }
 
-  /** Any sign of life of a member. */
+  /** Restarts a member's session, on any sign that it is alive. */
   keepAlive(memberId: string): void {
     const member = this.roster.get(memberId);
     member?.session.start(member.sessionTimeoutMs);
   }
 
-  /** By member id, or by instance id alone (an administrator removes a static member). */
+  /** Removes members by member id, or by instance id alone if an administrator removes a static member. */
   leave(identities: readonly LeavingMember[], cause: RebalanceCause = "left"): LeaveResult[] {
     const results = identities.map(({ reason, ...identity }): LeaveResult => {
       const error = this.#leaveOne(identity, cause, reason);
@@ -521,7 +525,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
   }
 
   #onSessionExpired(member: Member): void {
-    // Who waits for an answer cannot send heartbeats; only a first join is bounded.
+    // A member that waits for a response cannot send heartbeats, so it does not expire. Only a first join has a time limit.
     const isExcused = !member.isNew && (member.answerJoin !== undefined || member.answerSync !== undefined);
     if (isExcused || this.roster.get(member.memberId) !== member) return;
     // A new member sends no heartbeats while it waits, so its removal says nothing about it.
@@ -550,7 +554,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     this.#drop(member);
   }
 
-  /** Its waiting join is answered so that a client which is still there rejoins. */
+  /** Removes a member. Its waiting requests get an error, so that a client which is still running rejoins. */
   #drop(member: Member): void {
     this.roster.answerJoin(member, refuseJoin("", "unknown-member"));
     this.roster.answerSync(member, refuseSync("unknown-member"));
@@ -558,7 +562,7 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     this.roster.remove(member.memberId);
   }
 
-  /** Undefined when the identity is a member's. */
+  /** Returns undefined if the identity belongs to a member of the group. */
   findMemberError({ memberId, groupInstanceId }: MemberIdentity): GroupError | undefined {
     if (groupInstanceId !== undefined) {
       const known = this.roster.staticMemberId(groupInstanceId);
@@ -571,7 +575,10 @@ export class ClassicGroup implements GroupView, HistoryGroup {
     return this.roster.has(memberId) ? undefined : "unknown-member";
   }
 
-  /** Whether a commit may be taken. `generation` -1: not from a member. Producers of transactions need not say for whom they commit (KIP-447). */
+  /**
+   * Returns undefined if an offset commit is allowed. `generation` is -1 if the client is not a member. A transactional producer need not
+   * name the member for which it commits (KIP-447).
+   */
   findCommitError(identity: MemberIdentity, generation: number, isTransactional = false): GroupError | undefined {
     if (generation < 0 && this.#state === "Empty") return undefined;
     const isNobody = generation < 0 && identity.memberId === "" && identity.groupInstanceId === undefined;
@@ -584,12 +591,12 @@ export class ClassicGroup implements GroupView, HistoryGroup {
 
   // --- life ---
 
-  /** After loading: every member has one session to show that it lives. */
+  /** Starts the sessions after a load. Each member has one session timeout to show that it is alive. */
   startSessions(): void {
     for (const member of this.roster.all()) member.session.start(member.sessionTimeoutMs);
   }
 
-  /** The group is deleted, or its coordinator is no longer here: waiting requests receive that error. */
+  /** Ends the group, because it is deleted or its coordinator has moved. Waiting requests receive `error`. */
   end(error: GroupError): void {
     this.#state = "Dead";
     this.joinTimer.cancel();

@@ -20,31 +20,31 @@ export interface GroupHost {
   readonly timers: TimerQueue;
   readonly history: GroupHistory;
   readonly maxSize: number;
-  /** How long an empty group waits for more members, and again after each that comes. */
+  /** Returns how long an empty group waits for more members. It waits again if one has joined meanwhile. */
   getInitialDelayMs(group: GroupView): number;
   wallMs(): number;
-  /** A random UUID in its usual form. */
+  /** Returns a random UUID in the usual form with hyphens. */
   newUuid(): string;
   /**
-   * Stores the group with these assignments (every member's). Calls `done` when it is durable, or at once with why it cannot be; never when
-   * the coordinator loses the group meanwhile (`unload` comes then).
+   * Stores the group with the assignments of all members. Calls `done` when the record is durable, or at once with the reason why it cannot
+   * be written. `done` is never called if the coordinator loses the group meanwhile. The group is ended instead.
    */
   store(group: GroupView, assignments: ReadonlyMap<string, Uint8Array>, done: (failure: GroupError | undefined) => void): void;
   onRebalanceStarted(group: GroupView, reason: string): void;
-  /** A generation has its members; the leader decides now. */
+  /** Is called when all members of a generation have joined. The leader computes the assignment next. */
   onRebalanceJoined(group: GroupView): void;
-  /** The assignment of a generation is stored and handed out. */
+  /** Is called when the assignment of a generation is stored, and has been sent to the members. */
   onRebalanceCompleted(group: GroupView): void;
   onMembersExpired(group: GroupView, memberIds: readonly string[], why: string): void;
 }
 
-/** What the log holds of a group. */
+/** A classic group as it is stored in the log. */
 export interface StoredGroup {
   readonly generation: number;
   readonly protocolType: string | undefined;
   readonly protocolName: string | undefined;
   readonly leaderId: string | undefined;
-  /** Wall clock, ms; undefined in old records. */
+  /** A wall-clock time. Old records do not have it. */
   readonly stateTimestampMs: number | undefined;
   readonly members: readonly StoredMember[];
 }
@@ -55,7 +55,7 @@ export interface StoredMember extends MemberIdentity {
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
   readonly subscription: Uint8Array;
-  /** All that it knows, where that is known: the record has the subscription to the group's protocol alone. */
+  /** All protocols that the member supports, if they are known. The record has only the subscription for the group's chosen protocol. */
   readonly protocols?: readonly MemberProtocol[] | undefined;
   readonly assignment: Uint8Array;
 }

@@ -4,7 +4,7 @@
  * Invariants
  * - The leader is a member whenever there are members.
  * - An instance id names at most one member id (KIP-345).
- * - `awaitingJoinCount` is the number of members with a join to answer.
+ * - `awaitingJoinCount` is the number of members whose JoinGroup waits for its response.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -21,21 +21,21 @@ export interface Member extends ClientIdentity {
   sessionTimeoutMs: number;
   rebalanceTimeoutMs: number;
   assignment: Uint8Array;
-  /** Joins for the first time: it has no id to send heartbeats with, so its session runs while it waits. */
+  /** True during the member's first join. It has no member id to send heartbeats with, so its session timer runs while it waits. */
   isNew: boolean;
   answerJoin: ((answer: JoinAnswer) => void) | undefined;
   answerSync: ((answer: SyncAnswer) => void) | undefined;
   readonly session: Timer;
-  /** Its deadline in a rebalance that began at the former coordinator, until it joins. */
+  /** The member's deadline to rejoin, in a rebalance that began at the previous coordinator. */
   rejoin?: Timer | undefined;
   membership: Membership | undefined;
 }
 
 export class GroupRoster {
   readonly #members = new Map<string, Member>();
-  /** Instance id to member id. */
+  /** Maps each instance id to its member id. */
   readonly #staticIds = new Map<string, string>();
-  /** How many members know a protocol. */
+  /** The number of members that support each protocol. */
   readonly #supporters = new Map<string, number>();
   #awaitingJoinCount = 0;
   leaderId: string | undefined;
@@ -48,7 +48,7 @@ export class GroupRoster {
     return this.#awaitingJoinCount;
   }
 
-  /** In order of joining. */
+  /** Returns the members in the order in which they joined. */
   all(): Iterable<Member> {
     return this.#members.values();
   }
@@ -77,7 +77,9 @@ export class GroupRoster {
     if (member.answerJoin !== undefined) this.#awaitingJoinCount += 1;
   }
 
-  /** Its answers must have been given. The longest-standing other member leads when the leader goes. */
+  /**
+   * The caller must have answered the member's waiting requests. If the leader is removed, the oldest remaining member becomes the leader.
+   */
   remove(memberId: string): void {
     const member = this.#members.get(memberId);
     if (member === undefined) return;
@@ -90,7 +92,7 @@ export class GroupRoster {
     if (this.leaderId === memberId) this.leaderId = this.#members.keys().next().value;
   }
 
-  /** The same member under another id: what it was assigned stays its own. `withJoin`: takes over a join that waits. */
+  /** Replaces a static member by the same instance under another member id. The instance keeps its assignment. */
   replace(old: Member, replacement: Member): void {
     assert(old.answerJoin === undefined && old.answerSync === undefined, "a replaced member still waits");
     assert(old.groupInstanceId !== undefined && old.groupInstanceId === replacement.groupInstanceId, "only a static member is replaced");
@@ -110,7 +112,7 @@ export class GroupRoster {
     this.#countProtocols(member, 1);
   }
 
-  /** A join that waited before gives way without an answer: its client has sent another. */
+  /** An earlier JoinGroup that still waits is dropped without a response, because its client has sent a new one. */
   awaitJoin(member: Member, answer: (answer: JoinAnswer) => void): void {
     if (member.answerJoin === undefined) this.#awaitingJoinCount += 1;
     member.answerJoin = answer;
@@ -118,7 +120,7 @@ export class GroupRoster {
     member.rejoin = undefined;
   }
 
-  /** False when it did not wait. */
+  /** Returns false if the member had no JoinGroup waiting. */
   answerJoin(member: Member, answer: JoinAnswer): boolean {
     const { answerJoin } = member;
     if (answerJoin === undefined) return false;
@@ -136,7 +138,7 @@ export class GroupRoster {
     return true;
   }
 
-  /** A leader that has not rejoined gives way to the first member that has. False when nobody has. */
+  /** If the leader has not rejoined, the first member that has rejoined becomes the leader. Returns false if no member has rejoined. */
   electJoinedLeader(): boolean {
     const leader = this.leaderId === undefined ? undefined : this.#members.get(this.leaderId);
     if (leader === undefined) return false;
@@ -149,7 +151,7 @@ export class GroupRoster {
     return false;
   }
 
-  /** By member id. */
+  /** Returns the assignments by member id. */
   copyAssignments(): Map<string, Uint8Array> {
     return new Map(Array.from(this.#members.values(), (member) => [member.memberId, member.assignment]));
   }
@@ -160,12 +162,12 @@ export class GroupRoster {
     return most;
   }
 
-  /** Every member knows one of them. */
+  /** Returns whether at least one of the protocols is supported by all members. */
   supportsAny(protocols: readonly MemberProtocol[]): boolean {
     return protocols.some((protocol) => (this.#supporters.get(protocol.name) ?? 0) === this.#members.size);
   }
 
-  /** The common protocol that most members prefer. In a tie, the first one found. */
+  /** Returns the common protocol that most members prefer. In a tie, the first one found wins. */
   selectProtocol(): string {
     const votes = new Map<string, number>();
     for (const member of this.#members.values()) {
@@ -187,7 +189,7 @@ export class GroupRoster {
   }
 }
 
-/** Empty when the member does not know the protocol. */
+/** The result is empty if the member does not support the protocol. */
 export function metadataOf(member: Member, protocolName: string | undefined): Uint8Array {
   return member.protocols.find((protocol) => protocol.name === protocolName)?.metadata ?? NO_BYTES;
 }
@@ -200,7 +202,7 @@ export function hasSameProtocols(member: Member, protocols: readonly MemberProto
   });
 }
 
-/** Private copies: what a group keeps must not lie in a request's frame. A name given twice counts once. */
+/** Copies the protocols, because a group must not keep views of a request's frame. A name that appears twice is kept once. */
 export function copyProtocols(protocols: readonly MemberProtocol[]): MemberProtocol[] {
   const copies = new Map<string, MemberProtocol>();
   for (const { name, metadata } of protocols) if (!copies.has(name)) copies.set(name, { name, metadata: copyBytes(metadata) });

@@ -13,7 +13,7 @@ export class StoredGroups {
     return this.#values.get(groupId);
   }
 
-  /** null: its tombstone. The value is copied. */
+  /** Keeps a copy of `value`. A null value is a tombstone. */
   note(groupId: string, value: Uint8Array | null): void {
     this.#totalBytes += (value?.length ?? 0) - (this.#values.get(groupId)?.length ?? 0);
     if (value === null) this.#values.delete(groupId);

@@ -7,7 +7,9 @@ import { type Member, metadataOf } from "./group-roster.ts";
 
 export const CONSUMER_PROTOCOL_TYPE = "consumer";
 
-/** What all members of a group subscribe to; undefined when it is not a consumer group or that is not known. */
+/**
+ * Returns the topics that any member subscribes to. It is undefined if the group is no consumer group, or if a subscription cannot be read.
+ */
 export function readGroupTopics({ protocolType, protocolName, roster }: GroupView): ReadonlySet<string> | undefined {
   if (protocolType !== CONSUMER_PROTOCOL_TYPE) return undefined;
   const topics = new Set<string>();

@@ -1,12 +1,14 @@
 /**
- * The server-side partition assignors of consumer groups (KIP-848). Pure.
+ * The server-side partition assignors of consumer groups (KIP-848). They are pure functions.
  *
- * `range` gives every member a contiguous range of each of its topics, so that equal partition numbers of topics with as many partitions
- * come together. `uniform` gives every member as many partitions as any other that could take them, or some that others could take who
- * could then give theirs, give or take one, and moves as few as it can.
+ * `range` gives each member a contiguous range of each of its topics. So if topics have the same partition count, a member gets the same
+ * partition numbers of each.
  *
- * Both give every partition of a subscribed topic to exactly one member that is subscribed to it.
- * With known zones, `../zones/local-partitions.ts` then exchanges partitions between members. A range is then no longer contiguous.
+ * `uniform` balances the partition counts of the members, and moves as few partitions as it can. A member has at most one partition more
+ * than any member that could take one from it, directly or through a chain of other members.
+ *
+ * Both give every partition of a subscribed topic to exactly one member that is subscribed to it. With known zones,
+ * `../zones/local-partitions.ts` then exchanges partitions between members. A range is then no longer contiguous.
  */
 import { assert } from "../../base/assert.ts";
 import type { Zones } from "../zones/group-zones.ts";
@@ -16,13 +18,13 @@ import { type Assignment, NO_ASSIGNMENT } from "./consumer-group-types.ts";
 export interface AssignorMember {
   readonly memberId: string;
   readonly instanceId: string | undefined;
-  /** Ids of existing topics. Members with the same subscription may share one set. */
+  /** The ids of the subscribed topics that exist. Members with the same subscription may share one set. */
   readonly topicIds: ReadonlySet<string>;
-  /** The target before this one. */
+  /** The member's previous target assignment. */
   readonly before: Assignment;
 }
 
-/** Partitions of a topic. */
+/** The partition count of each topic, by topic id. */
 export type PartitionCounts = ReadonlyMap<string, number>;
 
 export type Assignor = (members: readonly AssignorMember[], counts: PartitionCounts, zones?: Zones) => Map<string, Assignment>;
@@ -63,7 +65,7 @@ export function assignRange(members: readonly AssignorMember[], counts: Partitio
   return localizeRange(members, assignments, counts, zones);
 }
 
-/** Static members first: their ids last. */
+/** Static members come first, because their instance ids survive a restart. */
 function byInstanceThenMember(a: AssignorMember, b: AssignorMember): number {
   if (a.instanceId !== undefined && b.instanceId !== undefined) return compare(a.instanceId, b.instanceId);
   if (a.instanceId !== undefined) return -1;
@@ -77,7 +79,7 @@ function compare(a: string, b: string): number {
 
 // --- uniform ---
 
-/** A member while its assignment is made. */
+/** A member and its partitions while the assignment is computed. */
 interface Holder {
   readonly member: AssignorMember;
   readonly partitions: Map<string, Set<number>>;
@@ -103,7 +105,10 @@ export function assignUniform(members: readonly AssignorMember[], counts: Partit
   return localizeUniform(members, new Map(holders.map((holder) => [holder.member.memberId, toAssignment(holder)])), zones);
 }
 
-/** Everybody keeps what it had of what it subscribes to, each partition once. Gives back what is taken. */
+/**
+ * Lets each member keep its previous partitions of the topics that it subscribes to. Only one member keeps a partition. Returns the kept
+ * partitions.
+ */
 function keepBefore(holders: readonly Holder[], counts: PartitionCounts): Map<string, Set<number>> {
   const taken = new Map<string, Set<number>>();
   for (const holder of holders) {
@@ -121,7 +126,7 @@ function keepBefore(holders: readonly Holder[], counts: PartitionCounts): Map<st
   return taken;
 }
 
-/** Every member subscribes to the same topics: each gets its share, whoever has more gives the rest away. */
+/** Balances members that all subscribe to the same topics. Each gets its quota, and a member above its quota gives up the rest. */
 function fillQuotas(
   holders: readonly Holder[],
   taken: ReadonlyMap<string, ReadonlySet<number>>,
@@ -138,7 +143,7 @@ function fillQuotas(
   }
   const least = Math.floor(total / holders.length);
   let extras = total % holders.length;
-  // Who has more than the least keeps one of the extras as long as there are any.
+  // A member with more than the minimum keeps one extra partition, as long as extras are left.
   const keepsExtra = new Set<Holder>();
   for (const holder of holders) {
     if (holder.count <= least || extras === 0) continue;
@@ -169,7 +174,10 @@ function fillQuotas(
   assert(next === loose.length, "partitions are left over");
 }
 
-/** Topics with the fewest subscribers first: they have the least choice. */
+/**
+ * Gives each free partition to the subscriber with the fewest. Topics with the fewest subscribers come first, because they leave the least
+ * choice.
+ */
 function placeByLoad(holders: readonly Holder[], taken: ReadonlyMap<string, ReadonlySet<number>>, counts: PartitionCounts): void {
   const subscribers = subscribersOf(holders);
   const topicIds = [...subscribers.keys()].sort((a, b) => (subscribers.get(a)?.length ?? 0) - (subscribers.get(b)?.length ?? 0));
@@ -184,7 +192,10 @@ function placeByLoad(holders: readonly Holder[], taken: ReadonlyMap<string, Read
   }
 }
 
-/** Moves partitions from members with more to members with at least two fewer, until there are none: the sum of squares falls with each. */
+/**
+ * Moves partitions to members that have at least two fewer, until no such move is left. The loop ends, because each move lowers the sum of
+ * the squared counts.
+ */
 function balance(holders: readonly Holder[]): void {
   const subscribers = subscribersOf(holders);
   const budget = { looks: MAX_CHAIN_LOOKS };
@@ -198,19 +209,19 @@ function balance(holders: readonly Holder[]): void {
 }
 
 /**
- * Members looked at on the way to somebody with fewer, in one assignment: some tens of milliseconds. Groups of thousands with topics of
- * their own may end less even.
+ * The most members that the chain searches of one assignment may visit. That takes some tens of milliseconds. A group of thousands of
+ * members with different topics may end up less balanced.
  */
 const MAX_CHAIN_LOOKS = 1_000_000;
 
-/** Who cannot give to a member with two fewer may give to one that can. */
+/** If a member cannot give a partition directly to one with two fewer, it may pass one along a chain of other members. */
 function moveAlongChains(
   holders: readonly Holder[],
   subscribers: ReadonlyMap<string, readonly Holder[]>,
   budget: { looks: number },
 ): boolean {
   let hasMoved = false;
-  /** Whom a search that found nothing has reached: nothing is to be found from there. */
+  /** The members that a failed search has reached. No later search can succeed through them. */
   const settled = new Set<Holder>();
   for (const holder of [...holders].sort((a, b) => b.count - a.count)) {
     while (!settled.has(holder) && budget.looks > 0) {
@@ -232,7 +243,10 @@ interface ChainStep {
   readonly to: Holder;
 }
 
-/** From the last to the first, so that each gives before it is given; empty when nobody with two fewer is reached. */
+/**
+ * Returns the steps of a chain from last to first, so that each member gives before it receives. The result is empty if no member with two
+ * fewer partitions is reachable.
+ */
 function findChain(
   source: Holder,
   subscribers: ReadonlyMap<string, readonly Holder[]>,
@@ -275,7 +289,7 @@ function moveOne(topicId: string, subscribers: readonly Holder[]): boolean {
   return true;
 }
 
-/** One that moves anyway, rather than one that the member had before. */
+/** Prefers a partition that moves anyway to one that the member had before. */
 function choosePartition(holder: Holder, topicId: string): number {
   const before = new Set(holder.member.before.get(topicId));
   let chosen: number | undefined;
@@ -297,7 +311,7 @@ function subscribersOf(holders: readonly Holder[]): Map<string, Holder[]> {
   return subscribers;
 }
 
-/** The member with the fewest partitions on top; only the top ever gets more. */
+/** A min-heap of members by partition count. Only the top member ever gets more partitions. */
 class HolderHeap {
   readonly #holders: Holder[];
 
@@ -312,7 +326,7 @@ class HolderHeap {
     return least;
   }
 
-  /** The top has grown. */
+  /** Restores the heap order after the top member has got a partition. */
   settleLeast(): void {
     const holders = this.#holders;
     for (let at = 0; ; ) {
@@ -339,7 +353,7 @@ function remove(holder: Holder, topicId: string, partition: number): void {
   holder.count -= 1;
 }
 
-/** The last `count` partitions of a member: what it was given last moves first. */
+/** Returns the last `count` partitions of a member, so that the ones it received last move first. */
 function lastOf({ partitions }: Holder, count: number): LoosePartition[] {
   if (count <= 0) return [];
   const all: LoosePartition[] = [];

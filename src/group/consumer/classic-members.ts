@@ -21,7 +21,7 @@ export interface JoinPlan extends Plan<JoinAnswer> {
   readonly hasSubscriptionChanged: boolean;
 }
 
-/** `memberId`: the request's, or a new one. `downgrades`: the group is classic with it. */
+/** `memberId` is that of the request, or a new one. `downgrades` says that this join converts the group to a classic group. */
 export function planJoin(
   group: ConsumerGroup,
   request: JoinRequest,
@@ -90,7 +90,7 @@ function findJoining(group: ConsumerGroup, request: JoinRequest, memberId: strin
   return { before: known, replaced: undefined };
 }
 
-/** The member that a Sync, a Heartbeat or a LeaveGroup comes from. By instance id alone: an administrator removes it. */
+/** Finds the classic member that has sent a SyncGroup or a Heartbeat. If the request has an instance id, its member id must match too. */
 export function findClassicMember(group: ConsumerGroup, { memberId, groupInstanceId }: MemberIdentity): ConsumerMember | GroupError {
   const member = groupInstanceId === undefined ? group.getMember(memberId) : group.getStaticMember(groupInstanceId);
   if (member === undefined) return "unknown-member";
@@ -115,11 +115,13 @@ export function describeSync(member: ConsumerMember, { protocolType, protocolNam
   return { protocolType, protocolName, assignment };
 }
 
-/** There is a new target, something to give up, or something to be had that was not free before. */
+/**
+ * A classic member must rejoin if there is a new target, if it must revoke partitions, or if the partitions that it waits for are free now.
+ */
 export function hasToJoinAgain(group: ConsumerGroup, member: ConsumerMember, context: PlanContext): boolean {
   const { epoch, state } = member.progress;
   if (epoch < group.targetEpoch || state === "unrevoked-partitions") return true;
-  // Where nobody but classic members is left, one of them has to make the target.
+  // If only classic members are left, one of them must rejoin to trigger the computation of the target.
   if (group.classicCount === group.size && group.epoch > group.targetEpoch && isTargetDue(group, context)) return true;
   return state === "unreleased-partitions" && isAllFree(group, member);
 }

@@ -2,14 +2,13 @@
  * The records of consumer groups in __consumer_offsets (KIP-848), in Kafka 4.4's formats, value version 0 each:
  *
  *     key type 3   ConsumerGroupMetadata                   the group's epoch and the hash of its topics' metadata
- *     key type 5   ConsumerGroupMemberMetadata             what a member says of itself
+ *     key type 5   ConsumerGroupMemberMetadata             a member's subscription and client details
  *     key type 6   ConsumerGroupTargetAssignmentMetadata   the epoch of the target, and when it was made
  *     key type 7   ConsumerGroupTargetAssignmentMember     a member's target
- *     key type 8   ConsumerGroupCurrentMemberAssignment    how far a member has come
+ *     key type 8   ConsumerGroupCurrentMemberAssignment    a member's current assignment
  *     key type 16  ConsumerGroupRegularExpression          the topics that a pattern matched
  *
- * Key type 4 (ConsumerGroupPartitionMetadata) was written before Kafka 4.1; the hash has taken its place, and it says nothing that is
- * needed.
+ * Key type 4 (ConsumerGroupPartitionMetadata) was written before Kafka 4.1. The hash has replaced it, so it is ignored.
  */
 import { copyBytes } from "../../base/copy-bytes.ts";
 import { decodeRecordKey } from "../../protocol/coordinator-record.ts";
@@ -103,7 +102,7 @@ function toTopicPartitions(owned: OwnedPartitions): TopicPartitions[] {
 
 // --- decode ---
 
-/** Undefined when the record is not one of a consumer group. DecodeError when it is not in Kafka's format. */
+/** Returns undefined if the record does not belong to a consumer group. Throws DecodeError if it is not in Kafka's format. */
 export function decodeChange(type: number, key: Uint8Array, bytes: Uint8Array | null): Decoded<ConsumerWords> | undefined {
   const decode = makeDecoder(key, bytes);
   switch (type) {
@@ -152,7 +151,7 @@ function fromMember(value: ConsumerGroupMemberMetadataValue): MemberSubscription
     topics: value.subscribedTopicNames,
     pattern: value.subscribedTopicRegex ?? "",
     rebalanceTimeoutMs: value.rebalanceTimeoutMs,
-    // Kafka may have others, as plug-ins.
+    // An unknown assignor is ignored. Kafka may have stored the name of a plug-in.
     serverAssignor: ASSIGNORS.has(value.serverAssignor ?? "") ? (value.serverAssignor ?? undefined) : undefined,
     classic:
       classic === null
@@ -174,13 +173,13 @@ function fromProgress(value: ConsumerGroupCurrentMemberAssignmentValue): MemberP
   };
 }
 
-/** A state that a later Kafka may bring is "unknown": the member has to start over. */
+/** A state from a newer Kafka version becomes "unknown". The member must then rejoin. */
 function stateOf(value: number): MemberState {
   for (const [name, number] of Object.entries(MEMBER_STATES)) if (number === value) return name as MemberState;
   return "unknown";
 }
 
-/** Records from before Kafka 4.4 have no epochs: the member's own stands in. */
+/** Records from before Kafka 4.4 have no assignment epochs, so the member epoch is used instead. */
 function fromTopicPartitions(topics: readonly TopicPartitions[], memberEpoch: number): OwnedPartitions {
   return new Map(
     topics.map(({ topicId, partitions, assignmentEpochs }) => [

@@ -4,10 +4,10 @@ import type { Change, GroupEpoch, Member } from "../members/member-types.ts";
 
 export { isRefusal, LEAVE_EPOCH, LEFT_STATIC_EPOCH, type Refusal } from "../members/member-types.ts";
 
-/** Topic id to partitions, ascending; a topic without partitions is absent. */
+/** Maps each topic id to its partitions, in ascending order. A topic without partitions has no entry. */
 export type Assignment = ReadonlyMap<string, readonly number[]>;
 
-/** Topic id to partition to the member epoch under which the member was given it (KIP-1251). */
+/** Maps each topic id and partition to the member epoch in which the member received that partition (KIP-1251). */
 export type OwnedPartitions = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
 export const NO_ASSIGNMENT: Assignment = new Map();
@@ -16,17 +16,17 @@ export const NO_PARTITIONS: OwnedPartitions = new Map();
 /** A member that uses the classic protocol in a consumer group. */
 export interface ClassicMembership {
   readonly sessionTimeoutMs: number;
-  /** In its order of preference; the first is the one that it receives. */
+  /** The protocols in the member's order of preference. Its JoinGroup response names the first one. */
   readonly protocols: readonly MemberProtocol[];
 }
 
-/** What a member says of itself (record ConsumerGroupMemberMetadata). */
+/** A member's subscription and client details (record ConsumerGroupMemberMetadata). */
 export interface MemberSubscription extends ClientIdentity {
   readonly instanceId: string | undefined;
   /** The member's zone, unless its connection has one. */
   readonly rackId: string | undefined;
   readonly rebalanceTimeoutMs: number;
-  /** Sorted, without repetition. */
+  /** The topic names, sorted and without duplicates. */
   readonly topics: readonly string[];
   /** A pattern in RE2's syntax, "" for none. */
   readonly pattern: string;
@@ -34,14 +34,14 @@ export interface MemberSubscription extends ClientIdentity {
   readonly classic: ClassicMembership | undefined;
 }
 
-/** KIP-848's words; the numbers are those of the record. */
+/** The member states of KIP-848, with the numbers that the record stores. */
 export const MEMBER_STATES = { stable: 0, "unrevoked-partitions": 1, "unreleased-partitions": 2, unknown: 127 } as const;
 export type MemberState = keyof typeof MEMBER_STATES;
 
-/** How far a member has come towards its target (record ConsumerGroupCurrentMemberAssignment). */
+/** A member's current assignment, on the way to its target (record ConsumerGroupCurrentMemberAssignment). */
 export interface MemberProgress {
   readonly epoch: number;
-  /** The epoch before: taken once more from a member that may have missed the last answer. */
+  /** The previous epoch is still accepted from a member that may have missed the last response. */
   readonly previousEpoch: number;
   readonly state: MemberState;
   readonly assigned: OwnedPartitions;
@@ -58,12 +58,12 @@ export const NO_PROGRESS: MemberProgress = {
   pendingRevocation: NO_PARTITIONS,
 };
 
-/** Topics that matched a pattern when it was last looked at (record ConsumerGroupRegularExpression). */
+/** The topics that matched a pattern when it was last resolved (record ConsumerGroupRegularExpression). */
 export interface ResolvedPattern {
   readonly topics: readonly string[];
-  /** Version of the metadata that was looked at. */
+  /** The version of the metadata with which the pattern was resolved. */
   readonly version: bigint;
-  /** Wall clock, ms. */
+  /** A wall-clock time. */
   readonly timestampMs: number;
 }
 
@@ -77,20 +77,20 @@ export interface ConsumerWords {
 
 export type GroupChange = Change<ConsumerWords>;
 
-/** What a member may know of, where there is an authorizer: a pattern stands for no other topics. */
+/** A member's permissions, if there is an authorizer. The member's pattern matches only topics that it may see. */
 export interface Viewer {
-  /** The same for members with the same permissions. */
+  /** Members with the same permissions have the same key. */
   readonly key: string;
   mayMatch(pattern: string, topic: string): boolean;
 }
 
-/** Undefined is "as before". */
+/** A ConsumerGroupHeartbeat request. A field that is undefined has not changed since the member's last heartbeat. */
 export interface ConsumerHeartbeat extends ClientIdentity, ClientZone, JoinOrigin {
-  /** Undefined: there is no authorizer. */
+  /** Undefined if there is no authorizer. */
   readonly viewer?: Viewer | undefined;
   readonly groupId: string;
   readonly memberId: string;
-  /** 0 joins, -1 leaves, -2 leaves as a static member that will be back. */
+  /** Epoch 0 joins the group, and -1 leaves it. With -2, a static member leaves temporarily. */
   readonly memberEpoch: number;
   readonly instanceId: string | undefined;
   readonly rackId: string | undefined;
@@ -105,9 +105,9 @@ export interface ConsumerHeartbeat extends ClientIdentity, ClientZone, JoinOrigi
 export interface HeartbeatAnswer {
   readonly memberId: string;
   readonly memberEpoch: number;
-  /** 0 when the member leaves. */
+  /** It is 0 if the member leaves. */
   readonly heartbeatIntervalMs: number;
-  /** Undefined: as before. */
+  /** Undefined if the assignment has not changed. */
   readonly assignment: Assignment | undefined;
 }
 
@@ -120,7 +120,7 @@ export interface ConsumerMemberDescription extends ClientIdentity {
   readonly epoch: number;
   readonly topics: readonly string[];
   readonly pattern: string;
-  /** With what it has yet to give up. */
+  /** It includes the partitions that the member has yet to revoke. */
   readonly assigned: Assignment;
   readonly target: Assignment;
   readonly isClassic: boolean;

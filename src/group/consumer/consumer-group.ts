@@ -5,8 +5,8 @@
  *     Empty --member--> Assigning --target of the group's epoch--> Reconciling --all members there--> Stable
  *
  * Invariants
- * - State = the records applied, in order. Counts and owners are derived from members as they come and go.
- * - A partition has at most one owner; what a member is to revoke is its own until it says that it has let go.
+ * - The state is the result of applying the records in order. Counts and owners are derived from the members.
+ * - A partition has at most one owner. A member owns a partition that it must revoke until it reports the revocation.
  *
  * Neighbours: `consumer-heartbeat.ts` and `classic-members.ts` (which records a request makes), `shard-consumer-groups.ts` (writes and
  * applies them).
@@ -39,13 +39,13 @@ export class ConsumerGroup extends MemberGroup<ConsumerWords> {
   readonly protocolType = "consumer";
   readonly #owners = new Map<string, Map<number, string>>();
   readonly #patterns = new Map<string, ResolvedPattern>();
-  /** How many members name a topic, follow a pattern, ask for an assignor, know a protocol of the classic kind. */
+  /** The number of members that use each topic, pattern, assignor and classic protocol. */
   readonly #topicCounts = new Map<string, number>();
   readonly #patternCounts = new Map<string, number>();
   readonly #assignorCounts = new Map<string, number>();
   readonly #protocolCounts = new Map<string, number>();
   #classicCount = 0;
-  /** Who the members are that have sent a heartbeat since the group was loaded, where there is an authorizer. */
+  /** The permissions of the members that have sent a heartbeat since the group was loaded. It is empty without an authorizer. */
   readonly viewers = new Map<string, Viewer>();
 
   constructor(groupId: string) {
@@ -65,7 +65,7 @@ export class ConsumerGroup extends MemberGroup<ConsumerWords> {
     return this.#patterns;
   }
 
-  /** Patterns that members follow, with how many do. */
+  /** Returns the number of members that subscribe to each pattern. */
   patternCounts(): ReadonlyMap<string, number> {
     return this.#patternCounts;
   }
@@ -78,7 +78,7 @@ export class ConsumerGroup extends MemberGroup<ConsumerWords> {
     return this.#assignorCounts;
   }
 
-  /** How many members of the classic protocol know it. */
+  /** Returns the number of classic members that support the protocol. */
   supporters(protocol: string): number {
     return this.#protocolCounts.get(protocol) ?? 0;
   }
@@ -188,7 +188,7 @@ export class ConsumerGroup extends MemberGroup<ConsumerWords> {
   }
 }
 
-/** Stands in for a record that is still to come. */
+/** The placeholder for a member whose subscription record has not been applied yet. */
 const UNKNOWN_SUBSCRIPTION: MemberSubscription = {
   instanceId: undefined,
   rackId: undefined,
@@ -201,7 +201,10 @@ const UNKNOWN_SUBSCRIPTION: MemberSubscription = {
   classic: undefined,
 };
 
-/** What most members ask for; undefined when nobody asks. Of as many: what is new, else "uniform", as in Kafka. */
+/**
+ * Returns the assignor that most members request, or undefined if none requests one. As in Kafka, a newly requested assignor wins a tie,
+ * and otherwise "uniform" does.
+ */
 export function preferredAssignor(counts: ReadonlyMap<string, number>, isNew: (name: string) => boolean = () => false): string | undefined {
   let preferred: string | undefined;
   for (const [name, count] of counts) {

@@ -1,13 +1,14 @@
 /**
- * Turns a ConsumerGroupHeartbeat (KIP-848) into the records to write, and the response to send once they are durable. Pure: time and topics
- * are given.
+ * Turns a ConsumerGroupHeartbeat (KIP-848) into the records to write, and the response to send once they are durable. The functions are
+ * pure, and receive the time and the topics as arguments.
  *
- * A heartbeat (1) makes or changes its member, (2) raises the group's epoch when subscriptions, the preferred assignor or the topics have
- * changed, (3) makes a new target when the epoch is above the target's and the last target is old enough, (4) takes the member a step
- * towards its target.
+ * A heartbeat has four steps:
+ * 1. It creates or updates its member.
+ * 2. It raises the group epoch if subscriptions, the preferred assignor or the topics have changed.
+ * 3. It computes a new target if the group epoch is above the target's, and the last target is old enough.
+ * 4. It moves the member one step towards its target.
  *
- * Neighbours: `consumer-member.ts` (the step), `assignors.ts` (the target), `classic-members.ts` (members of the classic protocol do the
- * same by joining).
+ * Neighbours: `consumer-member.ts` has step 4, and `assignors.ts` step 3. In `classic-members.ts`, a JoinGroup takes the same steps.
  */
 import { assert } from "../../base/assert.ts";
 import { isSameList } from "../../base/collections/lists.ts";
@@ -52,10 +53,10 @@ import { hasSamePartitions, isSameAssignment, isWithin } from "./topic-partition
 
 export interface PlanContext extends PatternContext {
   readonly defaultAssignor: string;
-  /** The most members of a consumer group. */
+  /** The most members that a consumer group may have. */
   readonly maxSize: number;
   readonly heartbeatIntervalMs: number;
-  /** Between two targets. */
+  /** The minimum time between two target assignments. */
   readonly assignmentIntervalMs: number;
   getTopic(name: string): HashedTopic | undefined;
   getTopicById(topicId: string): HashedTopic | undefined;
@@ -64,27 +65,27 @@ export interface PlanContext extends PatternContext {
 
 export type Plan<Answer> = MemberPlan<ConsumerWords, Answer>;
 
-/** A member on its way: who it was, and what it says now. */
+/** A member's state before a request, and what the request says. */
 export interface MemberUpdate {
   readonly memberId: string;
-  /** Undefined: it is new. */
+  /** Undefined if the member is new. */
   readonly before: ConsumerMember | undefined;
-  /** The static member whose place it takes. */
+  /** The static member that this one replaces. */
   readonly replaced: ConsumerMember | undefined;
   readonly subscription: MemberSubscription;
   readonly owned: Assignment | undefined;
   /** The zone of the member's connection. */
   readonly zone: string | undefined;
   /**
-   * The group is classic once the member is in it: its epoch stays, nobody makes a target any more, and a member with another subscription
-   * keeps what it has until it is given some.
+   * True if this member converts the group to a classic group. The group epoch then stays, and no target is computed. A member with a
+   * changed subscription keeps its partitions until its next assignment.
    */
   readonly downgrades?: boolean;
 }
 
 export interface UpdatedMember {
   readonly progress: MemberProgress;
-  /** Other topics, or another pattern. */
+  /** True if the member's topics or its pattern have changed. */
   readonly hasSubscriptionChanged: boolean;
 }
 
@@ -152,7 +153,10 @@ function findStatic(group: ConsumerGroup, request: ConsumerHeartbeat, instanceId
   return { before: undefined, replaced: known };
 }
 
-/** The epoch before is taken from a member that has nothing it should not have: the answer with the new one was lost. */
+/**
+ * The previous epoch is accepted if the member owns only partitions that are still assigned to it. The response with the new epoch was lost
+ * then.
+ */
 function findEpochError({ progress }: ConsumerMember, { memberEpoch, owned }: ConsumerHeartbeat): Refusal | undefined {
   if (memberEpoch === progress.epoch) return undefined;
   const isGreater = memberEpoch > progress.epoch;
@@ -201,7 +205,7 @@ function isSameClassic(a: MemberSubscription["classic"], b: MemberSubscription["
 
 // --- the group ---
 
-/** The four steps. `answer` says how far the member has come. */
+/** Runs the four steps that the file's header lists. `answer` has the member's new current assignment. */
 export function planMember(group: ConsumerGroup, update: MemberUpdate, context: PlanContext): Plan<UpdatedMember> | Refusal {
   const { memberId, before, replaced, subscription, downgrades = false } = update;
   const base = before ?? replaced;
@@ -223,7 +227,7 @@ export function planMember(group: ConsumerGroup, update: MemberUpdate, context: 
   const nextAssignor = preferredAssignor(assignorCounts, (name) => !countsBefore.has(name)) ?? context.defaultAssignor;
   const isPatternKnown = subscription.pattern === "" || group.patterns().has(subscription.pattern);
   const isBumped = hasTopicsChanged || (hasPatternChanged && isPatternKnown) || assignor !== nextAssignor;
-  // What a pattern matches counts on its own: Kafka looks at it after the heartbeat.
+  // A change in a pattern's topics raises the epoch separately, because Kafka resolves patterns after the heartbeat.
   const bumps = Number(isBumped) + Number(patterns.haveTopicsChanged);
   let { epoch } = group;
   if (!downgrades && (bumps > 0 || group.isMetadataStale)) {
@@ -269,7 +273,7 @@ function hashOf(names: Iterable<string>, patterns: ReadonlyMap<string, ResolvedP
   return hashTopics(topics);
 }
 
-/** A pattern may stand for thousands of topics, and most heartbeats never ask. */
+/** The set of names is built lazily, because a pattern may match thousands of topics and most heartbeats do not need it. */
 function subscribedTo(
   { topics, pattern }: MemberSubscription,
   patterns: ReadonlyMap<string, ResolvedPattern>,
@@ -319,7 +323,7 @@ function planTarget(
   return { epoch, assignment: assignments.get(memberId) ?? NO_ASSIGNMENT };
 }
 
-/** The targets that the members would get now. */
+/** Returns the targets that the members would get now. */
 export function proposeTargets(group: ConsumerGroup, zones: Zones, context: PlanContext): Map<string, Assignment> {
   const ids = new SubscribedIds(group.patterns(), context, group.viewers);
   const members = Array.from(group.members(), (each) => ids.describe(each.memberId, each.subscription, group.getTarget(each.memberId)));
@@ -332,7 +336,7 @@ function getAssignor(name: string): Assignor {
   return assignor;
 }
 
-/** Topic ids of subscriptions; members with the same subscription share one set. */
+/** Resolves subscriptions to topic ids. Members with the same subscription share one set. */
 class SubscribedIds {
   readonly counts = new Map<string, number>();
   readonly #patterns: ReadonlyMap<string, ResolvedPattern>;
@@ -349,7 +353,7 @@ class SubscribedIds {
   describe(memberId: string, subscription: MemberSubscription, before: Assignment): AssignorMember {
     const { topics, pattern, instanceId } = subscription;
     const viewer = this.#viewers.get(memberId);
-    // Nobody knows its permissions until its next heartbeat: it may keep what it has.
+    // The member's permissions are unknown until its next heartbeat. Until then it may keep the topics that it has.
     if (pattern !== "" && viewer === undefined && this.#viewers.size > 0)
       return { memberId, instanceId, topicIds: this.#resolve([...topics, ...this.#listNames(before)]), before };
     const key = JSON.stringify(pattern === "" ? topics : [pattern, viewer?.key, topics]);
@@ -375,7 +379,10 @@ class SubscribedIds {
 
 // --- leaving ---
 
-/** The member's place is kept for its session. Whoever takes it may commit under any epoch what it is given back. */
+/**
+ * A static member keeps its partitions until its session expires. Their assignment epochs become 0, so that its successor may commit for
+ * them in any epoch.
+ */
 export function planStaticLeave({ memberId, progress }: ConsumerMember): GroupChange[] {
   const assigned = new Map(
     Array.from(progress.assigned, ([topicId, of]) => [topicId, new Map(Array.from(of.keys(), (partition) => [partition, 0]))] as const),
@@ -383,7 +390,7 @@ export function planStaticLeave({ memberId, progress }: ConsumerMember): GroupCh
   return [{ kind: "progress", memberId, value: { ...progress, epoch: LEFT_STATIC_EPOCH, assigned, pendingRevocation: NO_PARTITIONS } }];
 }
 
-/** Takes members out. The next heartbeat of another makes the target without them. */
+/** Removes members. The next heartbeat of a remaining member computes the new target. */
 export function planRemoval(group: ConsumerGroup, members: readonly ConsumerMember[], context: PlanContext): GroupChange[] {
   const changes: GroupChange[] = members.flatMap(({ memberId }) => memberTombstones<ConsumerWords>(memberId));
   const topicCounts = new Map(group.topicCounts());
@@ -401,7 +408,7 @@ export function planRemoval(group: ConsumerGroup, members: readonly ConsumerMemb
   const metadataHash = hashOf(topicCounts.keys(), resolved, context);
   const epoch = group.epoch + 1;
   changes.push({ kind: "group-epoch", value: { epoch, metadataHash } });
-  // Nobody is left to make the target.
+  // No member is left whose heartbeat could compute the target.
   if (members.length === group.size) changes.push({ kind: "target-epoch", value: { epoch, timestampMs: 0 } });
   return changes;
 }

@@ -5,8 +5,7 @@
  *     stable --new target--> unrevoked-partitions --no longer owned--> unreleased-partitions --all free--> stable
  *
  * Invariants
- * - A partition has at most one owner: it is given only when `isFree` says so, and an owner keeps it, also while it is to be revoked, until
- *   the member says that it has let go.
+ * - A partition has at most one owner. It is assigned only if `isFree` allows that, and its owner keeps it until it reports the revocation.
  * - The epoch rises only when nothing is left to be revoked.
  */
 import type { Assignment, ConsumerMember, MemberProgress, MemberState, OwnedPartitions } from "./consumer-group-types.ts";
@@ -16,17 +15,17 @@ import { isSameOwned, overlaps, unionOf } from "./topic-partitions.ts";
 export interface ReconciliationTarget {
   readonly epoch: number;
   readonly assignment: Assignment;
-  /** Nobody owns the partition, or the member itself does. */
+  /** Returns true if nobody owns the partition, or if the member itself does. */
   isFree(topicId: string, partition: number): boolean;
   /** Uses the member's current subscription. */
   isSubscribed(topicId: string): boolean;
-  /** The member has just changed its subscription: what it is no longer subscribed to goes at once. */
+  /** True if the member has just changed its subscription. The partitions of the dropped topics are then revoked at once. */
   readonly hasSubscriptionChanged: boolean;
-  /** What the member says that it owns; undefined when it did not say. */
+  /** The partitions that the member reports as owned, or undefined if it has not reported them. */
   readonly owned: Assignment | undefined;
 }
 
-/** The same object when nothing changes. */
+/** Returns the same object if nothing changes. */
 export function reconcile({ progress }: ConsumerMember, target: ReconciliationTarget): MemberProgress {
   switch (progress.state) {
     case "stable":
@@ -48,7 +47,7 @@ export function isReconciledTo({ progress }: ConsumerMember, targetEpoch: number
   return progress.state === "stable" && progress.epoch === targetEpoch;
 }
 
-/** A member that does not say what it owns may own all that it had. */
+/** A member that does not report its partitions may still own all that it had. */
 function stillOwns(partitions: OwnedPartitions, { owned }: ReconciliationTarget): boolean {
   return owned === undefined || overlaps(owned, partitions);
 }
@@ -90,7 +89,7 @@ function takeFree(kept: OwnedPartitions, target: ReconciliationTarget): { given:
   return { given, isAll };
 }
 
-/** Only what the member is no longer subscribed to: the new target is not there yet. */
+/** Revokes only the partitions of topics that the member no longer subscribes to, because the new target does not exist yet. */
 function dropUnsubscribed(progress: MemberProgress, target: ReconciliationTarget): MemberProgress {
   const kept = new Map<string, ReadonlyMap<number, number>>();
   const removed = new Map<string, ReadonlyMap<number, number>>();
@@ -111,7 +110,7 @@ function advance(
   const isSame =
     state === progress.state &&
     epoch === progress.epoch &&
-    // The member has heard of its epoch: the one before is not taken any more.
+    // The member has confirmed its epoch, so a record must stop the previous epoch from being accepted.
     progress.previousEpoch === progress.epoch &&
     isSameOwned(assigned, progress.assigned) &&
     isSameOwned(pendingRevocation, progress.pendingRevocation);

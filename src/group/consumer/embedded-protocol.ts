@@ -3,7 +3,7 @@ import { encodeAssignment } from "../../protocol/consumer-protocol.ts";
 import type { Assignment } from "./consumer-group-types.ts";
 import type { HashedTopic } from "./topic-hash.ts";
 
-/** In the version that the member's subscription is in. Topics that are gone are left out. */
+/** Encodes an assignment in the version of the member's subscription. Deleted topics are left out. */
 export function writeAssignment(assignment: Assignment, version: number, nameOf: (topicId: string) => string | undefined): Uint8Array {
   const named = [...assignment].flatMap(([topicId, partitions]) => {
     const name = nameOf(topicId);

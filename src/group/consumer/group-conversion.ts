@@ -1,7 +1,7 @@
 /**
- * A group that goes from one protocol to the other while it is in use (KIP-848, `group.consumer.migration.policy`): a classic group of
- * consumers becomes a consumer group when a first member of the new protocol joins, and is classic again when the last one has left.
- * Members keep what they have.
+ * Converts a group between the protocols while it is in use (KIP-848, `group.consumer.migration.policy`). A classic group of consumers
+ * becomes a consumer group when the first member with the new protocol joins. It becomes classic again when the last such member has left.
+ * Members keep their partitions.
  */
 
 import { readAssignment, readSubscription } from "../../protocol/consumer-protocol.ts";
@@ -33,12 +33,12 @@ export function migrationPolicyOf(value: string): MigrationPolicy {
 
 export interface UpgradeContext {
   readonly policy: MigrationPolicy;
-  /** The most members of a consumer group. */
+  /** The most members that a consumer group may have. */
   readonly maxSize: number;
   getTopic(name: string): HashedTopic | undefined;
 }
 
-/** The records that make the consumer group; in Kafka's order. */
+/** Returns the records that create the consumer group, in the order in which Kafka writes them. */
 export function planUpgrade(group: ClassicGroup, context: UpgradeContext): readonly GroupChange[] | Refusal {
   const cannot = (why: string): Refusal =>
     refuse("group-not-found", `Cannot upgrade classic group ${group.groupId} to consumer group because ${why}.`);
@@ -86,20 +86,23 @@ export function planUpgrade(group: ClassicGroup, context: UpgradeContext): reado
     ...subscriptions,
     { kind: "group-epoch", value: { epoch, metadataHash: hashTopics(topics) } },
     ...targets,
-    // No target was made: the first heartbeat may make one.
+    // The timestamp is 0 because no target was computed, so the first heartbeat may compute one.
     { kind: "target-epoch", value: { epoch, timestampMs: 0 } },
     ...planProgresses(claims, epoch),
   ];
 }
 
-/** What a member of a classic group was given, and what it had when it joined: it may not have let go of the rest yet. */
+/** `assigned` is a classic member's assignment, and `claimed` what it owned when it joined. It may not have revoked the difference yet. */
 interface Claim {
   readonly memberId: string;
   readonly assigned: Assignment;
   readonly claimed: Assignment;
 }
 
-/** Cooperative members join once more when they have let go (KIP-429): until then what they had is theirs, unless another was given it. */
+/**
+ * Cooperative members rejoin after they have revoked partitions (KIP-429). Until then they own those partitions, unless another member was
+ * assigned them.
+ */
 function planProgresses(claims: readonly Claim[], epoch: number): GroupChange[] {
   const nameOf = (topicId: string, partition: number): string => `${topicId}-${partition}`;
   const taken = new Set(
@@ -123,11 +126,11 @@ function planProgresses(claims: readonly Claim[], epoch: number): GroupChange[] 
 
 export interface DowngradeContext {
   readonly policy: MigrationPolicy;
-  /** The most members of a classic group. */
+  /** The most members that a classic group may have. */
   readonly classicMaxSize: number;
 }
 
-/** Without these members only such of the classic protocol are left. */
+/** Returns whether the group can become classic when `leaving` have left. All remaining members must use the classic protocol. */
 export function canDowngrade(group: ConsumerGroup, leaving: ReadonlySet<string>, context: DowngradeContext): boolean {
   const remaining = group.size - leaving.size;
   let leavingClassic = 0;
@@ -137,8 +140,8 @@ export function canDowngrade(group: ConsumerGroup, leaving: ReadonlySet<string>,
 }
 
 /**
- * Whoever joins by the classic protocol with this instance id takes the place of the last member of the consumer protocol. One that goes on
- * by the classic protocol under its id alone does not make the group classic.
+ * Returns whether a JoinGroup with this instance id replaces the last member of the consumer protocol, and so converts the group. A member
+ * that switches to the classic protocol with only its member id does not convert the group.
  */
 export function downgradesByJoin(group: ConsumerGroup, instanceId: string | undefined, context: DowngradeContext): boolean {
   const known = group.getStaticMember(instanceId);
@@ -147,8 +150,8 @@ export function downgradesByJoin(group: ConsumerGroup, instanceId: string | unde
 }
 
 /**
- * The classic group with the members that stay, under the group's epoch, each with what it has: a consumer group that this one becomes
- * before they have joined again must not take any of it for free.
+ * Returns the classic group of the remaining members. Its generation is the group epoch. Each member keeps all partitions that it owns.
+ * Otherwise they would count as free if the group were upgraded again before the members rejoin.
  */
 export function describeDowngraded(
   group: ConsumerGroup,
@@ -183,7 +186,7 @@ export function describeDowngraded(
   };
 }
 
-/** The first protocol of the first member that all know. */
+/** Returns the first member's most preferred protocol among those that all members support. */
 function selectProtocol(members: readonly ConsumerMember[]): string | undefined {
   const knows = ({ subscription }: ConsumerMember, wanted: string): boolean =>
     subscription.classic?.protocols.some(({ name }) => name === wanted) === true;

@@ -2,9 +2,9 @@
  * Caches which topics match the regex subscriptions of a coordinator's groups, and follows created and deleted topics. Matching can take
  * long, so it yields to other requests. The first use of a pattern waits for it.
  *
- * `prefix` is that of the group's tenant, or empty. Only its topics match, by their short names. The responses are stored names.
+ * `prefix` is that of the group's tenant, or empty. Only its topics match, by their short names. The results are the full, stored names.
  *
- * Invariant: what `find` answers is what all topics of now, matched again, would give, in order.
+ * Invariant: `find` returns the same sorted names as a new match against all current topics would.
  *
  * Neighbours: `topic-watch.ts` (the topics), `pattern-topics.ts` (what a group makes of it), `base/linear-pattern.ts` (the engine).
  */
@@ -16,13 +16,13 @@ import { inStretches } from "../../coordinator/in-stretches.ts";
 import { toShortName } from "../../protocol/tenants/name-prefix.ts";
 import type { TopicWatch } from "./topic-watch.ts";
 
-/** Names that are looked at between two looks at the clock. */
+/** The number of names that are processed between two checks of the clock. */
 const PIECE = 200;
-/** So many names are matched without a pause: a millisecond or two. */
+/** The most names that are matched without yielding to the event loop. That takes a millisecond or two. */
 const MOST_AT_ONCE = 2_000;
 const MOST_PATTERNS = 1_000;
 
-/** Names in order, as they were when the watch was at `position`. */
+/** Sorted topic names, as they were when the watch was at `position`. */
 interface Names {
   names: readonly string[];
   position: number;
@@ -32,16 +32,16 @@ interface Entry {
   readonly pattern: LinearPattern;
   readonly prefix: string;
   matched: Names | undefined;
-  /** While it is in the queue. */
+  /** Set while the entry is in the queue. */
   waiting: PromiseWithResolvers<void> | undefined;
 }
 
 export class PatternMatches {
   readonly #clock: Clock;
   readonly #watch: TopicWatch;
-  /** The one that was asked for last comes last. */
+  /** The cached patterns. The most recently used one comes last. */
   readonly #entries = new BoundedMap<string, Entry>(MOST_PATTERNS);
-  /** To be found out in stretches; the first is under way. */
+  /** The patterns that wait to be matched in the background. The first one is in progress. */
   readonly #queue: Entry[] = [];
   #all: Names | undefined;
 
@@ -50,7 +50,7 @@ export class PatternMatches {
     this.#watch = watch;
   }
 
-  /** The topics of now. Takes as long as it takes: `prepare` before keeps that short. */
+  /** Returns the topics that match now. It never yields, so call `prepare` first to keep it short. */
   find(pattern: string, prefix = ""): readonly string[] | InvalidPattern {
     const entry = this.#entryOf(pattern, prefix);
     if ("kind" in entry) return entry;
@@ -59,19 +59,21 @@ export class PatternMatches {
     return entry.matched?.names ?? [];
   }
 
-  /** False: `find` would take long, and it is prepared from now on, one pattern after the other. */
+  /** Returns false if `find` would take long. The patterns are then matched in the background, one after the other. */
   isReady(patterns: Iterable<string>, prefix = ""): boolean {
     const unready = this.#listUnready(patterns, prefix);
     for (const pattern of unready) void this.#enqueue(pattern, prefix, false);
     return unready.length === 0;
   }
 
-  /** Before what nobody waits for. Undefined: there is nothing to wait for. */
+  /**
+   * Matches the pattern in the background, ahead of patterns that no request waits for. Returns undefined if there is nothing to wait for.
+   */
   prepare(pattern: string, prefix = ""): Promise<void> | undefined {
     return this.#listUnready([pattern], prefix).length === 0 ? undefined : this.#enqueue(pattern, prefix, true);
   }
 
-  /** None when all of them together are a matter of a few names. */
+  /** The result is empty if all patterns together need at most MOST_AT_ONCE names to be matched. */
   #listUnready(patterns: Iterable<string>, prefix: string): string[] {
     const unready: string[] = [];
     let names = 0;
@@ -121,7 +123,7 @@ export class PatternMatches {
     return entry;
   }
 
-  /** Names that have to be looked at. */
+  /** Returns the number of names that must be matched to bring the pattern up to date. */
   #countMissing(pattern: string, prefix: string): number {
     const matched = this.#entries.get(toKey(pattern, prefix))?.matched;
     const changes = matched === undefined ? undefined : this.#watch.position - matched.position;
@@ -153,7 +155,9 @@ export class PatternMatches {
     return this.#all;
   }
 
-  /** Undefined: too much has changed. The same names when none has come or gone among them. */
+  /**
+   * Returns undefined if too many topics have changed for an update. Returns the same array if no matching topic was created or deleted.
+   */
   *#update({ names, position }: Names, matches: (name: string) => boolean): Generator<void, readonly string[] | undefined> {
     const changes = this.#watch.changesSince(position);
     if (changes === undefined || changes.size === 0) return changes === undefined ? undefined : names;
@@ -165,7 +169,7 @@ export class PatternMatches {
   }
 }
 
-/** A prefix has no space. */
+/** The key is unambiguous, because a prefix contains no space. */
 const toKey = (pattern: string, prefix: string): string => `${prefix} ${pattern}`;
 
 function newest(a: Names | undefined, b: Names): Names {

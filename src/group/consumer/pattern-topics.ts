@@ -1,7 +1,7 @@
 /**
- * The topics that subscriptions by pattern match (KIP-848, RE2's syntax). A pattern is resolved when its first member comes with it; all
- * patterns of a group are looked at again together when topics have come or gone, at most every ten seconds, and when they have not been
- * looked at for `group.consumer.regex.refresh.interval.ms`, so that one change makes one rebalance.
+ * Resolves regex subscriptions to topics (KIP-848, RE2's syntax). A pattern is resolved when its first member subscribes to it. All
+ * patterns of a group are refreshed together, so that one change causes only one rebalance. That happens when topics were created or
+ * deleted, but at most every ten seconds. It also happens after `group.consumer.regex.refresh.interval.ms` without a refresh.
  */
 
 import { isSameList } from "../../base/collections/lists.ts";
@@ -17,10 +17,10 @@ import type { PatternMatches } from "./pattern-matches.ts";
 const REFRESH_AT_MOST_EVERY_MS = 10_000;
 
 export interface PatternContext extends PatternScope {
-  /** Wall clock, ms. */
+  /** A wall-clock time. */
   readonly nowMs: number;
   readonly patternRefreshIntervalMs: number;
-  /** Rises when topics come, go or grow. */
+  /** It increases when topics are created, deleted or get more partitions. */
   readonly topicsVersion: number;
   readonly patterns: Pick<PatternMatches, "find" | "isReady">;
 }
@@ -43,13 +43,13 @@ export function findPatternScope(image: ImageView, groupId: string): PatternScop
 
 export interface PatternUpdate {
   readonly changes: readonly GroupChange[];
-  /** What each pattern that is followed matches, after the changes. */
+  /** The topics of each subscribed pattern, after the changes. */
   readonly resolved: ReadonlyMap<string, ResolvedPattern>;
-  /** A pattern matches other topics than before; a new one: any at all. */
+  /** True if a pattern matches other topics than before, or if a new pattern matches any topic. */
   readonly haveTopicsChanged: boolean;
 }
 
-/** `counts`: the patterns that are followed, with the change of the member that asks. */
+/** `counts` has the subscribed patterns, including the change that the current request makes. */
 export function updatePatterns(
   group: ConsumerGroup,
   counts: ReadonlyMap<string, number>,
@@ -59,7 +59,7 @@ export function updatePatterns(
   if (counts.size === 0 && known.size === 0) return { changes: [], resolved: known, haveTopicsChanged: false };
   const changes: GroupChange[] = [];
   for (const pattern of known.keys()) if (!counts.has(pattern)) changes.push({ kind: "pattern", pattern, value: undefined });
-  // What is not ready is looked at again with a later heartbeat.
+  // If a pattern is not ready, a later heartbeat does the refresh.
   const isAllDue = isRefreshDue(group, context) && context.patterns.isReady(counts.keys(), context.namePrefix);
   const resolved = new Map<string, ResolvedPattern>();
   let haveTopicsChanged = false;
@@ -80,7 +80,10 @@ export function updatePatterns(
   return { changes, resolved, haveTopicsChanged };
 }
 
-/** A pattern matches the name that the tenant's clients see, as it does where a classic consumer applies it. An offered topic causes no rebalance unless the pattern asks for it. */
+/**
+ * Adds the matching topics that other tenants share. A pattern matches the name that the tenant's clients see, as it does in a classic
+ * consumer. A topic that is only offered causes no rebalance, unless the pattern asks for it.
+ */
 function addShared(own: readonly string[], pattern: string, context: PatternContext): readonly string[] {
   const shared = context.listSharedTopics(asksForOtherTenants(pattern) ? "all" : "accepted");
   const compiled = shared.length === 0 ? undefined : compilePattern(pattern);
@@ -95,7 +98,7 @@ function isRefreshDue(group: ConsumerGroup, { nowMs, topicsVersion, patternRefre
     oldestVersion = Math.min(oldestVersion, Number(version));
     newestMs = Math.max(newestMs, timestampMs);
   }
-  // By a clock that was ahead: another broker's, or this one's before it was set back.
+  // A timestamp in the future comes from a clock that was ahead: another broker's, or this one's before it was set back.
   const isFromAhead = nowMs < newestMs;
   if (nowMs <= newestMs + REFRESH_AT_MOST_EVERY_MS && !isFromAhead) return false;
   return oldestVersion < topicsVersion || nowMs > newestMs + patternRefreshIntervalMs;

@@ -45,9 +45,9 @@ import { findPatternScope } from "./pattern-topics.ts";
 import { eachAssigned } from "./topic-partitions.ts";
 
 export interface ConsumerGroupsOptions extends ShardGroupsOptions {
-  /** For groups that become classic. */
+  /** The host of the groups that are converted to classic groups. */
   readonly classicHost: GroupHost;
-  /** Rises when topics come, go or grow. */
+  /** The version increases when topics are created, deleted or get more partitions. */
   topicsVersion(): number;
   readonly patterns: PatternMatches;
 }
@@ -71,12 +71,12 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
 
   // --- heartbeats ---
 
-  /** `onApplied` is called when the group has changed, and the answer only waits for the log. */
+  /** `onApplied` is called when the group has been changed, and the response only waits for the log. */
   async heartbeat(request: ConsumerHeartbeat, onApplied?: () => void): Promise<HeartbeatAnswer | Refusal> {
     const { groupId, pattern = "" } = request;
     const isLeaving = request.memberEpoch < 0;
     const { patterns, image } = this.options;
-    // What a pattern matches may take long to find among many topics: others are served meanwhile.
+    // Matching a pattern against many topics may take long, so other requests are served meanwhile.
     const finding = isLeaving || pattern === "" ? undefined : patterns.prepare(pattern, findPatternScope(image(), groupId).namePrefix);
     if (finding !== undefined) await finding;
     const durable = isLeaving ? this.leave(request) : this.#beat(request);
@@ -117,7 +117,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
     return upgrades ? this.#upgrade(known) : this.findOrCreate(groupId, joins);
   }
 
-  /** The consumer group that a classic one becomes, if the heartbeat that asks for it is taken. */
+  /** Builds the consumer group that replaces the classic one if the heartbeat is accepted. */
   #upgrade(classic: ClassicGroup): FoundGroup<ConsumerGroup> | Refusal {
     const { groupId } = classic;
     const { maxSize, getTopic } = this.#context(groupId);
@@ -149,7 +149,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
     if (this.#policyName() === "disabled") return refuseJoin("", "inconsistent-protocol");
     const downgrades = downgradesByJoin(group, request.groupInstanceId, migration);
     const plan = planJoin(group, request, memberId, downgrades, this.#context(group.groupId));
-    // A member that receives its id joins with it. Other refusals name no member.
+    // "member-id-required" gives the member the id to rejoin with. Other errors have no member id.
     if (isRefusal(plan)) return refuseJoin(plan.error === "member-id-required" ? memberId : "", plan.error);
     this.noteReplacement(group, memberId, request.groupInstanceId);
     const before = group.getMember(memberId);
@@ -186,7 +186,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
     return failure === undefined ? answer : refuseSync(failure);
   }
 
-  /** A Heartbeat of the classic protocol. */
+  /** Handles a Heartbeat request of the classic protocol. */
   beatClassic(group: ConsumerGroup, identity: MemberIdentity & ClientZone, generation: number): GroupError | undefined {
     const member = findClassicMember(group, identity);
     if (typeof member === "string") return member;
@@ -198,14 +198,14 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
     return "rebalance-in-progress";
   }
 
-  /** From the first time that it is told to join again it has its rebalance timeout. */
+  /** The member's rebalance timeout starts when it is first told to rejoin. */
   #awaitJoin(group: ConsumerGroup, { memberId, subscription }: ConsumerMember): void {
     const timers = group.timersOf(memberId);
     timers.join ??= this.options.timers.create(() => this.expireMember(group, memberId, "did not join again in time"));
     if (!timers.join.isStarted) timers.join.start(subscription.rebalanceTimeoutMs);
   }
 
-  /** LeaveGroup: also an administrator's, of members of the consumer protocol. */
+  /** Handles LeaveGroup. An administrator can use it to remove members of the consumer protocol too. */
   async leaveMany(group: ConsumerGroup, identities: readonly LeavingMember[]): Promise<readonly LeaveResult[] | GroupError> {
     const leaving = new Map<string, ConsumerMember>();
     const results = identities.map(({ reason, ...identity }): LeaveResult => {
@@ -229,8 +229,8 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
   }
 
   /**
-   * The classic group's records take the place of the consumer group's in one step. One that has to rebalance is written without a leader:
-   * nobody has assigned what those who leave had, and the next coordinator sees it by that.
+   * Replaces the consumer group's records by the classic group's in one step. A group that must rebalance is written without a leader. That
+   * tells the next coordinator that the partitions of the leaving members are unassigned.
    */
   #downgrade(group: ConsumerGroup, leaving: ReadonlySet<string>, rebalances: boolean): Promise<GroupError | undefined> {
     const { groups, wallMs, write, classicHost } = this.options;
@@ -275,7 +275,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
     return member.subscription.classic?.sessionTimeoutMs ?? this.setting(group.groupId, "consumer.session.timeout.ms");
   }
 
-  /** A member that is to give partitions up has its rebalance timeout to do so. */
+  /** A member that must revoke partitions has its rebalance timeout to do so. */
   #startRebalance(group: ConsumerGroup, member: ConsumerMember): void {
     const { classic, rebalanceTimeoutMs } = member.subscription;
     this.awaitRevocation(
@@ -321,7 +321,7 @@ export class ConsumerGroups extends ShardGroups<ConsumerWords, ConsumerGroup, Co
   }
 }
 
-/** By member id, or by instance id alone (an administrator removes a static member). */
+/** Finds a member by member id, or by instance id alone if an administrator removes a static member. */
 function findNamed(group: ConsumerGroup, { memberId, groupInstanceId }: MemberIdentity): ConsumerMember | GroupError {
   if (groupInstanceId === undefined) return group.getMember(memberId) ?? "unknown-member";
   const member = group.getStaticMember(groupInstanceId);

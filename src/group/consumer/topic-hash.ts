@@ -1,7 +1,7 @@
 /**
- * The hash by which a consumer group notices that its topics have changed (KIP-1101), as Kafka 4.4 makes it: XXH3, of all subscribed topics
- * that exist, in the order of their names. Racks, which Kafka puts in where its brokers have any, are left out: a partition that moves to
- * another broker is no reason to rebalance.
+ * The hash by which a consumer group notices that its topics have changed (KIP-1101). As in Kafka 4.4, it is the XXH3 of all subscribed
+ * topics that exist, in the order of their names. Kafka includes racks if its brokers have any. Weir leaves them out, because a partition
+ * that moves to another broker is no reason to rebalance.
  */
 export interface HashedTopic {
   readonly name: string;
@@ -12,7 +12,7 @@ export interface HashedTopic {
 /** The version of the hash's input format. */
 const MAGIC = 0;
 
-/** 0 when there is none. */
+/** Returns 0 if there are no topics. */
 export function hashTopics(topics: readonly HashedTopic[]): bigint {
   if (topics.length === 0) return 0n;
   const hashes = Buffer.alloc(8 * topics.length);
@@ -27,7 +27,7 @@ export function hashTopic({ name, topicId, partitionCount }: HashedTopic): bigin
   const bytes = Buffer.alloc(1 + 16 + 2 * name.length + 4 + 4 + 4 * partitionCount);
   const id = Buffer.from(topicId, "base64url");
   bytes[0] = MAGIC;
-  // Two longs, low byte first.
+  // The topic id is hashed as two little-endian longs.
   id.subarray(0, 8).reverse().copy(bytes, 1);
   id.subarray(8, 16).reverse().copy(bytes, 9);
   let at = 17 + bytes.write(name, 17, "utf16le");

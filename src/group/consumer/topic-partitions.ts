@@ -2,7 +2,7 @@
 import { isSameList } from "../../base/collections/lists.ts";
 import type { Assignment, OwnedPartitions } from "./consumer-group-types.ts";
 
-/** What is owned, without the epochs. */
+/** Returns the owned partitions without their epochs. */
 export function partitionsOf(owned: OwnedPartitions): Assignment {
   return new Map(Array.from(owned, ([topicId, epochs]) => [topicId, [...epochs.keys()].sort((a, b) => a - b)]));
 }
@@ -17,17 +17,17 @@ export function isSameAssignment(a: Assignment, b: Assignment): boolean {
   return true;
 }
 
-/** The same partitions; the epochs do not count. */
+/** Compares the partitions, and ignores their epochs. */
 export function hasSamePartitions(a: OwnedPartitions, b: OwnedPartitions): boolean {
   return isSame(a, b, (_, other) => other !== undefined);
 }
 
-/** The same partitions under the same epochs. */
+/** Compares the partitions and their epochs. */
 export function isSameOwned(a: OwnedPartitions, b: OwnedPartitions): boolean {
   return isSame(a, b, (epoch, other) => epoch === other);
 }
 
-/** `matches` is asked for each partition of `a`: its epoch, and that of `b`'s, undefined when `b` has it not. */
+/** `matches` receives the epoch of each partition of `a`, and its epoch in `b`. The latter is undefined if `b` lacks the partition. */
 function isSame(a: OwnedPartitions, b: OwnedPartitions, matches: (epoch: number, other: number | undefined) => boolean): boolean {
   if (a === b) return true;
   if (a.size !== b.size) return false;
@@ -39,7 +39,7 @@ function isSame(a: OwnedPartitions, b: OwnedPartitions, matches: (epoch: number,
   return true;
 }
 
-/** Everything that is claimed is owned. */
+/** Returns whether all claimed partitions are owned. */
 export function isWithin(claimed: Assignment, owned: OwnedPartitions): boolean {
   for (const [topicId, partitions] of claimed) {
     const known = owned.get(topicId);
@@ -48,7 +48,7 @@ export function isWithin(claimed: Assignment, owned: OwnedPartitions): boolean {
   return true;
 }
 
-/** Any of what is claimed is owned. */
+/** Returns whether any claimed partition is owned. */
 export function overlaps(claimed: Assignment, owned: OwnedPartitions): boolean {
   for (const [topicId, partitions] of claimed) {
     const known = owned.get(topicId);
@@ -61,7 +61,7 @@ export function* eachPartition(owned: OwnedPartitions): Generator<readonly [stri
   for (const [topicId, partitions] of owned) for (const partition of partitions.keys()) yield [topicId, partition];
 }
 
-/** The members of both; a topic of both has the partitions of both. */
+/** Returns the partitions that are in `a` or in `b`. */
 export function unionOf(a: OwnedPartitions, b: OwnedPartitions): OwnedPartitions {
   if (a.size === 0) return b;
   if (b.size === 0) return a;

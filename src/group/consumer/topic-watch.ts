@@ -4,15 +4,15 @@ import type { ImageView, TopicView } from "../../metadata/cluster-metadata.ts";
 /** How many created and deleted names are remembered. A caller that is further behind must scan all topics again. */
 const MOST_CHANGES = 10_000;
 
-/** Not the whole view: an old one would keep all that the image knew of the topic then. */
+/** Only these fields are kept, because an old view would keep all the topic's old metadata in memory. */
 type WatchedTopic = Pick<TopicView, "name" | "partitionCount">;
 
 export class TopicWatch {
   readonly #topics = new Map<string, WatchedTopic>();
   #version: number;
-  /** Names that came or went, the oldest first. */
+  /** The names of created and deleted topics, oldest first. */
   #changed: string[] = [];
-  /** How many came before those in `#changed`. */
+  /** The number of changes that were dropped from the start of `#changed`. */
   #forgotten = 0;
   #image: ImageView;
 
@@ -22,7 +22,7 @@ export class TopicWatch {
     for (const topic of image.topics()) this.#keep(topic);
   }
 
-  /** Rises with every such change; in a later life not below what it was before (it follows the metadata log's slots). */
+  /** The version increases with every change. It follows the slots of the metadata log, so it does not decrease across a restart. */
   get version(): number {
     return this.#version;
   }
@@ -31,7 +31,7 @@ export class TopicWatch {
     return this.#topics.size;
   }
 
-  /** Rises with every name that comes or goes. */
+  /** The position increases by one for each topic that is created or deleted. */
   get position(): number {
     return this.#forgotten + this.#changed.length;
   }
@@ -40,13 +40,19 @@ export class TopicWatch {
     return Array.from(this.#topics.values(), ({ name }) => name);
   }
 
-  /** Names that came or went since `position` was as given, each with whether it is there now; undefined when that is too long ago. */
+  /**
+   * Returns the topics that were created or deleted since `position`, each with whether it exists now. It is undefined if `position` is too
+   * old.
+   */
   changesSince(position: number): ReadonlyMap<string, boolean> | undefined {
     if (position < this.#forgotten) return undefined;
     return new Map(this.#changed.slice(position - this.#forgotten).map((name) => [name, this.#image.getTopic(name) !== undefined]));
   }
 
-  /** True when there was one. `topicIds`: what changed in any way, "*" when that is not known. */
+  /**
+   * Returns true if a topic was created, deleted or got more partitions. `topicIds` has the topics that changed in any way, or "*" if they
+   * are unknown.
+   */
   note(image: ImageView, topicIds: ReadonlySet<string>): boolean {
     this.#image = image;
     const isChanged = topicIds.has("*") ? this.#noteAll(image) : this.#noteSome(image, topicIds);

@@ -2,20 +2,26 @@
 import { cutText } from "../../base/text/cut-text.ts";
 import { type HistoryMember, MAX_TEXT_CHARS } from "./history-types.ts";
 
-/** Java gives one of these with every first join (KIP-394). */
+/** The Java client sends one of these reasons with every first join (KIP-394). */
 const MEMBER_ID_REQUIRED = /^need to re-join with the given member-id|MemberIdRequiredException/;
 const POLL_TIMEOUT = /poll timeout|max\.poll\.interval/i;
 
-/** An automatic commit can come `auto.commit.interval.ms` after the last poll. That is 5 s by default. */
+/**
+ * How much earlier than expected a poll timeout may follow the last commit. An automatic commit can come `auto.commit.interval.ms` after
+ * the last poll, which is 5 s by default.
+ */
 const EARLY_MS = 6_000;
-/** A member needs some seconds from its assignment to its first records, and then to notice the timeout. */
+/**
+ * How much later than expected a poll timeout may come. A member needs some seconds from its assignment to its first records, and then to
+ * notice the timeout.
+ */
 const LATE_MS = 10_000;
 /** The default time between two heartbeats of the consumer protocol. The classic protocol has less. */
 const HEARTBEAT_MS = 5_000;
-/** A commit so close to the end is for the batch that took too long. */
+/** A commit within this time before the member's departure is for the batch that took too long. */
 const FINAL_COMMIT_MS = 500;
 
-/** Null if it says nothing. */
+/** Returns null if the reason is empty, or is the one of every first join. */
 export function readReason(sent: string | undefined): string | null {
   const reason = cutText(sent ?? "", MAX_TEXT_CHARS);
   return reason === "" || MEMBER_ID_REQUIRED.test(reason) ? null : reason;

@@ -1,6 +1,6 @@
 /**
- * What has happened to the groups of this broker. It is only in memory, and only reports. A group's history outlives the group, and ends
- * when its partition of __consumer_offsets moves away.
+ * Records the rebalances and offset events of this broker's groups. The history is only in memory, and affects no group. A group's history
+ * outlives the group, and is dropped when its partition of __consumer_offsets moves away.
  *
  * Neighbours: `rebalance-log.ts` and `offset-log.ts` (one group), `api/own/group-history.ts` (who may read it).
  */
@@ -17,31 +17,31 @@ import { type Departure, type HistoryGroup, type HistoryMember, MAX_TEXT_CHARS, 
 import { OffsetLog } from "./offset-log.ts";
 import { RebalanceLog } from "./rebalance-log.ts";
 
-/** Rebalances and departures of all groups. The group that has been quiet for longest makes room. */
+/** The most rebalances and departures that are kept, over all groups. The group that has been quiet for longest is evicted first. */
 export const MAX_ENTRIES = 20_000;
-/** Groups with events about offsets. They have their own bound, so that rebalances cannot push them out. */
+/** The most groups with offset events. They have their own limit, so that rebalances cannot evict them. */
 const MAX_OFFSET_LOGS = 2_000;
 const MAX_TOPICS = 10;
 const MAX_DEPARTURE_TOPICS = 50;
 const CLOCK_STEP_MS = 1000;
-/** A group with a longer id has no history, because its id alone would outweigh it. */
+/** A group with a longer id has no history, because the id alone would take more memory than the history. */
 const MAX_GROUP_ID_CHARS = 1_000;
 
 export interface GroupHistoryOptions {
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Of __consumer_offsets. */
+  /** Returns the group's partition of __consumer_offsets. */
   partitionOf(groupId: string): number | undefined;
   listOffsetTopics?(groupId: string): Iterable<string>;
 }
 
 export class GroupHistory {
   readonly #options: GroupHistoryOptions;
-  /** In the order of their last change. */
+  /** The logs by group id, in the order of their last change. */
   readonly #rebalances = new Map<string, RebalanceLog>();
   readonly #offsets = new BoundedMap<string, OffsetLog>(MAX_OFFSET_LOGS);
   #entryCount = 0;
-  /** Wall time. A group without a log may have had one until then. */
+  /** The wall-clock time of the last eviction. A group without a log may have had one until then. */
   #evictedMs = 0;
   /** Wall time minus monotonic time. Each measurement differs by up to 1 ms, so it is kept until the wall clock is set. */
   #wallOffsetMs = Number.NEGATIVE_INFINITY;
@@ -52,7 +52,7 @@ export class GroupHistory {
 
   // --- members ---
 
-  /** A new member. `rebalances` is false if the assignment stays, as when a static member returns. The group keeps the result. */
+  /** Records a new member. `rebalances` is false if the assignment stays, as when a static member returns. The group keeps the result. */
   noteJoin(group: HistoryGroup, member: HistoryMember, origin: JoinOrigin, rebalances = true): Membership {
     const { clock, logger } = this.#options;
     const trigger = { cause: "joined" as const, member: toMemberFields(member), reason: readReason(origin.reason) };
@@ -69,7 +69,7 @@ export class GroupHistory {
     return { joinedMs: nowMs, connectionId: origin.connectionId, assignedMs: nowMs, committedMs: undefined, formerCommitMs: undefined };
   }
 
-  /** A member that the group has already. During a rebalance that is expected of it. */
+  /** Records that an existing member has rejoined. During a rebalance that is expected. */
   noteRejoin(group: HistoryGroup, member: HistoryMember, cause: "rejoined" | "subscription-changed", sentReason?: string): void {
     const { logger } = this.#options;
     const reason = readReason(sentReason);
@@ -78,7 +78,7 @@ export class GroupHistory {
     this.#change(group.groupId, (log) => log.noteRejoin(group, { cause, member: toMemberFields(member), reason }));
   }
 
-  /** Before the group removes the member. `rebalances` is false if a static member keeps its place. */
+  /** Call it before the group removes the member. `rebalances` is false if a static member keeps its place. */
   noteDeparture(group: HistoryGroup, member: HistoryMember, cause: RebalanceCause, sentReason?: string, rebalances = true): void {
     const { logger } = this.#options;
     const reason = readReason(sentReason);
@@ -100,7 +100,7 @@ export class GroupHistory {
 
   // --- rebalances ---
 
-  /** No member is the cause. During a rebalance it changes nothing. */
+  /** Records a rebalance that no member has caused. It does nothing if a rebalance is already in progress. */
   noteRebalance(group: HistoryGroup, cause: "topics-changed" | "coordinator", reason: string | null = null): void {
     this.#change(group.groupId, (log) => log.begin(group, { cause, member: null, reason }));
   }
@@ -109,7 +109,7 @@ export class GroupHistory {
     return this.#rebalances.get(groupId)?.isRebalancing === true;
   }
 
-  /** Every member has its assignment, or the group is empty. `member` is any of them. */
+  /** Call it when every member has its assignment, or the group is empty. `member` is any of the members. */
   noteSettled(group: HistoryGroup, member: HistoryMember | undefined): void {
     const log = this.#rebalances.get(group.groupId);
     if (log?.isRebalancing === true) log.end(group.size);
@@ -133,12 +133,12 @@ export class GroupHistory {
     log?.noteLost(lostTopics.slice(0, MAX_TOPICS), retention, clock.monotonicMs());
   }
 
-  /** The group had no offsets for the topic, and began after `records` that it has not read. */
+  /** Records that the group had no offsets for the topic, and began at its end. It has skipped `records`. */
   noteBeganAtEnd(groupId: string, topic: string, records: number): void {
     this.#getOffsetLog(groupId)?.add({ kind: "began-at-end", atMs: Math.round(this.#options.clock.wallMs()), topic, records });
   }
 
-  /** An OffsetFetch that names its topics. */
+  /** Records an OffsetFetch that names its topics. */
   noteFetch(groupId: string, wanted: readonly { readonly topic: string }[]): void {
     const log = this.#offsets.get(groupId);
     if (log !== undefined) for (const { topic } of wanted) log.noteFetch(topic);
@@ -168,12 +168,12 @@ export class GroupHistory {
     return { sinceMs: Math.floor(sinceMs), events: events.sort((left, right) => left.atMs - right.atMs).reverse() };
   }
 
-  /** The last 20 members that have gone, the oldest first. */
+  /** Returns the last 20 members that have left or were removed, oldest first. */
   listDepartures(groupId: string): readonly Departure[] {
     return this.#rebalances.get(groupId)?.departures ?? [];
   }
 
-  /** At most one about rebalances and one about offsets for each group. */
+  /** Returns at most one finding about rebalances and one about offsets for each group. */
   listFindings(): HistoryFindingFields[] {
     const nowMs = this.#options.clock.monotonicMs();
     return [

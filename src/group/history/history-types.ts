@@ -3,7 +3,7 @@ import { cutText } from "../../base/text/cut-text.ts";
 import type { GroupMemberFields, RebalanceCause } from "../../protocol/lag/group-history.ts";
 import type { ClientIdentity } from "../group-types.ts";
 
-/** Java cuts its reasons to this length too. */
+/** The longest text that the history keeps. The Java client truncates its reasons to this length too. */
 export const MAX_TEXT_CHARS = 255;
 
 /** The group keeps this with the member, so it needs no bound of its own. A member that was loaded from the log has none. */
@@ -13,7 +13,7 @@ export interface Membership {
   /** When its assignment last changed. */
   assignedMs: number;
   committedMs: number | undefined;
-  /** The commit before that one. */
+  /** The time of the commit before the last one. */
   formerCommitMs: number | undefined;
 }
 
@@ -21,7 +21,7 @@ export interface HistoryMember extends ClientIdentity {
   readonly memberId: string;
   readonly groupInstanceId?: string | undefined;
   readonly sessionTimeoutMs: number;
-  /** It is due one session timeout after the last heartbeat. */
+  /** The session timer, which is due one session timeout after the last heartbeat. */
   readonly session?: { readonly dueMs: number } | undefined;
   /** Consumers send their `max.poll.interval.ms`. It is undefined in a share group. */
   readonly rebalanceTimeoutMs: number | undefined;
@@ -40,7 +40,7 @@ export interface HistoryGroup {
   isSubscribedTo(topic: string): boolean;
   /** Whether a member had joined before that time. */
   hasMemberBefore(timeMs: number): boolean;
-  /** A member that is alive, and that the rebalance waits for. */
+  /** Returns a member that is alive, and that the rebalance waits for. */
   findAwaited(nowMs: number): AwaitedMember | undefined;
 }
 
@@ -64,7 +64,7 @@ export interface Departure extends MemberTrigger {
   readonly topics: readonly string[];
 }
 
-/** A member that was heard so recently is alive. Clients send a heartbeat every 3 to 5 s. */
+/** A member counts as alive for this long after a heartbeat. Clients send one every 3 to 5 s. */
 const ALIVE_MS = 12_000;
 
 export function sendsHeartbeats(

@@ -3,18 +3,18 @@ import type { GroupEventFields, GroupMemberFields, RetentionFields } from "../..
 import type { HistoryFindingFields } from "../../protocol/lag/history-findings.ts";
 
 const MAX_EVENTS = 4;
-/** A return without offsets is a finding for so long. */
+/** If a group returns after its offsets have expired, that is reported as a finding for this long. */
 const REPORTED_MS = 3_600_000;
 
 export type OffsetEvent = Exclude<GroupEventFields, { kind: "rebalance" }>;
 
 export class OffsetLog {
   readonly partition: number | undefined;
-  /** The oldest first. */
+  /** The oldest event comes first. */
   readonly events: OffsetEvent[] = [];
   /** Topics whose offsets have all expired, and that the group has not used since. The value says whether a client has asked for them. */
   #lost = new Map<string, boolean>();
-  /** Monotonic. */
+  /** The monotonic time of the last expiry. */
   #expiredMs = 0;
   #retention: RetentionFields = { retentionMs: 0 };
   #return:

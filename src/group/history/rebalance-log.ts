@@ -16,7 +16,7 @@ import { RebalanceRules } from "./rebalance-rules.ts";
 const MAX_REBALANCES = 20;
 const MAX_DEPARTURES = 20;
 const MAX_REMOVED = 3;
-/** A rebalance that waits so long for one member is a finding. */
+/** A rebalance that waits longer than this for one member is reported as a finding. */
 const LONG_WAIT_MS = 60_000;
 
 const TIMEOUTS: ReadonlySet<RebalanceCause> = new Set(["poll-timeout", "session-timeout", "rebalance-timeout"]);
@@ -25,14 +25,14 @@ interface Rebalance {
   readonly wallMs: number;
   readonly startMs: number;
   readonly first: Trigger;
-  /** Members that have timed out during it. */
+  /** The members that have timed out during the rebalance. */
   readonly removed: MemberTrigger[];
   durationMs: number | null;
   memberCount: number;
 }
 
 interface KeptDeparture extends Departure {
-  /** Undefined: a static member has gone without one. */
+  /** Undefined if a static member has left without causing a rebalance. */
   rebalance: Rebalance | undefined;
   /** A join on this connection is the return of the same process. So is a join with the same member id. */
   readonly connectionId: number | undefined;
@@ -42,7 +42,7 @@ interface KeptDeparture extends Departure {
 
 export class RebalanceLog {
   readonly partition: number | undefined;
-  /** Wall time. Earlier events may have been dropped. */
+  /** The log is complete from this wall-clock time on. Earlier events may have been dropped. */
   completeSinceMs: number;
   readonly #clock: Clock;
   readonly #createdMs: number;
@@ -59,7 +59,7 @@ export class RebalanceLog {
     this.#createdMs = clock.monotonicMs();
   }
 
-  /** For the bound on all groups. The rules count as one entry. */
+  /** The size that counts against the limit for all groups. The rules count as one entry. */
   get entryCount(): number {
     return this.#rebalances.reduce((sum, { removed }) => sum + 1 + removed.length, 1 + this.#departures.length);
   }
@@ -72,10 +72,10 @@ export class RebalanceLog {
     return this.#departures;
   }
 
-  /** During a rebalance it changes nothing. */
+  /** Records the start of a rebalance. No new one is recorded while a rebalance is in progress. */
   begin(group: HistoryGroup, first: Trigger): void {
     const wasRebalancing = this.isRebalancing;
-    // A conversion to another protocol replaces the object.
+    // The group is updated in any case, because a conversion to another protocol replaces its object.
     this.#rebalancing = group;
     if (wasRebalancing) return;
     const [wallMs, startMs] = [Math.round(this.#clock.wallMs()), this.#clock.monotonicMs()];
@@ -150,7 +150,7 @@ export class RebalanceLog {
     this.#rules.noteFenced(former, this.#clock.monotonicMs());
   }
 
-  /** The oldest first. */
+  /** Returns the events, oldest first. */
   listEvents(): GroupEventFields[] {
     return this.#rebalances.map(({ wallMs, first, removed, durationMs, memberCount }) => ({
       kind: "rebalance",

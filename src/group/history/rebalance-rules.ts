@@ -1,5 +1,6 @@
 /**
- * Tells the rebalances of a group in trouble from those of a healthy one. It counts as things happen, in constant memory, and has no timer.
+ * Distinguishes the rebalances of a group in trouble from those of a healthy one. It counts events as they happen, in constant memory, and
+ * has no timer.
  * All times are monotonic.
  *
  * Most rules count a chain of short memberships, in which each member joined after the one before it had gone. A redeployment that kills
@@ -10,18 +11,18 @@ import type { Departure, HistoryGroup, HistoryMember, MemberTrigger } from "./hi
 
 const MINUTE_MS = 60_000;
 const TIMES = 3;
-/** With the default `max.poll.interval.ms`, three timeouts take more than 15 minutes. */
+/** The period in which three poll timeouts make a finding. With the default `max.poll.interval.ms`, they take more than 15 minutes. */
 const SLOW_WINDOW_MS = 30 * MINUTE_MS;
-/** Kubernetes waits up to five minutes before it restarts a process that keeps crashing. */
+/** The longest gap within a chain. Kubernetes waits up to five minutes before it restarts a process that keeps crashing. */
 const CHAIN_GAP_MS = 8 * MINUTE_MS;
 const SHORT_LIFE_MS = 2 * MINUTE_MS;
 const SHORT_VISIT_MS = MINUTE_MS;
-/** So many visits in a minute are too frequent for a scheduled job. */
+/** This number of short memberships within a minute is too high for a scheduled job. */
 const FREQUENT_VISITS = 9;
 const REJOIN_GAP_MS = 20_000;
 const REJOIN_TIMES = 6;
 const REJOIN_SPAN_MS = 45_000;
-/** A finding lasts at least so long after the last time, and at least twice the usual time between two. */
+/** The minimum time for which a finding stays after its last event. It also stays for twice the usual interval between events. */
 const KEPT_MS = 3 * MINUTE_MS;
 
 interface Link {
@@ -38,7 +39,7 @@ class Series {
   lastMs: number;
   count = 0;
   isOneClient = true;
-  /** The series is a finding until then. */
+  /** The series is reported as a finding until this time. */
   reportedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(first: MemberTrigger, startMs: number) {
@@ -68,19 +69,19 @@ class Series {
   }
 }
 
-/** The most telling first. */
+/** The patterns, with the most informative one first. */
 const PATTERNS: readonly RebalancePattern[] = ["slow", "fencing", "expiring", "leaving", "rejoining"];
 
 export class RebalanceRules {
   readonly #series: Partial<Record<RebalancePattern, Series>> = {};
-  /** Monotonic. */
+  /** The monotonic time at which a member last joined or left. */
   #membersChangedMs = Number.NEGATIVE_INFINITY;
 
   noteMembersChanged(nowMs: number): void {
     this.#membersChangedMs = nowMs;
   }
 
-  /** The group still has the member. `waitedMs` is the age of the group's rebalance. */
+  /** Call it while the group still has the member. `waitedMs` is the age of the group's rebalance. */
   noteDeparture(group: HistoryGroup, member: HistoryMember, departure: Departure, waitedMs: number): void {
     const { cause, joinedMs, leftMs } = departure;
     const { membership, sessionTimeoutMs } = member;

@@ -3,9 +3,15 @@ import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { GroupFindingFields } from "../../protocol/lag/lag-report.ts";
 import { type Consumer, toClientFields } from "./consumers.ts";
 
-/** A redeployment may change the client ids or the subscriptions, one instance after the other. */
+/**
+ * How long two applications must share a group before that is reported. A redeployment may change the client ids or the subscriptions, one
+ * instance after the other.
+ */
 const SHARED_MS = 120_000;
-/** The leader of a classic group learns of added partitions after `metadata.max.age.ms`, which is five minutes by default. */
+/**
+ * How long partitions must be unassigned before that is reported. The leader of a classic group learns of added partitions after
+ * `metadata.max.age.ms`, which is five minutes by default.
+ */
 const UNASSIGNED_MS = 420_000;
 /** Client ids of all kinds of applications have these words. */
 const COMMON_WORDS: ReadonlySet<string> = new Set(["app", "client", "consumer", "group", "service", "worker"]);
@@ -19,11 +25,13 @@ interface Unassigned {
 
 export class AssignmentChecks {
   findings: readonly GroupFindingFields[] = [];
-  /** Monotonic. */
+  /** Both times are monotonic. */
   #sharedSinceMs: number | undefined;
   #unassignedSinceMs: number | undefined;
 
-  /** For a stable group. `isAssignedByClient`: its leader makes the assignment, and not the coordinator. */
+  /**
+   * Call it only for a stable group. `isAssignedByClient` says that the group's leader computes the assignment, and not the coordinator.
+   */
   judge(
     group: string,
     consumers: readonly Consumer[],
@@ -36,7 +44,7 @@ export class AssignmentChecks {
     this.#sharedSinceMs = named && (this.#sharedSinceMs ?? nowMs);
     this.#unassignedSinceMs = unassigned && (this.#unassignedSinceMs ?? nowMs);
     const [namedMs, unassignedMs] = [nowMs - (this.#sharedSinceMs ?? nowMs), nowMs - (this.#unassignedSinceMs ?? nowMs)];
-    // Some assignors take the leader's topics for those of all members. Added partitions look the same until the leader learns of them.
+    // Some assignors assume that all members have the leader's topics. Added partitions look the same until the leader learns of them.
     const other = unassigned && consumers.find(({ topics }) => !topics.includes(unassigned.topic));
     const harm = other && unassignedMs >= (named === undefined ? UNASSIGNED_MS : SHARED_MS) ? unassigned : undefined;
     const [pair, sharedMs] = harm && other ? [[harm.subscriber, other] as const, unassignedMs] : [named, namedMs];
@@ -53,7 +61,7 @@ export class AssignmentChecks {
   }
 }
 
-/** The first topic that has such partitions. A member does not read what it is given without having subscribed. */
+/** Returns the first topic with partitions that no member reads. A member does not read an assigned topic that it has not subscribed to. */
 function findUnassigned(consumers: readonly Consumer[], image: Pick<ImageView, "getTopic">): Unassigned | undefined {
   const topics = new Map<string, { readonly subscriber: Consumer; count: number }>();
   for (const subscriber of consumers) {
@@ -78,7 +86,10 @@ function findTwoApplications(consumers: readonly Consumer[]): readonly [Consumer
   return first && other && [first.consumer, other.consumer];
 }
 
-/** A part may be random if it has digits inside, could be hexadecimal, or has no vowel, as the end of a pod's name. */
+/**
+ * Returns the words of a client id, without parts that may be random, such as the end of a pod's name. Such a part has digits inside, could
+ * be hexadecimal, or has no vowel.
+ */
 function listWords(clientId: string): string[] {
   const parts = clientId
     .slice(0, 255)

@@ -1,13 +1,13 @@
-/** What a group does in partitions for which it had no offset when its members came. No IO. All times are by the monotonic clock. */
+/** Finds out what a group does in partitions for which it had no offset when its members joined. It does no IO. All times are monotonic. */
 import { countRecords } from "../../base/collections/offset-gaps.ts";
 import { type GroupClientFields, type GroupFindingFields, UNCOMMITTED_MS } from "../../protocol/lag/lag-report.ts";
 import type { Fetcher } from "./fetch-probes.ts";
 import type { Bounds } from "./partition-probes.ts";
 import { findRetry, RETRYING_MS } from "./stall.ts";
 
-/** A consumer that began at the end is reported for so long, unless it receives a record. */
+/** A consumer that began at the end is reported for this long, unless it receives a record. */
 const REPORTED_MS = 3_600_000;
-/** The members may have come so long before the first sample. */
+/** The members may have joined up to this long before the first sample. */
 const SAMPLE_GAP_MS = 60_000;
 
 export interface ProbedPartition {
@@ -15,19 +15,19 @@ export interface ProbedPartition {
   readonly partition: number;
   readonly client: GroupClientFields;
   readonly fetchers: readonly Fetcher[];
-  /** Only read if a fetcher has asked for the end. */
+  /** The partition's offsets. They are read only if a fetcher has asked for the end. */
   readonly bounds: Bounds | undefined;
 }
 
 export interface Beginning {
-  /** Records that lie before the first fetch. */
+  /** The number of records before the first fetched offset. */
   readonly skipped: number;
-  /** The members have received nothing since. */
+  /** True if the members have received no record since they began. */
   readonly isWaiting: boolean;
   readonly forMs: number;
 }
 
-/** It lasts while the group has members. */
+/** An instance exists while the group has members. */
 export class Beginnings {
   readonly #sinceMs: number;
   /** Since when members have received records while the group has no offset at all. */
@@ -38,7 +38,7 @@ export class Beginnings {
     this.#sinceMs = nowMs;
   }
 
-  /** `probed`: the partitions of one topic. Undefined: no member has fetched yet. */
+  /** `probed` has the partitions of one topic. Returns undefined if no member has fetched yet. */
   find(probed: readonly ProbedPartition[], nowMs: number): Beginning | undefined {
     // An older connection with the same client id belongs to another group.
     const maxAgeMs = nowMs - this.#sinceMs + SAMPLE_GAP_MS;
@@ -59,7 +59,7 @@ export class Beginnings {
     return { skipped, isWaiting: isAtEnd && forMs < REPORTED_MS && all.every(({ offset, firstOffset }) => offset === firstOffset), forMs };
   }
 
-  /** `probed`: partitions without an offset. `hasOffsets`: the group has some for other partitions. */
+  /** `probed` has the partitions without a committed offset. `hasOffsets` says that the group has offsets for other partitions. */
   judgeUncommitted(group: string, probed: readonly ProbedPartition[], hasOffsets: boolean, nowMs: number): GroupFindingFields[] {
     // With several connections, a retry could be that of another group.
     const retrying = probed.filter(({ fetchers }) => fetchers.length === 1 && findRetry(fetchers, -1) !== undefined);

@@ -1,4 +1,6 @@
-/** The part of a round that looks at the members of groups. Its work is limited, and the groups that have waited longest come first. */
+/**
+ * The part of a sampling round that checks the members of groups. Its work is limited, and the groups that have waited longest come first.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { forEachInTurns, sortInTurns } from "../../base/collections/in-turns.ts";
 import type { Turns } from "../../base/turns.ts";

@@ -1,6 +1,6 @@
 /**
- * Looks at what the members of one group subscribe to and fetch, about twice a minute. It plans the probes of their fetches, and takes the
- * results. It exists while the group has members. No IO. All times are by the monotonic clock.
+ * Checks what the members of one group subscribe to and fetch, about twice a minute. It plans the probes of their fetches, and evaluates
+ * the results. It exists while the group has members. It does no IO. All times are monotonic.
  */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { GroupFindingFields } from "../../protocol/lag/lag-report.ts";
@@ -12,9 +12,9 @@ import { ANY_HOST, type ConsumedPartition, cutClientId, type Fetcher } from "./f
 import type { Bounds } from "./partition-probes.ts";
 import type { Position, WatchedTopic } from "./position.ts";
 
-/** A little less than three rounds. */
+/** The interval between two checks of a group. It is a little less than three sampling rounds. */
 const LOOK_EVERY_MS = 28_000;
-/** New members are looked at in every round for so long, so that their beginning is reported soon. */
+/** For this long after a group gets members, it is checked in every round. So the offsets at which it began are reported soon. */
 const NEW_MS = 25_000;
 /** The most probes for one group in one round. */
 export const GROUP_PROBES_MAX = 500;
@@ -25,9 +25,9 @@ type Topics = ReadonlyMap<string, WatchedTopic>;
 export interface Probe {
   readonly consumed: ConsumedPartition;
   readonly consumer: Consumer;
-  /** Undefined: the group has no offset there. */
+  /** Undefined if the group has no committed offset for the partition. */
   readonly position: Position | undefined;
-  /** It is not known yet where the group has begun in the topic. */
+  /** True while it is unknown where the group began in the topic. */
   readonly isNew: boolean;
 }
 
@@ -43,7 +43,7 @@ export class ConsumerWatch {
   readonly #assignments = new AssignmentChecks();
   readonly #beginnings: Beginnings;
   #findings: readonly GroupFindingFields[] = [];
-  /** The topics whose beginning at the end is in the group's history. */
+  /** The topics for which the group's history already says that the group began at the end. */
   #recorded: Set<string> | undefined;
 
   constructor(groupId: string, nowMs: number) {
@@ -56,7 +56,7 @@ export class ConsumerWatch {
     return [...this.#assignments.findings, ...this.#findings];
   }
 
-  /** Partitions that stand still come first, and among them those that were probed longest ago. */
+  /** Stalled partitions come first, and among them those that were probed longest ago. */
   plan(group: AnyGroup, topics: Topics, image: Image, nowMs: number): Probe[] {
     this.dueMs = nowMs - this.#sinceMs < NEW_MS ? nowMs : nowMs + LOOK_EVERY_MS;
     const consumers = listConsumers(group, image);

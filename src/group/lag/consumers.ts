@@ -13,16 +13,19 @@ import { cutClientId } from "./fetch-probes.ts";
 
 export interface Consumer {
   readonly clientId: string;
-  /** With Kafka's leading slash. */
+  /** The host has Kafka's leading slash. */
   readonly clientHost: string;
-  /** A static member of a classic group keeps the host and the client id of its first process, as in Kafka. */
+  /**
+   * True if the member may run on another host. As in Kafka, a static member of a classic group keeps the host and the client id of its
+   * first process.
+   */
   readonly mayHaveMoved?: boolean;
   readonly topics: readonly string[];
-  /** By topic name. */
+  /** The assigned partitions, by topic name. */
   readonly assigned: ReadonlyMap<string, readonly number[]>;
 }
 
-/** Empty for a group that has no consumers, such as a share group or the group of Connect's workers. */
+/** The result is empty for a group that has no consumers, such as a share group or the group of Connect's workers. */
 export function listConsumers(group: AnyGroup, image: Pick<ImageView, "getTopicById">): Consumer[] {
   if (group.kind === "classic") return listClassic(group);
   if (group.kind === "consumer") return listMembers(group, image);
@@ -33,7 +36,7 @@ export function toClientFields({ clientId, clientHost }: Pick<Consumer, "clientI
   return { clientId: cutClientId(clientId), host: clientHost.replace(/^\//, "") };
 }
 
-/** If one member's bytes are not understood, any partition could be its own. */
+/** The result is empty if one member's metadata cannot be decoded, because that member could have any partition. */
 function listClassic({ usesConsumerProtocol, protocolName, roster }: ClassicGroup): Consumer[] {
   if (!usesConsumerProtocol) return [];
   const consumers: Consumer[] = [];

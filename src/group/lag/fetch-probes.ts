@@ -8,10 +8,10 @@ import type { ClusterMetadata } from "../../metadata/cluster-metadata.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
 
-/** A partition, and the member that it is assigned to. The client id is cut, and the host begins with Kafka's slash. */
+/** A partition, and the member that it is assigned to. The client id is truncated, and the host begins with Kafka's slash. */
 export type ConsumedPartition = readonly [topicId: string, topic: string, partition: number, clientId: string, host: string];
 
-/** The host of a member that may fetch from any. */
+/** The host of a member that may fetch from any host. */
 export const ANY_HOST = "";
 
 export const cutClientId = (clientId: string): string => clientId.slice(0, 255);
@@ -20,19 +20,19 @@ export const cutClientId = (clientId: string): string => clientId.slice(0, 255);
 export interface Fetcher {
   /** The offset of its last fetch. It has received everything below. */
   readonly offset: number;
-  /** For how long it has not asked for the partition. */
+  /** The time since its last fetch of the partition. */
   readonly idleMs: number;
   readonly firstOffset: number;
-  /** Since its first fetch. */
+  /** The time since its first fetch. */
   readonly ageMs: number;
   /** It has asked for the partition's end before its first fetch, as `auto.offset.reset=latest` does. */
   readonly hasAskedForEnd: boolean;
-  /** It has gone back to this offset so many times in a row. */
+  /** Set if the connection has gone back to `offset`, which it has done `count` times in a row. */
   readonly rewind?: { readonly offset: number; readonly count: number; readonly idleMs: number };
 }
 
 export interface FetcherSource {
-  /** In the order of `partitions`. Null: not known. `nowMs` is monotonic. */
+  /** Returns the results in the order of `partitions`. A result is null if it is unknown. `nowMs` is monotonic. */
   findFetchers(partitions: readonly ConsumedPartition[], nowMs: number): (readonly Fetcher[] | null)[];
 }
 
@@ -58,7 +58,7 @@ export class FetchProbes {
     options.peers.handle(LAG_FETCHERS, async (_, partitions) => this.#findHere(partitions));
   }
 
-  /** In the order of `partitions`. Null: no fetcher was found, but some broker could not tell. */
+  /** Returns the results in the order of `partitions`. A result is null if no fetcher was found, but some broker could not tell. */
   async findFetchers(partitions: readonly ConsumedPartition[]): Promise<(readonly Fetcher[] | null)[]> {
     if (partitions.length === 0) return [];
     const { nodeId, metadata } = this.#options;
@@ -93,7 +93,7 @@ export class FetchProbes {
     return found.map((fetchers, at) => (fetchers.length === 0 && unknown.has(at) ? null : fetchers));
   }
 
-  /** Undefined: it has not answered, or runs an earlier release. */
+  /** Returns undefined if the broker has not responded, or runs an earlier release. */
   async #askBroker(broker: number, partitions: readonly ConsumedPartition[]): Promise<readonly (readonly Fetcher[] | null)[] | undefined> {
     const { nodeId, peers } = this.#options;
     return broker === nodeId

@@ -27,7 +27,10 @@ import { byLongestLag, type TopicLag, WatchedGroup } from "./watched-group.ts";
 import { WatchedPartition } from "./watched-partition.ts";
 
 export const SAMPLE_MS = 10_000;
-/** With more than 2,000 offsets the pause grows, so that the share of the processor stays the same. */
+/**
+ * The pause between two rounds, for each committed offset. Above 2,000 offsets the pause grows, so that the share of CPU time stays the
+ * same.
+ */
 const PAUSE_MS_PER_OFFSET = 5;
 const LONGEST_PAUSE_MS = 50_000;
 const SHARE_STATE_MS = 3_000;
@@ -55,7 +58,7 @@ interface StoredOffset {
   readonly finishedCount?: number;
 }
 
-/** By topic name and partition. */
+/** The offsets by topic name and partition. */
 type Offsets = ReadonlyMap<string, ReadonlyMap<number, StoredOffset>>;
 
 interface Subject {
@@ -80,7 +83,7 @@ export class LagSampler {
   readonly #listeners: LagListener[] = [];
   readonly #groups = new Map<string, WatchedGroup>();
   readonly #troubled = new Set<WatchedGroup>();
-  /** By topic id and partition. */
+  /** The partitions by topic id and partition number. */
   readonly #partitions = new Map<string, (WatchedPartition | undefined)[]>();
   #lags: readonly TopicLag[] = [];
   #measurements = 0;
@@ -113,12 +116,12 @@ export class LagSampler {
     return this.#lags;
   }
 
-  /** What the partition's owner has told last. */
+  /** Returns what the partition's leader has last reported. */
   getPartition(topicId: string, partition: number): WatchedPartition | undefined {
     return this.#partitions.get(topicId)?.[partition];
   }
 
-  /** The current bounds of partitions of one owner. Null: not known now. */
+  /** Reads the current bounds of partitions that have the same leader. A result is null if it is not known now. */
   readBounds(owner: number, places: readonly Place[]): Promise<(Bounds | null)[]> {
     return this.#probes.readBounds(places, new Array(places.length).fill({ owner }));
   }
@@ -136,7 +139,7 @@ export class LagSampler {
     return subjects.map(({ watched }) => watched);
   }
 
-  /** One round. */
+  /** Runs one sampling round. */
   async sample(): Promise<void> {
     const { listShards, clock } = this.#options;
     const turns = new Turns(clock, LAG_WORK);
@@ -294,7 +297,7 @@ export class LagSampler {
           summary.startOffset + summary.finishedCount >= (this.getPartition(topicId, partition)?.end ?? 0)
         )
           continue;
-        // After a restart or a move, only this tells the owner of a queue that nobody fetches.
+        // After a restart or a move, only this call tells the leader about a share-partition that no member fetches.
         this.#options.shareOwners.watch({ groupId: group.groupId, topicId, partition }).catch(this.#options.onBug);
       }
       found.set(watched, offsets);

@@ -21,15 +21,15 @@ import type { CommittedRangesPort } from "../../storage/ports.ts";
 import type { TimeEstimate } from "../../storage/types.ts";
 import { findUnread, type Unread } from "./unread-record.ts";
 
-// These are tuples, because a round can have tens of thousands of them.
+// These types are tuples, because a round can have tens of thousands of them.
 export type Place = readonly [topicId: string, partition: number];
 export type Bounds = readonly [start: number, stableEnd: number, end: number, gaps?: readonly Gap[]];
 export type Search = readonly [topicId: string, partition: number, from: number, end: number, isExact: boolean];
 
-/** One for each query. */
+/** The leader's node id for each query. */
 type Owners = readonly { readonly owner: number }[];
 
-/** Answers are in the order of the queries. Null: not known now. */
+/** The results are in the order of the queries. A result is null if it is not known now. */
 export const LAG_BOUNDS = peerCall<readonly Place[], readonly (Bounds | null)[]>("lag-bounds");
 export const LAG_RECORDS = peerCall<readonly Search[], readonly (Unread | null)[]>("lag-records");
 
@@ -48,11 +48,13 @@ export const LAG_WORK = "measuring lag";
 /** The most queries in one request. Encoding them takes about a millisecond. */
 const QUERIES_MAX = 2_000;
 const PEER_DEADLINE_MS = 3_000;
-/** Limits of one request: logs that are opened and reads of the object store, how many searches run at once, and for how long. */
+/** The limits of one request: the number of log opens and object store reads, the number of parallel searches, and their total time. */
 const COLD_READS_MAX = 32;
 const PARALLEL_SEARCHES = 4;
 const SEARCH_MS = 1_500;
-/** So few offsets before the end may all be markers, which an estimate would take for records. */
+/**
+ * Within this number of offsets from the end, no estimate is made. They may all be markers, which an estimate would mistake for records.
+ */
 const NEAR_END = 8;
 const MARKER_BYTES = 78;
 
@@ -128,7 +130,7 @@ export class PartitionProbes {
     const answers = await collectInTurns(turns, searches, (search) => this.#estimate(search));
     const wanted = [...searches.keys()].filter((at) => searches[at]![4] || answers[at] === null);
     if (wanted.length === 0) return answers;
-    // Groups often stand at the same offset.
+    // Equal searches run only once, because groups are often at the same offset.
     const queue = (await groupInTurns(turns, wanted, (at) => searches[at]!.slice(0, 4).join())).values();
     const budget = { coldReads: COLD_READS_MAX, isOver: false };
     const work = async (): Promise<void> => {
@@ -157,7 +159,7 @@ export class PartitionProbes {
     return mayBeNoRecord ? null : ["estimate", from, maxTimestampMs];
   }
 
-  /** Undefined: the search has made no progress. */
+  /** Returns undefined if the search has made no progress. */
   async #read([topicId, partition, from, end]: Search, budget: { coldReads: number }): Promise<Unread | undefined> {
     const { partitions, decompress } = this.#options;
     const takeColdRead = (): boolean => --budget.coldReads >= 0;

@@ -1,4 +1,4 @@
-/** The lag of one group in one partition. No IO. The result for an offset is cached, so a group that stands still causes no reads. */
+/** The lag of one group in one partition. No IO. The result for an offset is cached, so a stalled group causes no reads. */
 import { countRecords, subtractGaps } from "../../base/collections/offset-gaps.ts";
 import type { Search } from "./partition-probes.ts";
 import type { Stall } from "./stall.ts";
@@ -9,14 +9,14 @@ import type { WatchedPartition } from "./watched-partition.ts";
 export interface Loss {
   readonly from: number;
   to: number;
-  /** Monotonic. When the group has committed an offset beyond them. */
+  /** The monotonic time at which the group committed an offset beyond the lost ones. */
   passedMs: number | undefined;
 }
 
 /** The positions of one group in one topic. */
 export interface WatchedTopic {
   readonly topicId: string;
-  /** In no order. A map for each topic of each group would take more memory than the positions. */
+  /** The positions are not sorted. A map for each topic of each group would take more memory than the positions themselves. */
   positions: readonly Position[];
   /** False until it is known whether new members had offsets here, or began at the end. */
   hasBegun: boolean;
@@ -25,26 +25,26 @@ export interface WatchedTopic {
 export class Position {
   readonly partition: WatchedPartition;
   offset = -1;
-  /** Wall time. Undefined in a share group. */
+  /** The wall-clock time of the commit. It is undefined in a share group. */
   committedAtMs: number | undefined;
-  /** In a share group: offsets above `offset` that are finished. */
+  /** The number of finished offsets above `offset`. Only a share group has any. */
   finishedCount = 0;
-  /** The offset differs from that of the measurement before. */
+  /** True if the offset has changed since the previous measurement. */
   hasMoved = false;
-  /** For how long the offset before this one had stood still. */
+  /** How long the previous offset had been stalled. */
   waitedMs = 0;
-  /** While a record that members could read waits here. */
+  /** Set while the offset does not move, although members could read the next record. */
   stall: Stall | undefined;
-  /** Monotonic. Since when it has waited for members that make no progress. */
+  /** The monotonic time since which a record has waited for members that make no progress. */
   stuckSinceMs: number | undefined;
   loss: Loss | undefined;
-  /** No unread record lies below it. Unless `#kind` is "none", the first one is here. */
+  /** No unread record lies below this offset. Unless `#kind` is "none", it is the offset of the first unread record. */
   #cursor = 0;
   #kind: Unread[0] = "none";
   #arrivedMs = 0;
-  /** Wall time. A commit that repeats the offset does not change it. */
+  /** The wall-clock time of the first commit of this offset. A commit that repeats the offset does not change it. */
   #firstCommittedAtMs: number | undefined;
-  /** The partition's ends when the record was found. The first is undefined if the record was stable. */
+  /** The partition's last stable offset and compacted end when the record was found. The former is undefined if the record was stable. */
   #stableEnd: number | undefined;
   #compactedEnd = 0;
 
@@ -52,7 +52,7 @@ export class Position {
     this.partition = partition;
   }
 
-  /** Undefined: the partition's end is not known. */
+  /** Undefined if the partition's end is not known. */
   get lag(): number | undefined {
     const { start, end, gaps } = this.partition;
     if (end < 0) return undefined;
@@ -69,21 +69,21 @@ export class Position {
     return this.#kind === "none" ? undefined : this.#cursor;
   }
 
-  /** A record waits that every consumer could read now, also one with read_committed. */
+  /** True if a record waits that every consumer could read now, even with read_committed. */
   get isReadable(): boolean {
     const { stableEnd, end, isSilent } = this.partition;
     const isBehindTransaction = stableEnd < end && this.offset <= stableEnd && this.#cursor >= stableEnd;
     return this.#kind !== "none" && !isSilent && !isBehindTransaction;
   }
 
-  /** `nowMs` is the wall time. Undefined: it is not known. */
+  /** `nowMs` is the wall-clock time. Returns undefined if the lag is not known. */
   getLagMs(nowMs: number): number | undefined {
     if (this.#kind !== "none") return Math.max(0, nowMs - this.#arrivedMs);
     const { end, isSilent } = this.partition;
     return end >= 0 && !isSilent && this.#cursor >= end ? 0 : undefined;
   }
 
-  /** One record is left, and it was there when the offset was committed. */
+  /** True if one record is left, and it already existed when the offset was committed. */
   get isLastRecordCommitted(): boolean {
     return this.lag === 1 && this.#kind === "exact" && (this.#firstCommittedAtMs ?? 0) >= this.#arrivedMs;
   }
@@ -101,7 +101,8 @@ export class Position {
     }
     const { start, gaps } = this.partition;
     if (this.#cursor >= start) return;
-    // A consumer that has read everything commits the offset of the last marker. So one offset that was never looked at proves nothing.
+    // A consumer that has read everything commits the offset of the last marker. So the deletion of a single offset that was never examined
+    // proves no loss.
     const hadRecords = this.#kind !== "none" || countRecords(this.#cursor, start, gaps) > 1;
     if (this.loss !== undefined && this.loss.passedMs === undefined) this.loss.to = start;
     else if (hadRecords && canLoseRecords) this.loss = { from: offset, to: start, passedMs: undefined };
@@ -109,8 +110,8 @@ export class Position {
   }
 
   /**
-   * Undefined: enough is known. A group that moves needs only an estimate, and so does one that retention pushes along.
-   * `compactedEnd`: log compaction has been below this offset.
+   * Returns undefined if no search is needed. An estimate is enough for a group that advances, and for one that retention pushes forward.
+   * The log is compacted below `compactedEnd`.
    */
   planSearch(isWatched: boolean, compactedEnd: number): Search | undefined {
     const { place, start, stableEnd, end, isSilent } = this.partition;
@@ -125,7 +126,7 @@ export class Position {
     return [place[0], place[1], this.#cursor, end, isExact];
   }
 
-  /** `compactedEnd` is that of the moment of `planSearch`. */
+  /** `compactedEnd` is the value that was passed to `planSearch`. */
   noteFound(search: Search, [kind, offset, timestampMs, stableEnd]: Unread, compactedEnd: number): void {
     if (search[2] !== this.#cursor || (kind === "estimate" && this.#kind === "exact")) return;
     this.#kind = kind;

@@ -1,5 +1,5 @@
 /**
- * Judges the partitions of one group that stand still. It learns how often the group commits, so a sink that commits every ten minutes is
+ * Judges the stalled partitions of one group. It learns how often the group commits, so a sink that commits every ten minutes is
  * not stuck, and a consumer that used to commit every few seconds is. No IO. `nowMs` is monotonic.
  */
 import { type GroupFindingFields, STUCK_MS, UNCOMMITTED_MS } from "../../protocol/lag/lag-report.ts";
@@ -8,18 +8,23 @@ import type { Departure } from "../history/history-types.ts";
 import type { Position } from "./position.ts";
 import { RETRYING_MS, Stall } from "./stall.ts";
 
-/** A group commits promptly if its offsets have moved in so many measurements, and no record has waited for a minute before that. */
+/**
+ * A group commits promptly if its offsets have moved in PROMPT_MOVES measurements, and no record has waited for PROMPT_MS before a commit.
+ */
 const PROMPT_MOVES = 18;
 const PROMPT_MS = 60_000;
-/** A stuck partition is reported only while its fetches are known from a probe that is not older. */
+/** A stuck partition is reported only while the last probe of its fetches is at most this old. */
 const PROBE_AGE_MS = 180_000;
-/** So many commits of a last record's own offset are no coincidence. */
+/** From this number of commits on, it is no coincidence that a group commits the last record's own offset instead of the next one. */
 const SHORT_COMMITS = 3;
 const SHORT_MS = 45_000;
-/** So many members must have come and gone at one offset, over at least this time. */
+/** Restarts are reported when RESTARTS_MIN members have joined and left at one offset, and the stall has lasted RESTARTING_MS. */
 const RESTARTS_MIN = 3;
 const RESTARTING_MS = 60_000;
-/** Kubernetes waits up to five minutes before it restarts a consumer that keeps crashing. */
+/**
+ * The longest time between two restarts of a crash loop. Kubernetes waits up to five minutes before it restarts a consumer that keeps
+ * crashing.
+ */
 export const RESTART_MS = 360_000;
 
 export type DepartureSource = Pick<GroupHistory, "listDepartures">;
@@ -45,7 +50,7 @@ export class Progress {
   #longestWaitMs = 0;
   #shortCommits = 0;
 
-  /** After each measurement, for each topic. */
+  /** Call it for each topic after each measurement. */
   judge(positions: readonly Position[], circumstances: Circumstances): GroupFindingFields | undefined {
     let worst: { kind: Kind; position: Position; count: number } | undefined;
     for (const position of positions) {
@@ -119,7 +124,10 @@ export class Progress {
   }
 }
 
-/** Members that came while the record waited, and went without a commit. A redeployment only replaces those that were there before. */
+/**
+ * Returns the members that joined while the record waited, and left without a commit. A redeployment only replaces members that joined
+ * earlier.
+ */
 function listRestarts({ sinceMs }: Stall, { group, topic, history, nowMs }: Circumstances): readonly Departure[] {
   const restarts: Departure[] = [];
   for (const each of history.listDepartures(group)) {

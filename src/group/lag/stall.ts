@@ -15,14 +15,17 @@ import type { Fetcher } from "./fetch-probes.ts";
 
 /** A consumer that waits at the end repeats its fetch within this time. */
 const FETCHING_MS = 60_000;
-/** Rebalances also take a consumer back to its committed offset, but not so often. */
+/** The number of rewinds from which they count as retries. Rebalances also take a consumer back to its committed offset, but less often. */
 const RETRIES_MIN = 5;
-/** Retries are reported after so long. */
+/** Retries are reported when they have lasted this long. */
 export const RETRYING_MS = 60_000;
 /** The longest pause between two retries. */
 const RETRY_PAUSE_MS = 120_000;
 
-/** The retry of a record from `committed` on. Among several connections of one client id, a later record may be that of another group. */
+/**
+ * Finds a consumer that retries a record at or above `committed`. If a client id has several connections, only `committed` itself counts,
+ * because a later record may be that of another group.
+ */
 export function findRetry(fetchers: readonly Fetcher[], committed: number): Fetcher["rewind"] {
   const isRetry = ({ rewind }: Fetcher): boolean =>
     rewind !== undefined &&
@@ -34,10 +37,10 @@ export function findRetry(fetchers: readonly Fetcher[], committed: number): Fetc
 
 export class Stall {
   readonly sinceMs: number;
-  /** When the fetches were last asked for. */
+  /** When the member's fetches were last probed. */
   probedMs = Number.NEGATIVE_INFINITY;
   client: GroupClientFields | undefined;
-  /** The highest offset that the member fetched at the last probe. Undefined: none was seen. */
+  /** The highest offset that the member fetched at the last probe, or undefined if no fetch was seen. */
   fetchOffset: number | undefined;
   /** The member goes on fetching new records. */
   isFollowing = false;
@@ -50,7 +53,7 @@ export class Stall {
     this.sinceMs = sinceMs;
   }
 
-  /** Undefined: the fetches are not known. */
+  /** Undefined if the member's fetches are not known. */
   get cause(): StuckCause | undefined {
     const { retry, fetchOffset, isFollowing } = this;
     if (!this.#areFetchesKnown) return undefined;
@@ -59,7 +62,7 @@ export class Stall {
     return isFollowing ? { kind: "no-commit", fetchOffset } : { kind: "no-progress" };
   }
 
-  /** `fetchers` null: not known. `end` is the partition's last stable offset, from before the probe. */
+  /** `fetchers` is null if they are not known. `end` is the partition's last stable offset, from before the probe. */
   note(client: GroupClientFields | undefined, fetchers: readonly Fetcher[] | null, committed: number, end: number, nowMs: number): void {
     this.probedMs = nowMs;
     this.client = client;

@@ -1,4 +1,4 @@
-/** Finds the first record from an offset on that a consumer would receive. Markers, aborted records and emptied batches are passed over. */
+/** Finds the first record from an offset on that a consumer would receive. Markers, aborted records and emptied batches are skipped. */
 import type { StoredBatch } from "../../partition/batch/batch-layout.ts";
 import type { Decompress } from "../../partition/batch/record-content.ts";
 import { forEachBatch } from "../../partition/batch/stored-batches.ts";
@@ -17,9 +17,9 @@ export type Unread = readonly [kind: "exact" | "estimate" | "none", offset: numb
 
 const FIRST_READ_BYTES = 1024;
 const LATER_READ_BYTES = 256 * 1024;
-/** A longer run of aborted records is searched in several calls. */
+/** The most reads of one search. A longer run of aborted records is searched in several calls. */
 const READS_MAX = 16;
-/** A batch whose records are so close in time is not decompressed. */
+/** A batch is not decompressed if the timestamps of its records span at most this time. */
 const SHORT_SPAN_MS = 1_000;
 
 /** `mayRead` is asked before each read. Rejects with a Trouble. */

@@ -11,24 +11,27 @@ export interface TopicLag {
   readonly groupId: string;
   readonly topic: string;
   readonly topicId: string;
-  /** Records, summed over the partitions with an offset. */
+  /** The lag in records, summed over the partitions with a committed offset. */
   readonly lag: number;
-  /** For how long the oldest unread record has waited. Undefined: it is not known yet. */
+  /** How long the oldest unread record has waited, or undefined if that is not known yet. */
   readonly lagMs: number | undefined;
 }
 
 export const byLongestLag = (left: TopicLag, right: TopicLag): number => (right.lagMs ?? 0) - (left.lagMs ?? 0);
 
-/** Without members, a group has abandoned a topic so long after its last commit. */
+/** A topic that no member reads counts as abandoned this long after the group's last commit. */
 const ABANDONED_MS = 86_400_000;
-/** A loss is reported for so long after the group has gone on. */
+/** A loss is reported for this long after the group has committed an offset beyond it. */
 const LOSS_KEPT_MS = 3_600_000;
-/** A group that has not rebalanced for so long has settled. One that has moved within this time works in spite of its rebalances. */
+/**
+ * A group has settled after this long without a rebalance. A group whose offsets have moved within this time works in spite of its
+ * rebalances.
+ */
 const CALM_MS = 60_000;
 const CRASH_LOOP_DEPARTURES = 3;
 const REBALANCING: ReadonlySet<string> = new Set(["PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"]);
 
-/** The greatest. Undefined if there is none, or if a lag that is not known could be the only one. */
+/** Returns the highest lag. It is undefined if there is none, or if all known lags are 0 and another one is unknown. */
 export function findGreatestLagMs(lagsMs: Iterable<number | undefined>): number | undefined {
   let [greatest, hasUnknown] = [-1, false];
   for (const lagMs of lagsMs) {
@@ -40,13 +43,13 @@ export function findGreatestLagMs(lagsMs: Iterable<number | undefined>): number 
 
 export class WatchedGroup {
   readonly groupId: string;
-  /** By name. */
+  /** The topics by name. */
   readonly topics = new Map<string, WatchedTopic>();
   findings: readonly GroupFindingFields[] = [];
   consumers: ConsumerWatch | undefined;
   readonly #progress = new Progress();
   #epoch: number | undefined;
-  /** Monotonic, as the one below. */
+  /** This time and the next one are monotonic. */
   #firstRebalanceMs = 0;
   #lastRebalanceMs = Number.NEGATIVE_INFINITY;
   /** How often all members have left while a record waited and no offset moved. The times are monotonic. */
@@ -70,7 +73,7 @@ export class WatchedGroup {
     }
   }
 
-  /** After each measurement. `nowMs` is monotonic. */
+  /** Call it after each measurement. `nowMs` is monotonic. */
   judge(group: AnyGroup, history: DepartureSource, nowMs: number, wallMs: number): void {
     const isEmpty = group.state === "Empty";
     if (isEmpty) this.consumers = undefined;
@@ -124,7 +127,7 @@ export class WatchedGroup {
       findings.push({ kind: "deleted", group: this.groupId, topic, records, hasGoneOn });
   }
 
-  /** For how long the group has not settled. */
+  /** Returns how long the group has been rebalancing without settling. */
   #measureRebalances(isRebalancing: boolean, nowMs: number): number {
     if (isRebalancing) {
       if (nowMs - this.#lastRebalanceMs > CALM_MS) this.#firstRebalanceMs = nowMs;
@@ -133,7 +136,10 @@ export class WatchedGroup {
     return nowMs - this.#lastRebalanceMs > CALM_MS ? 0 : this.#lastRebalanceMs - this.#firstRebalanceMs;
   }
 
-  /** For how long members have come and gone in vain. A consumer that crashes at its first record is rarely a member during a sample. */
+  /**
+   * Returns how long members have joined and left without progress. A consumer that crashes at its first record is rarely a member during a
+   * sample.
+   */
   #measureCrashLoop(hasBeenLeft: boolean, nowMs: number): number {
     const known = this.#departures;
     if (known !== undefined && (this.#progress.movedMs >= known.firstMs || nowMs - known.lastMs > RESTART_MS)) this.#departures = undefined;
@@ -149,7 +155,7 @@ export class WatchedGroup {
 
 type IsRead = (topic: string) => boolean;
 
-/** A partition that no member reads stands still too. */
+/** A stalled partition is not reported as stuck if another finding says that no member reads it. */
 function isExplained(found: GroupFindingFields, others: readonly GroupFindingFields[]): boolean {
   if (found.kind !== "stuck" || found.cause !== undefined) return false;
   return others.some(

@@ -4,21 +4,24 @@
  */
 import type { Bounds, Place } from "./partition-probes.ts";
 
-/** A mark says that the partition had this end from a first to a last time at least. It is three numbers, which take half as much as an object. */
+/**
+ * A mark says that the partition had the end offset END at least from FIRST_MS to LAST_MS. It is stored as three numbers, which take half
+ * the memory of an object.
+ */
 const [END, FIRST_MS, LAST_MS, MARK_LENGTH] = [0, 1, 2, 3];
 const MARKS_MAX = 8;
 
 export class WatchedPartition {
   readonly place: Place;
-  /** A node id, or -1. */
+  /** The node id of the leader, or -1. */
   owner = -1;
   start = 0;
   stableEnd = 0;
-  /** -1: the owner has never answered. */
+  /** It is -1 if the leader has never responded. */
   end = -1;
-  /** They stay when the log start passes them, because a loss is counted across them. */
+  /** The gaps are kept when the log start passes them, because the count of lost records must exclude them. */
   gaps: Bounds[3];
-  /** The last measurement that has asked for it. */
+  /** The number of the last measurement that has queried this partition. */
   askedIn = 0;
   /** The owner has not answered the last query, so the partition may have grown, or be offline. */
   isSilent = false;
@@ -53,7 +56,9 @@ export class WatchedPartition {
     this.gaps = gaps ?? this.gaps;
   }
 
-  /** The time nearest to `timestampMs` at which the record can have arrived. A negative timestamp is none. */
+  /**
+   * Returns the time nearest to `timestampMs` at which the record can have arrived. A negative timestamp means that the record has none.
+   */
   findArrival(offset: number, timestampMs: number): number {
     let earliestMs = Number.NEGATIVE_INFINITY;
     const marks = this.#marks;

@@ -3,7 +3,7 @@
  * decisions. `apply` takes one record at a time, during a load and afterwards. Each type adds its own records and what it derives from its
  * members.
  *
- * Invariant: state = the records applied, in order.
+ * Invariant: the state is the result of applying the records in order.
  */
 
 import type { Timer } from "../../coordinator/timer-queue.ts";
@@ -12,15 +12,15 @@ import { type AwaitedMember, type HistoryGroup, type Membership, sendsHeartbeats
 import { GroupZones } from "../zones/group-zones.ts";
 import type { Change, CommonChange, GroupWords, Member } from "./member-types.ts";
 
-/** The timers of a member, each made when it is first needed. */
+/** The timers of a member. Each is created when it is first needed. */
 export interface MemberTimers {
   session?: Timer;
   sessionTimeoutMs?: number;
-  /** It has joined since the load, so a leave that another broker passes on is older. */
+  /** Set if the member has joined since the load. A leave that another broker forwards is then outdated. */
   hasJoinedHere?: true;
-  /** What is to be revoked has to be let go, or the member is fenced. */
+  /** The deadline for revoking partitions. A member that misses it is fenced. */
   rebalance?: Timer;
-  /** For a member of the classic protocol: it has to join again, and then to ask for its assignment. */
+  /** The deadlines of a classic member for its JoinGroup and its SyncGroup. */
   join?: Timer;
   sync?: Timer;
   membership?: Membership | undefined;
@@ -29,17 +29,17 @@ export interface MemberTimers {
 /** The epoch of a new group and of its target. A first member without topics changes neither. */
 export const FIRST_EPOCH = 1;
 
-/** What stands in for records that have not been applied. */
+/** The placeholders for records that have not been applied. */
 export type Blanks<W extends GroupWords> = Pick<W, "subscription" | "target" | "progress" | "epoch">;
 
 export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup {
   abstract readonly kind: GroupType;
-  /** As ListGroups shows it. */
+  /** The protocol type that ListGroups shows. */
   abstract readonly protocolType: string;
   readonly groupId: string;
   readonly timers = new Map<string, MemberTimers>();
   readonly zones = new GroupZones();
-  /** The topics may have changed since the hash was made. */
+  /** True if the topics may have changed since the hash was computed. */
   isMetadataStale = true;
   readonly #blanks: Blanks<W>;
   readonly #members = new Map<string, Member<W>>();
@@ -57,20 +57,20 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
 
   // --- what each type says ---
 
-  /** "Empty" without members. */
+  /** The state is "Empty" if the group has no members. */
   abstract get state(): string;
   abstract encode(change: Change<W>): GroupRecord;
-  /** Its offsets of this topic are neither deleted nor expired. */
+  /** While this is true, the group's offsets of the topic can neither be deleted nor expire. */
   abstract isSubscribedTo(topic: string): boolean;
-  /** An error for the whole request. `offsets` are those that are not rejected singly. */
+  /** Returns an error for the whole request. `offsets` are those that are not rejected individually. */
   abstract findCommitError(committer: Committer, kind: CommitKind, offsets: Iterable<CommittedPartition>): GroupError | undefined;
-  /** `fetcher` is undefined if the client does not say who it is. */
+  /** `fetcher` is undefined if the client does not identify itself as a member. */
   abstract findFetchError(fetcher: OffsetFetcher | undefined): GroupError | undefined;
   protected abstract applyOwn(change: W["own"]): void;
-  /** Each as it is in the moment in which it is asked for. */
+  /** Yields the records that only this group type has. Each is built from the state at the moment when it is requested. */
   protected abstract ownChanges(): Iterable<W["own"]>;
   protected abstract ownTombstones(): Iterable<W["own"]>;
-  /** For what is derived from members: a value comes (1) or goes (-1). */
+  /** Updates the state that is derived from members. `change` is 1 if the value is added, and -1 if it is removed. */
   protected abstract countSubscription(memberId: string, subscription: W["subscription"], change: 1 | -1): void;
   protected abstract countProgress(memberId: string, progress: W["progress"], change: 1 | -1): void;
 
@@ -92,7 +92,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     return this.#targetEpoch;
   }
 
-  /** Wall clock, ms; 0 when there was none yet. */
+  /** The wall-clock time of the last target assignment, or 0 if there was none yet. */
   get targetTimestampMs(): number {
     return this.#targetTimestampMs;
   }
@@ -124,7 +124,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
 
   // --- for its history ---
 
-  /** Every member has its assignment. */
+  /** True if every member has its assignment. */
   get isSettled(): boolean {
     return this.size === 0 || this.state === "Stable";
   }
@@ -197,7 +197,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     return member;
   }
 
-  /** A member that is not known yet is made by the record of its subscription, which may come later in a compacted log. */
+  /** An unknown member gets a placeholder subscription, because in a compacted log the record of its subscription may come later. */
   #applyProgress(memberId: string, progress: W["progress"] | undefined): void {
     const known = this.#members.get(memberId);
     if (known === undefined && progress === undefined) return;
@@ -216,7 +216,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     else if (this.#staticIds.get(instanceId) === memberId) this.#staticIds.delete(instanceId);
   }
 
-  /** The records that say all that there is of the group, each as it is in the moment in which it is asked for. */
+  /** Yields the records of the group's whole state. Each is built from the state at the moment when it is requested. */
   *changes(): Generator<Change<W>, void> {
     yield { kind: "group-epoch", value: this.#epochRecord };
     for (const [memberId, { subscription }] of this.#members) yield { kind: "member", memberId, value: subscription };
@@ -232,7 +232,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     for (const change of this.changes()) yield this.encode(change);
   }
 
-  /** For estimates of size: the records of each member, and the group's other records. */
+  /** Yields the records of each member, for size estimates. `sharedRecords` returns the group's other records. */
   *memberRecords(): Generator<readonly GroupRecord[], void> {
     for (const { memberId, subscription, progress } of this.#members.values()) {
       yield [
@@ -247,7 +247,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     return [this.encode({ kind: "group-epoch", value: this.#epochRecord }), ...Array.from(this.ownChanges(), (own) => this.encode(own))];
   }
 
-  /** The records that take away all that there is of the group. */
+  /** Returns the tombstones that delete the whole group. */
   tombstones(): GroupRecord[] {
     const changes: Change<W>[] = [];
     const memberIds = [...this.#members.keys()];
@@ -271,7 +271,7 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
     this.timers.delete(memberId);
   }
 
-  /** The group is deleted, or its coordinator is no longer here. */
+  /** Cancels all timers, because the group is deleted or its coordinator has moved. */
   end(): void {
     for (const memberId of [...this.timers.keys()]) this.cancelTimers(memberId);
   }

@@ -39,7 +39,10 @@ export function refuseEpoch(kind: string, memberEpoch: number, knownEpoch: numbe
   );
 }
 
-/** The last one is old enough, or was made by a clock that was ahead: another broker's, or this one's before it was set back. */
+/**
+ * A new target is due if the last one is old enough, or has a timestamp in the future. That comes from a clock that was ahead: another
+ * broker's, or this one's before it was set back.
+ */
 export function isTargetDue(
   { targetTimestampMs }: { readonly targetTimestampMs: number },
   { nowMs, assignmentIntervalMs }: { readonly nowMs: number; readonly assignmentIntervalMs: number },
@@ -47,7 +50,9 @@ export function isTargetDue(
   return nowMs >= targetTimestampMs + assignmentIntervalMs || nowMs < targetTimestampMs;
 }
 
-/** A static member under a new id: it keeps what it has, and begins at epoch 0. The order of the records matters to whoever reads them. */
+/**
+ * Moves a static member to a new member id. It keeps its assignment, and begins at epoch 0. A replay depends on the order of these records.
+ */
 export function takePlace<W extends GroupWords>(
   group: MemberGroup<W>,
   replaced: Member<W>,
@@ -74,7 +79,7 @@ export function memberTombstones<W extends GroupWords>(memberId: string): Common
 
 export interface Leaving<W extends GroupWords> {
   readonly member: Member<W>;
-  /** It will be back with its instance id. */
+  /** True if the member will return with its instance id. */
   readonly isTemporary: boolean;
 }
 

@@ -25,7 +25,7 @@ export function fromTargetEpoch({ assignmentEpoch, assignmentTimestamp }: Return
   return { epoch: assignmentEpoch, timestampMs: Number(assignmentTimestamp) };
 }
 
-/** The decoder gives the fields of the key, and the value. It throws DecodeError. */
+/** The decoder returns the fields of the key, and the value. It may throw DecodeError. */
 export function makeDecoder(key: Uint8Array, bytes: Uint8Array | null) {
   return <Key, Stored, Value>(definition: CoordinatorRecordDefinition<Key, Stored>, convert: (stored: Stored) => Value) => ({
     ...decodeRecordKey(definition, key),

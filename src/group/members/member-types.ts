@@ -8,13 +8,13 @@ export interface GroupEpoch {
 
 export interface TargetEpoch {
   readonly epoch: number;
-  /** Wall clock, ms. */
+  /** A wall-clock time. */
   readonly timestampMs: number;
 }
 
-/** What differs between the types of groups. */
+/** The types that differ between consumer, share and streams groups. */
 export interface GroupWords {
-  /** What a member says of itself. */
+  /** A member's subscription and client details. */
   readonly subscription: ClientIdentity & {
     readonly instanceId?: string | undefined;
     readonly rackId: string | undefined;
@@ -22,9 +22,9 @@ export interface GroupWords {
     readonly topics?: readonly string[];
     readonly pattern?: string;
   };
-  /** What a member is to have. */
+  /** A member's target assignment. */
   readonly target: object;
-  /** How far a member has come towards its target. */
+  /** A member's current assignment, on the way to its target. */
   readonly progress: { readonly epoch: number; readonly previousEpoch: number };
   /** The group's own record. */
   readonly epoch: GroupEpoch;
@@ -51,11 +51,11 @@ export type Change<W extends GroupWords> = CommonChange<W> | W["own"];
 
 export interface Decoded<W extends GroupWords> {
   readonly groupId: string;
-  /** Undefined: a record that needs nothing done. */
+  /** Undefined if the record is ignored. */
   readonly change: Change<W> | undefined;
 }
 
-/** Records to write, and the answer that leaves when they are durable. */
+/** The records to write, and the response to send when they are durable. */
 export interface Plan<W extends GroupWords, Answer> {
   readonly changes: readonly Change<W>[];
   readonly answer: Answer;
@@ -65,17 +65,17 @@ export const LEAVE_EPOCH = -1;
 /** The member has left and may come back with its instance id (KIP-345). */
 export const LEFT_STATIC_EPOCH = -2;
 
-/** What counts of a heartbeat with a negative epoch. */
+/** The relevant fields of a heartbeat with a negative epoch, by which a member leaves. */
 export interface LeavingHeartbeat {
   readonly groupId: string;
   readonly memberId: string;
   readonly memberEpoch: number;
   readonly instanceId?: string | undefined;
-  /** Only in a streams group. */
+  /** Only a member of a streams group sets it. */
   readonly asksForShutdown?: boolean;
 }
 
-/** Why a request is not done, with Kafka's words for the client. */
+/** Why a request is rejected, with Kafka's error message for the client. */
 export interface Refusal {
   readonly error: GroupError;
   readonly message: string;

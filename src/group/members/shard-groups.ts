@@ -28,7 +28,7 @@ import { mayReplace } from "./replacements.ts";
 export interface KnownGroup {
   readonly kind: GroupType;
   readonly state: string;
-  /** `error` answers the requests that wait. */
+  /** Waiting requests receive `error`. */
   end(error: GroupError): void;
 }
 
@@ -42,12 +42,15 @@ export interface ShardGroupsOptions {
   readonly groups: Map<string, KnownGroup>;
   wallMs(): number;
   image(): ImageView;
-  /** Appends and applies in one step, or says at once why it does neither; resolves when durable. */
+  /**
+   * Appends and applies the records in one step, and resolves when they are durable. If they are rejected, it does neither and resolves at
+   * once.
+   */
   write(records: readonly GroupRecord[], apply: () => void): Promise<GroupError | undefined>;
   whenDurable(): Promise<GroupError | undefined>;
 }
 
-/** The group of a request, and the records that make way for it. */
+/** The group of a request, and the records that must be written first if it replaces another group. */
 export interface FoundGroup<G> {
   readonly group: G;
   readonly records: readonly GroupRecord[];
@@ -64,26 +67,26 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   // --- what each type says ---
 
   protected abstract create(groupId: string): G;
-  /** Undefined if the record is of another type of group. DecodeError if it is not in Kafka's format. */
+  /** Returns undefined if the record belongs to another group type. Throws DecodeError if it is not in Kafka's format. */
   protected abstract decode(type: number, key: Uint8Array, value: Uint8Array | null): Decoded<W> | undefined;
   protected abstract sessionTimeoutMs(group: G, member: Member<W>): number;
-  /** `why` continues "members ...". */
+  /** `why` completes the log message "members ...". */
   protected abstract remove(group: G, members: readonly Member<W>[], why: string): Promise<GroupError | undefined>;
-  /** What the assignor would give the members now. */
+  /** Returns the targets that the assignor would compute now. */
   protected abstract proposeTargets(group: G, zones: Zones): ReadonlyMap<string, W["target"]>;
   /** The partitions that a member with this target reads. */
   protected abstract listPartitions(group: G, target: W["target"]): Iterable<readonly [topicId: string, partition: number]>;
 
   // --- load ---
 
-  /** False if the record is of another type of group. */
+  /** Returns false if the record belongs to another group type. */
   replayRecord(type: number, key: Uint8Array, value: Uint8Array | null): boolean {
     const decoded = this.decode(type, key, value);
     if (decoded?.change !== undefined) this.replay(decoded.groupId, decoded.change);
     return decoded !== undefined;
   }
 
-  /** One record, as the log has it. It replaces the classic group that replayed offsets have made. */
+  /** Applies one record of the log. Offsets that were replayed earlier may have created a classic group, which is then replaced. */
   replay(groupId: string, change: Change<W>): void {
     const { groups } = this.options;
     const known = this.getGroup(groupId);
@@ -92,7 +95,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
       if (change.kind === "group-epoch" && change.value === undefined) groups.delete(groupId);
       return;
     }
-    // A tombstone of what is gone already, or of a group that has another type by now.
+    // A tombstone is ignored if its group is already deleted, or has another type by now.
     if (change.value === undefined) return;
     const group = this.create(groupId);
     group.apply(change);
@@ -103,17 +106,19 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     for (const group of this.all()) this.startSessions(group);
   }
 
-  /** After the load: every member has one session to show that it lives. */
+  /** Starts the sessions after a load. Each member has one session timeout to show that it is alive. */
   startSessions(group: G): void {
     for (const { memberId } of group.members()) this.startSession(group, memberId);
   }
 
-  /** Topics have come, gone or grown: the next heartbeat of each group looks whether they are its own. */
+  /**
+   * Topics were created, deleted or got more partitions. The next heartbeat of each group checks whether that concerns its subscriptions.
+   */
   noteTopicsChanged(): void {
     for (const group of this.all()) group.isMetadataStale = true;
   }
 
-  /** The shard has ended. Its groups are ended one by one. */
+  /** Is called when the shard closes. The shard itself ends each group. */
   close(): void {}
 
   // --- finding ---
@@ -137,7 +142,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     return this.getGroup(groupId) ?? refuse("group-not-found", `Group ${groupId} is not a ${this.kind} group.`);
   }
 
-  /** A new group is known only from its first `commit` on. */
+  /** A new group is registered only by its first `commit`. */
   protected findOrCreate(groupId: string, joins: boolean): FoundGroup<G> | Refusal {
     const known = this.options.groups.get(groupId);
     if (known === undefined) {
@@ -149,7 +154,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     return isRefusal(group) ? group : { group, records: [] };
   }
 
-  /** The answer leaves when all that it tells is durable. */
+  /** The response is sent when all that it reports is durable. */
   protected async describeGroup<Description>(groupId: string, describe: (group: G) => Description): Promise<Description | Refusal> {
     const group = this.findGroup(groupId);
     if (isRefusal(group)) return group;
@@ -184,7 +189,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   }
 
   protected onReplaced(former: KnownGroup, _group: G): void {
-    // Who waits there joins again, and finds the new group.
+    // The former group's waiting members rejoin, and then find the new group.
     former.end("rebalance-in-progress");
   }
 
@@ -195,7 +200,9 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     logger.debug("group.rebalancing", message, { group: group.groupId, generation: group.epoch, members: group.size });
   }
 
-  /** Before a heartbeat is planned. If the assignor can give more members the partitions of their zone, the group's epoch rises. */
+  /**
+   * Call it before a heartbeat is planned. It raises the group epoch if the assignor can give more members the partitions of their zone.
+   */
   protected reviewZones(group: G): void {
     const { logger, metrics, wallMs, image } = this.options;
     const nowMs = wallMs();
@@ -228,14 +235,14 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
 
   // --- history ---
 
-  /** Before the records of a heartbeat or a JoinGroup are applied. */
+  /** Call it before the records of a heartbeat or a JoinGroup are applied. */
   protected noteReplacement(group: G, memberId: string, instanceId: string | undefined): void {
     const old = group.getStaticMember(instanceId);
     if (old !== undefined && old.memberId !== memberId && old.progress.epoch >= 0)
       this.noteDeparture(group, old, "replaced", undefined, false);
   }
 
-  /** After they are applied. `before` is the member as it was. */
+  /** Call it after those records are applied. `before` is the member's previous state. */
   protected noteChanges(group: G, memberId: string, before: Member<W> | undefined, epochBefore: number, origin?: JoinOrigin): void {
     const member = group.getMember(memberId);
     const rebalances = group.epoch !== epochBefore;
@@ -256,7 +263,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
       history.noteRejoin(group, this.#describeMember(group, member), hasOtherTopics ? "subscription-changed" : "rejoined", origin?.reason);
   }
 
-  /** Before the member is removed. `rebalances` is false if a static member keeps its place. */
+  /** Call it before the member is removed. `rebalances` is false if a static member keeps its place. */
   protected noteDeparture(group: G, member: Member<W>, cause: RebalanceCause, reason?: string, rebalances = true): void {
     const { history } = this.options;
     if (member.progress.epoch >= 0) history.noteDeparture(group, this.#describeMember(group, member), cause, reason, rebalances);
@@ -280,13 +287,13 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
 
   // --- time ---
 
-  /** With the records of a heartbeat. */
+  /** Restarts the member's session. Call it when the records of its heartbeat are applied. */
   protected hear(group: G, { memberId, memberEpoch }: { readonly memberId: string; readonly memberEpoch: number }): void {
     this.startSession(group, memberId);
     if (memberEpoch === 0 && group.getMember(memberId) !== undefined) group.timersOf(memberId).hasJoinedHere = true;
   }
 
-  /** A sign of life other than a heartbeat. */
+  /** Restarts the member's session on a sign of life other than a heartbeat. */
   keepAlive(groupId: string, memberId: string): void {
     const group = this.getGroup(groupId);
     if (group !== undefined) this.startSession(group, memberId);
@@ -303,7 +310,10 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     timers.session.start(timers.sessionTimeoutMs);
   }
 
-  /** A member of which `isRevoking` holds has `timeoutMs` to finish that in its present epoch. An earlier deadline ends. */
+  /**
+   * If `isRevoking` is true of the member, it has `timeoutMs` to finish the revocation of its current epoch. Any earlier deadline is
+   * cancelled.
+   */
   protected awaitRevocation(group: G, member: Member<W>, timeoutMs: number, isRevoking: (member: Member<W>) => boolean): void {
     const { memberId, progress } = member;
     const timers = group.timersOf(memberId);
@@ -328,7 +338,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
     void this.remove(group, [member], why);
   }
 
-  /** The group's own value, or the broker's. */
+  /** Returns the group's own value of a setting, or else the broker's. */
   protected setting(groupId: string, name: string): number {
     const { config, image } = this.options;
     return Number(getEffectiveGroupSetting(config, image().getConfigs(ConfigResourceType.GROUP, groupId), name));

@@ -3,10 +3,10 @@
  * until that coordinator is active. That may be another broker, or this one after a load.
  *
  * Invariants
- * - Each partition has at most one request to a peer open. What arrives meanwhile goes with the next one.
- * - News that is lost does no harm beyond a crash: members get whole sessions, and one that has left expires.
+ * - Each partition has at most one request to a peer in flight. Updates that arrive meanwhile are sent with the next one.
+ * - A lost update does no more harm than a crash. Members get a full session timeout, and a member that has left expires.
  *
- * Neighbours: `member-times.ts` (what the news does to a shard), `move-call.ts` (the call), `../group-coordinator.ts` (the requests).
+ * Neighbours: `member-times.ts` (applies the updates to a shard), `move-call.ts` (the call), `../group-coordinator.ts` (the requests).
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -35,12 +35,12 @@ export interface GroupMovesOptions extends MovePorts, Pick<CoordinatorOptions, "
 
 const REQUEST_MS = 2_000;
 const RETRY_MS = 200;
-/** It outlasts a half-open connection, and the takeover of a new owner that fails. */
+/** How long a failed delivery is retried. That outlasts a half-open connection, and the takeover of a new leader that fails. */
 const GIVE_UP_MS = 30_000;
-/** For one partition, of leaves and of signs of life each: about 5,000 members. */
+/** The size limit for one partition's waiting leaves, and separately for its heartbeats. It is enough for about 5,000 members. */
 const MAX_WAITING_CHARACTERS = 500_000;
 
-/** Entries by their text, so that a repeated one counts once. */
+/** A set with a size limit. Entries are keyed by their JSON text, so that a duplicate counts once. */
 class Bounded<Entry> {
   readonly #entries = new Map<string, Entry>();
   #characters = 0;
@@ -66,15 +66,15 @@ class Bounded<Entry> {
 
 type News = Omit<MoveNews, "slot" | "partition">;
 
-/** What waits for the coordinator of one partition. */
+/** The updates that wait for the coordinator of one partition. */
 class Waiting {
   readonly #clock: Clock;
   times: ShardTimes | undefined;
-  /** When `times` had the age that it says. */
+  /** The moment at which `times.ageMs` was correct. */
   #timesMs = 0;
   readonly heard = new Bounded<MemberName>();
   readonly leaves = new Bounded<Leave>();
-  /** Resolves when no news is left. */
+  /** Resolves when no update is left. */
   readonly delivered = Promise.withResolvers<void>();
 
   constructor(clock: Clock) {
@@ -111,13 +111,16 @@ export class GroupMoves {
     this.staleMembers = new StaleMembers(options.clock);
     options.peers.handle(GROUP_MOVE, async (_from, { slot, partition, ...news }) => {
       const receivedMs = options.clock.monotonicMs();
-      // With an older image, this broker would send the news back.
+      // With an older image, this broker would send the updates back to the previous leader.
       await options.reachSlot(slot);
       this.#put(partition, news, receivedMs);
     });
   }
 
-  /** Before the shard is closed. A broker that loses a partition without a hand-over may have missed heartbeats, and tells nothing. */
+  /**
+   * Call it before the shard is closed. A broker that loses a partition without a hand-over sends nothing, because it may have missed
+   * heartbeats.
+   */
   onUnloaded(shard: CoordinatorShard): void {
     const { partitions, clock } = this.#options;
     if (shard.loaded === undefined || shard.groupCount === 0 || !partitions.isFrozen(shard)) return;
@@ -131,7 +134,7 @@ export class GroupMoves {
     if (waiting !== undefined) this.#apply(shard, waiting);
   }
 
-  /** A request of this member has found no active coordinator here. */
+  /** Forwards a sign of life of a member whose request has found no active coordinator here. */
   hear({ groupId, memberId }: MemberName): void {
     const partition = this.#options.shards.partitionOf(groupId);
     if (partition === undefined || memberId === "") return;
@@ -139,7 +142,10 @@ export class GroupMoves {
     this.#put(partition, { heard: [{ groupId, memberId }] });
   }
 
-  /** The same for a leave. An administrator's, which names only an instance id, is retried by its client. */
+  /**
+   * Forwards a leave that has found no active coordinator here. An administrator's leave, which has only an instance id, is retried by its
+   * client instead.
+   */
   passOn(leave: Leave): void {
     const partition = this.#options.shards.partitionOf(leave.groupId);
     if (partition === undefined || leave.memberId === "") return;
@@ -147,7 +153,7 @@ export class GroupMoves {
     this.#put(partition, { leaves: [leave] });
   }
 
-  /** Resolves when the news that waits now is with its coordinators, or after `withinMs`. */
+  /** Resolves when the updates that wait now have reached their coordinators, or after `withinMs`. */
   async whenDelivered(withinMs: number): Promise<void> {
     if (this.#waiting.size === 0) return;
     await withDeadline(
@@ -163,7 +169,7 @@ export class GroupMoves {
     waiting.put(news, atMs);
     if (known !== undefined) return;
     this.#waiting.set(partition, waiting);
-    // The caller may be in the middle of closing the shard.
+    // The delivery is deferred, because the caller may be in the middle of closing the shard.
     Promise.resolve()
       .then(() => this.#deliver(partition, waiting))
       .catch(this.#options.onBug);
@@ -191,14 +197,14 @@ export class GroupMoves {
     waiting.delivered.resolve();
   }
 
-  /** Negative: nobody. */
+  /** Returns the node id of the partition's leader, or a negative number if it has none. */
   #findOwner(partition: number): number {
     const { metadata, topicName } = this.#options;
     const topic = metadata.image.getTopic(topicName);
     return (topic && metadata.image.getPartition(topic.topicId, partition)?.ownerNodeId) ?? -1;
   }
 
-  /** After a Trouble the news waits again. */
+  /** After a Trouble, the updates are queued again. */
   async #send(ownerId: number, partition: number, waiting: Waiting): Promise<Trouble | undefined> {
     const { peers, metadata } = this.#options;
     if (ownerId < 0) return new Trouble({ code: "coordinator-offline", message: "the partition has no leader", retryable: true });

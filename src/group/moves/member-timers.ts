@@ -8,7 +8,7 @@ interface MovingTimers {
   readonly rebalance?: Timer | undefined;
 }
 
-/** Has an entry for every member. */
+/** Yields an entry for every member. */
 export function* listMemberTimers(group: AnyGroup): Generator<MovingTimers, void> {
   if (group.kind !== "classic") {
     for (const { memberId } of group.members()) yield { memberId, ...group.timers.get(memberId) };
@@ -25,7 +25,7 @@ export function getSession(group: AnyGroup, memberId: string): Timer | undefined
   return (group.kind === "classic" ? group.roster.get(memberId) : group.timers.get(memberId))?.session;
 }
 
-/** After a load, the timers run for their whole time, because nothing better is known yet. */
+/** Marks the timers as started by a load. They run for their full timeout, because the remaining time is not known yet. */
 export function markLoaded(group: AnyGroup): void {
   for (const { session, rebalance } of listMemberTimers(group)) {
     if (session !== undefined) session.origin = "load";

@@ -2,8 +2,8 @@
  * Saves the remaining session time of group members when their coordinator moves, and restores it at the new coordinator.
  *
  * Invariants
- * - Of the pause between the end of one shard and the load of the next, at most COUNTED_PAUSE_MS count against members.
- * - A timer gets the grace once, however many moves follow.
+ * - At most COUNTED_PAUSE_MS of the pause between the close of one shard and the load of the next count against members.
+ * - A timer gets MOVE_GRACE_MS once, however many moves follow.
  * - A timer that a member has restarted at the new coordinator is not changed.
  */
 import type { Timer } from "../../coordinator/timer-queue.ts";
@@ -15,12 +15,15 @@ import { getSession, listMemberTimers } from "./member-timers.ts";
 import type { GroupTimes, Leave, MemberName, MemberTimes, ShardTimes, TimeLeft } from "./move-call.ts";
 
 /**
- * For a member to find the new coordinator. Clients do that after a back-off of 0.1 to 1 s. A living member also has all of its session
- * but one heartbeat interval, and a heartbeat at the former coordinator restarts it.
+ * The extra time that a member gets to find the new coordinator. Clients do that after a backoff of 0.1 to 1 s. A live member also has its
+ * whole session left, except for one heartbeat interval, and a heartbeat at the previous coordinator restarts it.
  */
 export const MOVE_GRACE_MS = 3_000;
 
-/** No member reaches a coordinator during a pause. But if short pauses did not count, those of many moves would add up for an absent one. */
+/**
+ * The most time of a move's pause that counts against a session. No member can reach a coordinator during the pause. But if short pauses
+ * did not count, many moves would keep extending the session of an absent member.
+ */
 const COUNTED_PAUSE_MS = 1_000;
 
 export function readTimes(shard: CoordinatorShard, nowMs: number): ShardTimes {
@@ -46,8 +49,9 @@ function findEndedGeneration(group: AnyGroup): number | undefined {
 }
 
 /**
- * Writes nothing. Returns the members that the log has and the former coordinator had removed, which the caller lets leave. A classic
- * group stores that only when its rebalance ends, and no group can store it while its partition is frozen.
+ * Restores the timers, and writes nothing. Returns the members that are in the log, but that the previous coordinator had removed. The
+ * caller must remove them. A classic group stores a removal only when its rebalance ends, and no group can store one while its partition is
+ * frozen.
  */
 export function resumeTimes(shard: CoordinatorShard, times: ShardTimes, nowMs: number): Leave[] {
   const { loaded } = shard;
@@ -98,7 +102,10 @@ function resumeRebalance(
   }
 }
 
-/** It counts once after each load, so a client that stays with the wrong broker does not keep its partitions. */
+/**
+ * Restarts a session on a forwarded sign of life. That works only once after each load, so a client that stays with the wrong broker does
+ * not keep its partitions.
+ */
 export function keepAlive(shard: CoordinatorShard, { groupId, memberId }: MemberName): void {
   const group = shard.getGroup(groupId);
   const session = group && getSession(group, memberId);
@@ -108,7 +115,7 @@ export function keepAlive(shard: CoordinatorShard, { groupId, memberId }: Member
   session.origin = "hearsay";
 }
 
-/** False: the shard has ended, and the next one must be told. */
+/** Returns false if the shard has closed. The leave must then be forwarded to the next one. */
 export async function applyLeave(shard: CoordinatorShard, leave: Leave): Promise<boolean> {
   const { type, groupId, memberId, instanceId, isTemporary, asksForShutdown = false } = leave;
   if (shard.state !== "active") return false;

@@ -7,30 +7,30 @@ import type { GroupType } from "../group-types.ts";
 
 export interface TimeLeft {
   readonly leftMs: number;
-  /** An earlier move has added the grace already. */
+  /** Set if an earlier move has already added MOVE_GRACE_MS. */
   readonly hasGrace?: true | undefined;
 }
 
 export interface MemberTimes {
   readonly memberId: string;
-  /** Undefined: the member was waiting for an answer, and gets a whole session. */
+  /** Undefined if the member was waiting for a response. It then gets a full session timeout. */
   readonly session?: TimeLeft | undefined;
-  /** To join again, or to give partitions or tasks up. */
+  /** The time left to rejoin, or to revoke partitions or tasks. */
   readonly rebalance?: TimeLeft | undefined;
 }
 
 export interface GroupTimes {
   readonly groupId: string;
-  /** For a classic group that was rebalancing: the last generation that is over. */
+  /** The last generation that has ended. It is set only for a classic group that was rebalancing. */
   readonly endedGeneration?: number | undefined;
   readonly members: readonly MemberTimes[];
 }
 
-/** All members of a shard at the moment in which it ended. */
+/** The timers of all members of a shard, at the moment when it closed. */
 export interface ShardTimes {
-  /** The end of the log. The times hold only for a load that ends there. */
+  /** The log end offset. The times are valid only for a load that ends there. */
   readonly endOffset: number;
-  /** The time since that moment, without what messages have spent on the network. */
+  /** The time since the shard closed, without the time that messages have spent on the network. */
   readonly ageMs: number;
   readonly groups: readonly GroupTimes[];
 }
@@ -44,22 +44,22 @@ export interface Leave extends MemberName {
   /** The protocol of the request. "classic" is LeaveGroup. */
   readonly type: GroupType;
   readonly instanceId?: string | undefined;
-  /** A static member that will be back. */
+  /** True for a static member that will return. */
   readonly isTemporary?: boolean | undefined;
-  /** Only in a streams group. */
+  /** Only a member of a streams group sets it. */
   readonly asksForShutdown?: boolean | undefined;
 }
 
 export interface MoveNews {
-  /** The slot of the metadata log by which the receiver owns the partition. */
+  /** The slot of the metadata log in which the sender sees the receiver as the partition's leader. */
   readonly slot: number;
   readonly partition: number;
   readonly times?: ShardTimes | undefined;
   /** Members whose request was refused because of the move. They are alive. */
   readonly heard: readonly MemberName[];
-  /** The broker that received them has checked the client's permissions. */
+  /** The broker that received these leaves has checked the client's permissions. */
   readonly leaves: readonly Leave[];
 }
 
-/** The answer says that the receiver is responsible for the news now. */
+/** A successful response means that the receiver is now responsible for the updates. */
 export const GROUP_MOVE = peerCall<MoveNews, void>("group-move");

@@ -1,16 +1,16 @@
 /**
  * Tracks group members that may not know yet that their coordinator has moved from this broker. A draining broker stays for them. A client
- * learns of a move only from its next request, and if that is a leave to a broker that has ended, the leave is lost.
+ * learns of a move only from its next request, and if that is a leave to a broker that has stopped, the leave is lost.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { MemberName, ShardTimes } from "./move-call.ts";
 
-/** Longer than the default heartbeat interval of every protocol. */
+/** How long members count as stale after a move. It is longer than the default heartbeat interval of every protocol. */
 export const STALE_MEMBER_MS = 6_000;
 
 export class StaleMembers {
   readonly #clock: Pick<Clock, "schedule">;
-  /** By partition, then by group. */
+  /** The member ids, by partition and then by group. */
   readonly #members = new Map<number, Map<string, Set<string>>>();
 
   constructor(clock: Pick<Clock, "schedule">) {
@@ -21,7 +21,7 @@ export class StaleMembers {
     return this.#members.size === 0;
   }
 
-  /** A member that was waiting for an answer has been told already. */
+  /** Members that were waiting for a response are left out, because that response has told them of the move. */
   add(partition: number, { groups }: ShardTimes): void {
     const byGroup = new Map<string, Set<string>>();
     for (const { groupId, members } of groups) {
@@ -35,7 +35,7 @@ export class StaleMembers {
     });
   }
 
-  /** The member has been refused here. */
+  /** Call it when a request of the member was rejected here, so that it knows of the move. */
   remove(partition: number, { groupId, memberId }: MemberName): void {
     const byGroup = this.#members.get(partition);
     const memberIds = byGroup?.get(groupId);

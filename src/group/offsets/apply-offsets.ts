@@ -1,4 +1,6 @@
-/** What a record of an offset and a marker do to committed offsets. The coordinator and the restore of a topic both follow these rules. */
+/**
+ * Applies offset records and transaction markers to the committed offsets. The coordinator and the restore of a topic both use these rules.
+ */
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import type { CommittedOffset } from "../group-types.ts";
 import type { OffsetStore } from "./offset-store.ts";

@@ -1,6 +1,6 @@
 /**
- * Checks whether a member may commit or fetch a group's offsets. In a consumer group (KIP-848) a member's epoch stands where a classic
- * group has its generation; an older epoch is taken for partitions that the member has had since then (KIP-1251).
+ * Checks whether a member may commit or fetch a group's offsets. In a consumer group (KIP-848), the member epoch takes the place of a
+ * classic group's generation. An older epoch is accepted for partitions that the member has owned since that epoch (KIP-1251).
  */
 import type { ConsumerMember } from "../consumer/consumer-group-types.ts";
 import type { CommitKind, Committer, GroupError, OffsetFetcher } from "../group-types.ts";
@@ -10,7 +10,7 @@ interface Members {
   getMember(memberId: string): ConsumerMember | undefined;
 }
 
-/** By who commits; `findStaleOffset` looks at what is committed. */
+/** Checks the committer. `findStaleOffset` checks the partitions. */
 export function findCommitError(group: Members, committer: Committer, kind: CommitKind): GroupError | undefined {
   const { memberId, groupInstanceId, generation } = committer;
   if (generation < 0 && group.size === 0) return undefined;
@@ -22,7 +22,10 @@ export function findCommitError(group: Members, committer: Committer, kind: Comm
   return generation > member.progress.epoch ? staleness(member) : undefined;
 }
 
-/** The first that is too old for its partition, by a member that `findCommitError` has let pass: then none of the request's is taken. */
+/**
+ * Returns an error if the committer's epoch is too old for any of the partitions. The whole request is then rejected. Call it after
+ * `findCommitError`.
+ */
 export function findStaleOffset(
   group: Members,
   { memberId, generation }: Committer,

@@ -14,7 +14,7 @@ export interface GroupLag {
   readonly groupId: string;
   readonly topic: string;
   readonly partition: number;
-  /** Records that can still be read, at least 0. */
+  /** The number of records that can still be read. It is never negative. */
   readonly lag: number;
 }
 
@@ -26,10 +26,11 @@ export type GetSampled = (
 type OffsetsOfShard = { readonly offsets: Pick<OffsetStore, "groupIds" | "entries"> };
 
 /**
- * Records that a group can still read: none that retention or DeleteRecords removed (case U4). Those of open transactions count, as in Kafka's tools.
+ * Yields the number of records that each group can still read. Records that retention or DeleteRecords has removed do not count (case U4).
+ * Those of open transactions count, as in Kafka's tools.
  *
- * Offsets of a topic that was deleted, or created again since, have no lag and are left out. So are negative ones: clients read them as "no offset". A partition
- * whose log is not open here is measured to its committed end, or to the end that its owner has told last.
+ * Offsets of a topic that was deleted, or created again since, have no lag and are left out. So are negative offsets, which clients read as
+ * "no offset". A partition whose log is not open here is measured to its committed end, or to the end that its leader has last reported.
  */
 export function* readLags(
   shards: Iterable<OffsetsOfShard>,

@@ -1,7 +1,8 @@
 /**
- * Which offsets of a group have outlived `offsets.retention.minutes` (KIP-211): the time runs from when the group became empty, for a
- * consumer group in use from the commit of a topic that it no longer subscribes to, for a group that only stores offsets, and for one of the consumer
- * protocol (KIP-848), always from the commit.
+ * Finds the offsets of a group that are older than `offsets.retention.minutes` (KIP-211). The retention time starts:
+ * - when the group became empty, for an empty classic group.
+ * - at the commit, for a topic that an active classic consumer group no longer subscribes to.
+ * - at the commit, for a group that only stores offsets, and for a group of the consumer protocol (KIP-848).
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
@@ -11,7 +12,7 @@ import type { CommittedOffset } from "../group-types.ts";
 import type { GroupOffsets } from "./offset-store.ts";
 
 export interface ExpiryContext {
-  /** Wall clock, ms. */
+  /** A wall-clock time. */
   readonly nowMs: number;
   readonly retentionMs: number;
   /** A transaction or a link may still replace the offset. */
@@ -20,7 +21,7 @@ export interface ExpiryContext {
 
 export interface Expiry {
   readonly expired: readonly TopicPartition[];
-  /** Nothing is left: also true of a group without offsets. */
+  /** True if no offset remains. That is also true of a group that had none. */
   readonly isAll: boolean;
 }
 
@@ -47,7 +48,7 @@ export function findRetention({ commitTimestampMs, expireTimestampMs }: Committe
   return { retentionMs: Math.max(0, Number(expireTimestampMs) - commitTimestampMs), isSetByClient: true };
 }
 
-/** From when the retention of an offset runs; undefined while none expires. */
+/** Returns a function for the start of an offset's retention time, or undefined if no offset of the group can expire now. */
 function findStart(group: AnyGroup): ((committed: CommittedOffset) => number) | undefined {
   if (group.kind !== "classic") return (committed) => committed.commitTimestampMs;
   if (group.protocolType === undefined) return (committed) => committed.commitTimestampMs;

@@ -2,7 +2,7 @@
  * A fast path for decoding offset commits while __consumer_offsets is loaded, which can have millions. It knows the layouts that Kafka 4.4
  * and Weir write (OffsetCommit key, values 3 and 4). Everything else, also every error, is left to the generated reader.
  *
- * Invariant: what it answers is what the generated reader would answer.
+ * Invariant: it returns the same values as the generated reader would.
  */
 import { ZERO_UUID } from "../../protocol/reader.ts";
 import type { CommittedOffset } from "../group-types.ts";
@@ -12,7 +12,7 @@ const VALUE_WITH_EPOCH = 3;
 const VALUE_WITH_TOPIC_ID = 4;
 const UUID_BYTES = 16;
 
-/** The text of the bytes that were asked for last, remembered: the next ones are mostly the same. */
+/** Caches the last decoded string, because the next record usually has the same one. */
 class RepeatedText {
   #bytes = Buffer.alloc(0);
   #text = "";
@@ -25,7 +25,7 @@ class RepeatedText {
   read(bytes: Uint8Array, start: number, length: number): string {
     const known = this.#bytes;
     if (known.length === length) {
-      // Names differ at their end, where they are counted up.
+      // The comparison runs backwards, because numbered names differ at their end.
       let index = length - 1;
       while (index >= 0 && known[index] === bytes[start + index]) index--;
       if (index < 0) return this.#text;
@@ -40,7 +40,7 @@ class RepeatedText {
 const decodeUtf8 = (bytes: Buffer): string => bytes.toString("utf8");
 const decodeUuid = (bytes: Buffer): string => bytes.toString("base64url");
 
-/** The record that was read last; valid until the next one. */
+/** Its fields describe the record that was read last, and are valid until the next call of `read`. */
 export class OffsetRecordReader {
   readonly #groups = new RepeatedText(decodeUtf8);
   readonly #topics = new RepeatedText(decodeUtf8);
@@ -48,10 +48,10 @@ export class OffsetRecordReader {
   group = "";
   topic = "";
   partition = 0;
-  /** Undefined: deleted. */
+  /** Undefined if the record is a tombstone. */
   committed: CommittedOffset | undefined;
 
-  /** False: not one of the known layouts. `valueLength` is -1 for a tombstone. */
+  /** Returns false if the record has none of the known layouts. `valueLength` is -1 for a tombstone. */
   read(bytes: Uint8Array, view: DataView, keyAt: number, keyLength: number, valueAt: number, valueLength: number): boolean {
     const keyEnd = keyAt + keyLength;
     if (keyLength < 10 || view.getInt16(keyAt) !== KEY_TYPE) return false;
@@ -80,7 +80,7 @@ export class OffsetRecordReader {
     } else if (version === VALUE_WITH_TOPIC_ID) {
       metadataLength = view.getUint8(next) - 1;
       next += 1;
-      // A length of more than one byte.
+      // Such a length takes more than one byte as a varint.
       if (metadataLength >= 127) return false;
     } else return false;
     const timestampAt = next + metadataLength;
@@ -92,7 +92,7 @@ export class OffsetRecordReader {
     } else if (tagsAt + 1 === end) {
       if (view.getUint8(tagsAt) !== 0) return false;
     } else {
-      // One tagged field, number 0, of 16 bytes.
+      // The only known layout has one tagged field, with tag 0 and 16 bytes.
       const isTopicId = tagsAt + 3 + UUID_BYTES === end && view.getUint8(tagsAt) === 1 && view.getUint16(tagsAt + 1) === UUID_BYTES;
       if (!isTopicId) return false;
       topicId = this.#topicIds.read(bytes, tagsAt + 3, UUID_BYTES);

@@ -1,4 +1,4 @@
-/** Committed offsets in memory: by group, topic, partition. What was never committed is absent, never 0 (case B2). */
+/** The committed offsets in memory, by group, topic and partition. An offset that was never committed is absent, and never 0 (case B2). */
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import type { CommittedOffset } from "../group-types.ts";
 
@@ -8,13 +8,13 @@ const NOTHING: GroupOffsets = new Map();
 
 export class OffsetStore {
   readonly #groups = new Map<string, Map<string, Map<number, CommittedOffset>>>();
-  /** The ids under which each topic was committed, also of offsets that are removed since: by these a topic that is gone is noticed. */
+  /** The topic ids with which each topic name was committed, even if those offsets were removed since. They reveal a deleted topic. */
   readonly #topicIds = new Map<string, Set<string>>();
-  /** What was put last: the next offset is mostly of the same topic. */
+  /** The topic of the last `put`. The next offset usually has the same one. */
   #last = { topic: "", topicId: "" };
   #count = 0;
 
-  /** Partitions with an offset, over all groups. */
+  /** The number of committed offsets, over all groups. */
   get count(): number {
     return this.#count;
   }
@@ -41,7 +41,10 @@ export class OffsetStore {
     this.#topicIds.getOrInsertComputed(topic, () => new Set()).add(topicId);
   }
 
-  /** Names of topics with offsets for which `isGone`; each is named once, and again only when something is put for it. The caller removes those offsets. */
+  /**
+   * Returns the names of the topics with offsets for which `isGone` is true. The caller must remove those offsets. A topic is returned
+   * again only after a new `put` for it.
+   */
   takeTopics(isGone: (topic: string, topicId: string) => boolean): string[] {
     const found: string[] = [];
     for (const [topic, topicIds] of this.#topicIds) {

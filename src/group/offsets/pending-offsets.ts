@@ -1,17 +1,17 @@
 /**
- * Offsets that producers have sent within transactions (KIP-98), until the marker comes: taken into the group on commit, dropped on abort. The partition
- * they are for is unstable meanwhile (KIP-447).
+ * Holds the offsets of open transactions (KIP-98) until their marker arrives. A commit marker applies them to the group, and an abort
+ * marker drops them. Their partitions are unstable meanwhile (KIP-447).
  *
- * Invariant: an offset that was stored later in the log is never replaced by one that was stored earlier, whichever transaction ends first; so what a
- * replay of the log finds is what was there before.
+ * Invariant: an offset is never replaced by one that is earlier in the log, whichever transaction ends first. So a replay of the log
+ * arrives at the same state.
  */
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import type { CommittedOffset } from "../group-types.ts";
 
 interface PendingOffset extends EndedOffset {
-  /** Place among all pending offsets; meaningless otherwise. */
+  /** The offset's position among all pending offsets. It is used only for comparisons. */
   readonly order: number;
-  /** Something later has been stored for the same partition. */
+  /** True if a later offset has been committed for the same partition. */
   isOutdated: boolean;
 }
 
@@ -24,13 +24,13 @@ export interface EndedOffset {
 type ByPlace = Map<string, PendingOffset>;
 
 function placeOf(groupId: string, { topic, partition }: TopicPartition): string {
-  // A topic's name has no slash.
+  // The key is unambiguous, because a topic's name has no slash.
   return `${topic}/${partition}/${groupId}`;
 }
 
 export class PendingOffsets {
   readonly #byProducer = new Map<number, ByPlace>();
-  /** Which producers have something pending at a place. */
+  /** The producers with a pending offset, for each group and partition. */
   readonly #byPlace = new Map<string, Map<number, PendingOffset>>();
   readonly #countByGroup = new Map<string, number>();
   #order = 0;
@@ -57,20 +57,20 @@ export class PendingOffsets {
     this.#countByGroup.set(groupId, (this.#countByGroup.get(groupId) ?? 0) + 1);
   }
 
-  /** A plain commit came after what is pending here. */
+  /** Marks the partition's pending offsets as outdated, because a non-transactional commit came after them. */
   outdate(groupId: string, at: TopicPartition): void {
     if (this.#byPlace.size === 0) return;
     for (const pending of this.#byPlace.get(placeOf(groupId, at))?.values() ?? []) pending.isOutdated = true;
   }
 
-  /** The partition's offset is deleted: what is pending goes too. */
+  /** Drops the partition's pending offsets, because its offset is deleted. */
   clear(groupId: string, at: TopicPartition): void {
     if (this.#byPlace.size === 0) return;
     const place = placeOf(groupId, at);
     for (const producerId of [...(this.#byPlace.get(place)?.keys() ?? [])]) this.#remove(producerId, place);
   }
 
-  /** The producer's transaction has ended. Answers the offsets that count now. */
+  /** Ends the producer's transaction. Returns the offsets that take effect. */
   end(producerId: number, isCommit: boolean): EndedOffset[] {
     const mine = this.#byProducer.get(producerId);
     if (mine === undefined) return [];

@@ -3,7 +3,7 @@ import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import type { CommittedOffset, GroupError, OffsetToCommit } from "../group-types.ts";
 
 export interface SortedOffsets {
-  /** Per offset of the request: why it is refused. */
+  /** For each offset of the request, the reason why it is rejected, or undefined. */
   readonly results: readonly (GroupError | undefined)[];
   readonly commits: readonly (readonly [TopicPartition, CommittedOffset])[];
 }

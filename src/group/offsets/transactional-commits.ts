@@ -1,8 +1,10 @@
 /**
- * Offsets within transactions (TxnOffsetCommit, KIP-98, KIP-447, KIP-890) and the markers that end them, in one partition of __consumer_offsets.
+ * Offsets within transactions (TxnOffsetCommit, KIP-98, KIP-447, KIP-890) and the markers that end them, in one partition of
+ * __consumer_offsets.
  *
- * The transaction coordinator is asked before a transaction's first offsets; the append looks again, with the guard that the verification
- * gave. Both appends may be rejected, so they take their turn on the log, and memory changes in the moment in which the log does.
+ * The transaction coordinator verifies a transaction before its first offsets. The append checks again, with the guard from that
+ * verification. The append of offsets or of a marker may be rejected. So both use `appendInTurn`, and change memory in the same step as the
+ * log.
  *
  * Offsets are never appended after their request was answered. For example, a commit of offset 10 times out while it waits for its
  * verification, and the producer then commits offset 20. A late append of 10 would replace 20.
@@ -31,9 +33,9 @@ export interface TransactionalCommitsOptions {
   readonly crc32c: Crc32c;
   readonly offsetMetadataMaxBytes: number;
   maxBatchBytes(): number;
-  /** May the offsets be committed now? Group, member, and its generation or epoch. */
+  /** Checks the group, the member, and its generation or epoch. Returns undefined if the offsets may be committed now. */
   findError(request: TransactionalCommitRequest): GroupError | undefined;
-  /** In memory. */
+  /** This method and the next one change only the state in memory. */
   putPending(producerId: number, groupId: string, at: TopicPartition, committed: CommittedOffset): void;
   endTransaction(producerId: number, isCommit: boolean): void;
 }
@@ -47,7 +49,10 @@ export class TransactionalCommits {
     this.#options = options;
   }
 
-  /** Resolves `answer` with undefined for each offset when it is durable, or with why nothing was done. `onApplied` follows the append. */
+  /**
+   * Resolves `answer` when the offsets are durable, with undefined for each, or with the reason for a rejection. `onApplied` is called
+   * after the append.
+   */
   async commit(
     request: TransactionalCommitRequest,
     answer: PendingAnswer<TransactionalCommitResult>,
@@ -67,7 +72,7 @@ export class TransactionalCommits {
     const batch = buildTransactionalBatch(records, { producerId, producerEpoch }, nowMs, this.#options.maxBatchBytes(), crc32c);
     if (batch === undefined) return done("record-too-large");
     const failure = await log.appendInTurn(batch.bytes.length, (reservation): GroupError | undefined => {
-      // The wait for room may have been long.
+      // The checks are repeated, because the wait for room may have been long.
       const lateError = answers.isOpen(answer) ? findError(request) : "not-available";
       if (lateError !== undefined) return lateError;
       const outcome = log.log.append(batch, reservation, nowMs, guard);
@@ -83,7 +88,7 @@ export class TransactionalCommits {
     if (failure !== undefined) done(failure);
   }
 
-  /** A guard for the append; or why there may be none. */
+  /** Returns the verification guard for the append, or the reason why the transaction is rejected. */
   async #verify(request: TransactionalCommitRequest, round = 1): Promise<number | GroupError | TransactionRefusal> {
     const { log, gate, clock, topicName, topicId, partition } = this.#options;
     const { transactionalId, producerId, producerEpoch, addsPartition, isVerified } = request;
@@ -102,7 +107,7 @@ export class TransactionalCommits {
     return isVoided && round < MAX_VERIFICATIONS ? this.#verify(request, round + 1) : guard;
   }
 
-  /** Resolves when the marker is durable; the offsets of the transaction count from then on, or are gone. Rejects with a Trouble. */
+  /** Resolves when the marker is durable. The transaction's offsets have then taken effect, or are dropped. Rejects with a Trouble. */
   async writeMarker(marker: TransactionMarker): Promise<MarkerResult> {
     const { log, clock, endTransaction } = this.#options;
     const { promise, resolve } = Promise.withResolvers<MarkerResult>();

@@ -26,7 +26,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
   readonly kind = "share";
   protected readonly decode = decodeShareChange;
   readonly #manager: StateManager;
-  /** From the end of the load until the shard closes. */
+  /** True from the end of the load until the shard closes. */
   #isActive = false;
 
   constructor(options: ShareGroupsOptions) {
@@ -148,7 +148,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     return this.describeGroup(groupId, (group) => group.describe());
   }
 
-  /** By topic id. As in Kafka, there are none if there is no such share group. */
+  /** Returns the initialized partitions by topic id. As in Kafka, there are none if there is no such share group. */
   async listInitialized(groupId: string): Promise<ReadonlyMap<string, NamedPartitions> | Refusal> {
     const { initialized } = this.getGroup(groupId)?.index ?? NO_STATES;
     const failure = await this.options.whenDurable();
@@ -160,7 +160,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     return this.#hasMembers(groupId) ? Promise.resolve(refuse("non-empty-group", "")) : this.copyStarts(groupId, starts);
   }
 
-  /** For a link, which has checked that no member subscribes to these topics. */
+  /** Sets start offsets even if the group has members. A link calls it after checking that no member subscribes to these topics. */
   copyStarts(groupId: string, starts: readonly NewStart[]): Promise<Refusal | undefined> {
     return this.#order(groupId, true, async (group) => {
       const failure = starts.length === 0 ? undefined : await this.#manager.replaceStarts(group, starts);
@@ -168,7 +168,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     });
   }
 
-  /** Those of `topicIds` that had offsets. Undefined: the group never had any. */
+  /** `deleted` has those of `topicIds` that had offsets. It is undefined if the group never had any. */
   deleteOffsets(groupId: string, topicIds: readonly string[]): Promise<{ readonly deleted: ReadonlySet<string> | undefined } | Refusal> {
     return this.#whileEmpty(groupId, async (group) => {
       if (group.index === NO_STATES) return { deleted: undefined };
@@ -178,7 +178,7 @@ export class ShareGroups extends ShardGroups<ShareWords, ShareGroup, ShareGroups
     });
   }
 
-  /** The state goes first: without the group's records nobody would know of it. */
+  /** The share state is deleted first, because without the group's records nothing would refer to it. */
   async deleteGroup(
     groupId: string,
     removeRecords: (group: ShareGroup) => Promise<GroupError | undefined>,

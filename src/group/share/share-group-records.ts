@@ -1,11 +1,11 @@
 /**
  * The records of share groups in __consumer_offsets, in Kafka 4.4's formats, value version 0 each:
  *
- *     key type 10  ShareGroupMemberMetadata             what a member says of itself
+ *     key type 10  ShareGroupMemberMetadata             a member's subscription and client details
  *     key type 11  ShareGroupMetadata                   the group's epoch and the hash of its topics' metadata
  *     key type 12  ShareGroupTargetAssignmentMetadata   the epoch of the target, and when it was made
  *     key type 13  ShareGroupTargetAssignmentMember     a member's target
- *     key type 14  ShareGroupCurrentMemberAssignment    what a member was told
+ *     key type 14  ShareGroupCurrentMemberAssignment    a member's current assignment
  *     key type 15  ShareGroupStatePartitionMetadata     which partitions have state
  */
 
@@ -61,7 +61,7 @@ export function encodeShareChange(groupId: string, change: ShareChange): GroupRe
   }
 }
 
-/** Undefined when the record is not one of a share group. DecodeError when it is not in Kafka's format. */
+/** Returns undefined if the record does not belong to a share group. Throws DecodeError if it is not in Kafka's format. */
 export function decodeShareChange(type: number, key: Uint8Array, bytes: Uint8Array | null): Decoded<ShareWords> | undefined {
   const decode = makeDecoder(key, bytes);
   switch (type) {

@@ -6,29 +6,29 @@ import type { Change, GroupEpoch, Member } from "../members/member-types.ts";
 export interface ShareSubscription extends ClientIdentity {
   /** The member's zone, unless its connection has one. */
   readonly rackId: string | undefined;
-  /** Sorted, without repetition. */
+  /** The topic names, sorted and without duplicates. */
   readonly topics: readonly string[];
 }
 
 export interface ShareProgress {
   readonly epoch: number;
-  /** Taken once more from a member that may have missed the last answer. */
+  /** The previous epoch is still accepted from a member that may have missed the last response. */
   readonly previousEpoch: number;
   readonly assigned: Assignment;
 }
 
 export interface NamedPartitions {
   readonly name: string;
-  /** Ascending, never empty. */
+  /** The list is in ascending order, and never empty. */
   readonly partitions: readonly number[];
 }
 
 /** Which partitions have state in __share_group_state, by topic id. */
 export interface StateIndex {
-  /** They may have state, and are not assigned yet. */
+  /** These partitions may have state, and are not assigned yet. */
   readonly initializing: ReadonlyMap<string, NamedPartitions>;
   readonly initialized: ReadonlyMap<string, NamedPartitions>;
-  /** With their names. Any of their partitions may still have state. */
+  /** The names of the topics whose state is being deleted. Any of their partitions may still have state. */
   readonly deleting: ReadonlyMap<string, string>;
 }
 
@@ -43,11 +43,11 @@ export interface ShareWords {
 export type ShareMember = Member<ShareWords>;
 export type ShareChange = Change<ShareWords>;
 
-/** Undefined is "as before". */
+/** A ShareGroupHeartbeat request. A field that is undefined has not changed since the member's last heartbeat. */
 export interface ShareHeartbeat extends ClientIdentity, ClientZone {
   readonly groupId: string;
   readonly memberId: string;
-  /** 0 joins, -1 leaves. */
+  /** Epoch 0 joins the group, and -1 leaves it. */
   readonly memberEpoch: number;
   readonly rackId: string | undefined;
   readonly topics: readonly string[] | undefined;
@@ -68,6 +68,6 @@ export interface SharePartition {
 
 export interface NewStart extends SharePartition {
   readonly name: string;
-  /** NO_START: `share.auto.offset.reset` decides. */
+  /** With NO_START, `share.auto.offset.reset` decides. */
   readonly startOffset: number;
 }

@@ -1,4 +1,7 @@
-/** One share group as the log's records say: members, their partitions, and which partitions have state. It has no committed offsets and never expires. */
+/**
+ * The state of one share group, built from the log's records: its members, their partitions, and which partitions have state. A share group
+ * has no committed offsets, and never expires.
+ */
 import { NO_ASSIGNMENT } from "../consumer/consumer-group-types.ts";
 import type { GroupError, GroupRecord } from "../group-types.ts";
 import { FIRST_EPOCH, MemberGroup } from "../members/member-group.ts";
@@ -31,18 +34,18 @@ export class ShareGroup extends MemberGroup<ShareWords> {
     return this.size === 0 ? "Empty" : "Stable";
   }
 
-  /** Its state is Stable during a rebalance too. */
+  /** It compares epochs, because a share group's state is Stable during a rebalance too. */
   override get isSettled(): boolean {
     for (const { progress } of this.members()) if (progress.epoch !== this.epoch) return false;
     return true;
   }
 
-  /** NO_STATES itself while there is no record of it. */
+  /** It is the object NO_STATES while the group has no record of its index. */
   get index(): StateIndex {
     return this.#index;
   }
 
-  /** How many members name each topic. */
+  /** Returns the number of members that subscribe to each topic. */
   topicCounts(): ReadonlyMap<string, number> {
     return this.#topicCounts;
   }

@@ -1,9 +1,12 @@
 /**
- * Turns a ShareGroupHeartbeat into the records to write, and the response to send once they are durable. Pure.
+ * Turns a ShareGroupHeartbeat into the records to write, and the response to send once they are durable. The functions are pure.
  *
- * A heartbeat (1) makes or changes its member, (2) raises the group's epoch when subscriptions or topics have changed or partitions have got their
- * state, (3) makes a new target when one is due, (4) gives the member its target, (5) marks partitions without state as initializing.
- * Only initialized partitions are assigned.
+ * A heartbeat has five steps:
+ * 1. It creates or updates its member.
+ * 2. It raises the group epoch if subscriptions or topics have changed, or if partitions were initialized.
+ * 3. It computes a new target if one is due. Only initialized partitions are assigned.
+ * 4. It gives the member its target.
+ * 5. It marks partitions without state as initializing.
  */
 import { isSameList } from "../../base/collections/lists.ts";
 import { type Assignment, type HeartbeatAnswer, NO_ASSIGNMENT } from "../consumer/consumer-group-types.ts";
@@ -29,7 +32,7 @@ export interface ShareContext {
   readonly nowMs: number;
   readonly maxSize: number;
   readonly heartbeatIntervalMs: number;
-  /** Between two targets. */
+  /** The minimum time between two target assignments. */
   readonly assignmentIntervalMs: number;
   getTopic(name: string): HashedTopic | undefined;
   readonly findOwnerZone: FindOwnerZone;
@@ -85,7 +88,7 @@ export function planShareHeartbeat(
   };
 }
 
-/** The epoch before is taken, because the answer with the new one may have been lost. */
+/** The previous epoch is accepted too, because the response with the new one may have been lost. */
 function findEpochError(
   group: ShareGroup,
   member: ShareMember | undefined,
@@ -120,7 +123,10 @@ function findTopics(names: Iterable<string>, context: ShareContext): HashedTopic
   return [...names].flatMap((name) => context.getTopic(name) ?? []);
 }
 
-/** Partitions have got their state since the target was made. A target that is still to be made has them anyway. */
+/**
+ * Returns whether partitions were initialized after the target was computed. A target that is still to be computed will include them
+ * anyway.
+ */
 function hasUnassigned(group: ShareGroup, topics: readonly HashedTopic[]): boolean {
   if (group.epoch > group.targetEpoch) return false;
   return topics.some(({ topicId }) => {
@@ -168,7 +174,7 @@ export function assignShares(
   return assignSimple(subscribers, assignable, zones);
 }
 
-/** The same object when nothing changes. The target may be older than the member's subscription. */
+/** Returns the same object if nothing changes. The target may be older than the member's subscription. */
 function reconcile(known: ShareProgress, target: Target, subscribed: readonly HashedTopic[]): ShareProgress {
   const topicIds = new Set(subscribed.map(({ topicId }) => topicId));
   const assigned = new Map([...target.assignment].filter(([topicId]) => topicIds.has(topicId)));
@@ -176,14 +182,14 @@ function reconcile(known: ShareProgress, target: Target, subscribed: readonly Ha
   return isSameAssignment(known.assigned, assigned) ? known : { ...known, assigned };
 }
 
-/** Takes members out. The next heartbeat of another makes the target without them. */
+/** Removes members. The next heartbeat of a remaining member computes the new target. */
 export function planShareRemoval(group: ShareGroup, members: readonly ShareMember[], context: ShareContext): ShareChange[] {
   const changes: ShareChange[] = members.flatMap(({ memberId }) => memberTombstones<ShareWords>(memberId));
   const named = members.flatMap(({ subscription }) => subscription.topics);
   const metadataHash = hashTopics(findTopics(changedCounts(group.topicCounts(), named, []).keys(), context));
   const epoch = group.epoch + 1;
   changes.push({ kind: "group-epoch", value: { epoch, metadataHash } });
-  // Nobody is left to make the target.
+  // No member is left whose heartbeat could compute the target.
   if (members.length === group.size) changes.push({ kind: "target-epoch", value: { epoch, timestampMs: 0 } });
   return changes;
 }

@@ -16,7 +16,7 @@ export interface SimpleMember {
   readonly before: Assignment;
 }
 
-/** `assignable`: the partitions of every topic that a member names. */
+/** `assignable` has the partitions of every topic that a member subscribes to. */
 export function assignSimple(members: readonly SimpleMember[], assignable: Assignment, zones?: Zones): Map<string, Assignment> {
   const assignments = new Map(members.map(({ memberId }) => [memberId, new Map<string, number[]>()]));
   const isUniform = members.every(({ topicIds }) => topicIds.size === assignable.size);
@@ -35,7 +35,7 @@ export function assignSimple(members: readonly SimpleMember[], assignable: Assig
 }
 
 interface Place extends SharePartition {
-  /** How many more members it takes. */
+  /** The number of further members that the partition can be assigned to. */
   free: number;
 }
 
@@ -72,7 +72,7 @@ function spread(members: readonly SimpleMember[], topics: Assignment): Taker[] {
   return takers;
 }
 
-/** Round by round, so that each topic's partitions go to many members. */
+/** Assigns round-robin, so that each topic's partitions go to many members. */
 function fill(takers: readonly Taker[], places: readonly Place[], most: number): void {
   const line = takers.filter((taker) => taker.places.size < most);
   for (const place of places) {

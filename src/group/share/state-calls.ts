@@ -14,20 +14,20 @@ export interface StateCallsOptions {
   readonly clock: Clock;
   readonly shareState: ShareStatePort;
   readonly shareOwners: ShareOwnersPort;
-  /** How long a call that gets "not-now" is repeated. */
+  /** How long a call that gets "not-now" is retried. */
   readonly patienceMs: number;
-  /** Nothing more is sent then. */
+  /** No further call is sent once this returns true. */
   isClosed(): boolean;
 }
 
 export interface ShareOffset {
   readonly startOffset: number;
   readonly leaderEpoch: number;
-  /** Undefined: the partition's owner was not reached. */
+  /** Undefined if the partition's leader was not reached. */
   readonly lag: number | undefined;
 }
 
-/** Calls in flight for one request. It keeps a request between brokers small. */
+/** The most calls in flight for one request. The limit keeps the requests between brokers small. */
 const MOST_CALLS = 500;
 const FIRST_PAUSE_MS = 10;
 const LONGEST_PAUSE_MS = 500;
@@ -51,12 +51,12 @@ export class StateCalls {
     return this.#callEach(groupId, states, (key, { createdMs }) => this.#options.shareState.delete(key, createdMs));
   }
 
-  /** An owner that is not reached finds out with its next write. */
+  /** A leader that is not reached notices the change at its next write. */
   async dropWindows(groupId: string, partitions: readonly SharePartition[]): Promise<void> {
     await this.#callEach(groupId, partitions, (key) => this.#options.shareOwners.dropWindow(key));
   }
 
-  /** "no-start": there is no state, or `share.auto.offset.reset` has yet to be applied. */
+  /** The result is "no-start" if there is no state, or if `share.auto.offset.reset` has yet to be applied. */
   readOffsets(groupId: string, partitions: readonly SharePartition[]): Promise<(ShareOffset | "no-start" | "not-now")[]> {
     const { shareState, shareOwners } = this.#options;
     return this.#callEach(groupId, partitions, async (key) => {
@@ -64,13 +64,13 @@ export class StateCalls {
       if (summary === "not-now") return summary;
       if (typeof summary === "string" || summary.startOffset === NO_START) return "no-start";
       const { startOffset, leaderEpoch, finishedCount } = summary;
-      // Read after the summary, the end is not below what was finished.
+      // The end is read after the summary, so that it is not below the finished offsets.
       const end = await shareOwners.readEnd(key.topicId, key.partition);
       return { startOffset, leaderEpoch, lag: end === undefined ? undefined : Math.max(0, end - startOffset - finishedCount) };
     });
   }
 
-  /** Results in the order of `partitions`. */
+  /** Returns the results in the order of `partitions`. */
   async #callEach<Item extends SharePartition, Result>(
     groupId: string,
     partitions: readonly Item[],

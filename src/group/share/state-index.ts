@@ -9,7 +9,10 @@ type ByTopic = ReadonlyMap<string, NamedPartitions>;
 
 export const NO_STATES: StateIndex = { initializing: new Map(), initialized: new Map(), deleting: new Map() };
 
-/** Takes the partitions of `wanted` that are in no step yet. A topic that is being deleted has to wait for that. */
+/**
+ * Marks the partitions of `wanted` that have no state yet as initializing. A topic whose state is being deleted must wait until that has
+ * finished.
+ */
 export function beginInitializing(index: StateIndex, wanted: ByTopic): StateIndex {
   const fresh = without(without(wanted, index.initialized), index.initializing);
   for (const topicId of index.deleting.keys()) fresh.delete(topicId);
@@ -38,7 +41,7 @@ export function forgetTopics(index: StateIndex, isGone: (topicId: string) => boo
   return { initializing: keep(index.initializing), initialized: keep(index.initialized), deleting: keep(index.deleting) };
 }
 
-/** In any step. */
+/** Returns the topics that are initializing, initialized or being deleted. */
 export function listTopicIds({ initializing, initialized, deleting }: StateIndex): string[] {
   return [...new Set([...initializing.keys(), ...initialized.keys(), ...deleting.keys()])];
 }

@@ -25,7 +25,7 @@ export interface StateManagerOptions {
   image(): ImageView;
   /** False once the group was deleted, or its shard closed. */
   isCurrent(group: ShareGroup): boolean;
-  /** Without changes it waits for what was written before. */
+  /** Without changes, it waits until the earlier writes are durable. */
   commit(group: ShareGroup, changes: readonly ShareChange[]): Promise<GroupError | undefined>;
   onBug(error: unknown): void;
 }
@@ -37,12 +37,12 @@ type Outcome = GroupError | undefined;
 
 export class StateManager {
   readonly #options: StateManagerOptions;
-  /** By group id: the end of its last job, and of its last administrator's job. */
+  /** For each group id, a promise for the end of its last job, and one for the end of its last administrator's job. */
   readonly #lastJobs = new Map<string, Promise<unknown>>();
   readonly #lastOrders = new Map<string, Promise<unknown>>();
-  /** Groups with a job to settle them that has not begun, or with a timer for the next try. */
+  /** The groups for which a `#settle` job is queued, or which have a timer for its retry. */
   readonly #unsettled = new Map<ShareGroup, Timer | undefined>();
-  /** Wall time of the last look for lost state. */
+  /** The wall-clock time of the last check for lost state. */
   readonly #checkedMs = new WeakMap<ShareGroup, number>();
 
   constructor(options: StateManagerOptions) {
@@ -61,7 +61,7 @@ export class StateManager {
     return this.#lastOrders.get(groupId);
   }
 
-  /** Finishes in the background what the group's record calls half done. */
+  /** Finishes in the background the initializations and deletions that the group's record lists as in progress. */
   settle(group: ShareGroup): void {
     const { initializing, deleting } = group.index;
     if (initializing.size + deleting.size === 0 || this.#unsettled.has(group) || !this.#options.isCurrent(group)) return;
@@ -70,8 +70,8 @@ export class StateManager {
   }
 
   /**
-   * For a group with members. Its record and its state lie in different partitions, so a lost WAL or a deleted topic can take the state
-   * alone. Nothing would be delivered any more, so that state is initialized again.
+   * Call it for a group with members. Its record and its state are in different partitions, so a lost WAL or a deleted topic can destroy
+   * the state alone. Nothing would be delivered any more, so that state is initialized again.
    */
   watchForLoss(group: ShareGroup, nowMs: number): void {
     const checkedMs = this.#checkedMs.get(group);
@@ -91,7 +91,7 @@ export class StateManager {
       const summaries = await calls.summarize(groupId, starts);
       return starts.filter((_, index) => summaries[index] === "not-initialized");
     };
-    // The first look is no job, so that an unavailable shard holds up no administrator.
+    // The first check runs outside the job queue, so that an unavailable shard does not block an administrator.
     if ((await findLost()).length === 0) return;
     await this.#enqueue(groupId, async () => {
       const lost = await findLost();
@@ -104,7 +104,7 @@ export class StateManager {
     });
   }
 
-  /** Their state is removed where it lies. */
+  /** Removes deleted topics from the group's index. The share coordinator removes their state itself. */
   forgetGoneTopics(group: ShareGroup): void {
     const image = this.#options.image();
     const index = forgetTopics(group.index, (topicId) => image.getTopicById(topicId) === undefined);
@@ -118,7 +118,7 @@ export class StateManager {
 
   // --- within a job ---
 
-  /** The state epoch fences the owners' windows. The group may be new. */
+  /** Sets new start offsets. The higher state epoch fences the leaders' in-flight records. The group may be new. */
   async replaceStarts(group: ShareGroup, starts: readonly NewStart[]): Promise<Outcome> {
     const { calls, commit } = this.#options;
     const { groupId } = group;
@@ -168,7 +168,10 @@ export class StateManager {
     timer.start(RETRY_MS);
   }
 
-  /** A topic's partitions become initialized together. Otherwise the later ones would be taken for partitions that it has grown by. */
+  /**
+   * All partitions of a topic become initialized together. Otherwise the later ones would be mistaken for added partitions, which start at
+   * offset 0.
+   */
   async #finishInitializing(group: ShareGroup): Promise<Outcome> {
     const { initializing, initialized } = group.index;
     if (initializing.size === 0) return undefined;
@@ -179,7 +182,8 @@ export class StateManager {
     );
     const results = await this.#options.calls.initialize(group.groupId, starts, FIRST_EPOCH);
     const done = new Map(initializing);
-    // "version-fenced": an administrator has set the start already. "gone": the other broker may not know the topic yet.
+    // "version-fenced" counts as done, because an administrator has already set the start. "gone" does not, because the other broker may
+    // not know the topic yet.
     for (const [index, { topicId }] of starts.entries())
       if (results[index] !== "done" && results[index] !== "version-fenced") done.delete(topicId);
     return (await this.#store(group, endInitializing(group.index, done))) ?? (done.size < initializing.size ? "not-available" : undefined);
@@ -200,7 +204,7 @@ export class StateManager {
       return typeof summary === "object" ? [{ ...partition, createdMs: summary.createdMs }] : [];
     });
     if (states.length > 0) {
-      // Written again: if this succeeds, no later coordinator has made the states that were just read.
+      // The index is written again. If that succeeds, the states that were just read were not created by a newer coordinator.
       const failure = await this.#store(group, { ...group.index });
       if (failure !== undefined) return failure;
     }
@@ -225,7 +229,7 @@ export class StateManager {
   }
 }
 
-/** Keeps the job's end until it has come. Whoever began the job receives its rejection. */
+/** Keeps a promise for the job's end in `ends` until the job has ended. Only the job's caller receives its rejection. */
 function noteLast(ends: Map<string, Promise<unknown>>, groupId: string, job: Promise<unknown>): void {
   const forget = (): void => {
     if (ends.get(groupId) === end) ends.delete(groupId);

@@ -12,14 +12,14 @@ import {
   type Topology,
 } from "./topology.ts";
 
-/** Its internal topics have their numbers of partitions. */
+/** A subtopology whose internal topics have their partition counts filled in. */
 export interface ConfiguredSubtopology extends Subtopology {
   readonly taskCount: number;
 }
 
 export interface ConfiguredTopology {
   readonly metadataHash: bigint;
-  /** Why no task can be assigned. Undefined: the topology is ready. */
+  /** Why no task can be assigned, or undefined if the topology is ready. */
   readonly problem: Status | undefined;
   /** Empty unless the topology is ready. */
   readonly subtopologies: readonly ConfiguredSubtopology[];
@@ -29,7 +29,7 @@ export interface ConfiguredTopology {
 
 export type GetTopic = (name: string) => HashedTopic | undefined;
 
-/** Topics named in a status. */
+/** The most topics that a status message names. */
 const MAX_NAMED = 3;
 
 /** `topology` has passed `findTopologyError`. */
@@ -58,7 +58,7 @@ export function configureTopology(topology: Topology, getTopic: GetTopic): Confi
   return notReady(StatusCode.MISSING_INTERNAL_TOPICS, detail, [...missing.values()]);
 }
 
-/** A string says which numbers of partitions contradict each other. */
+/** If partition counts contradict each other, the result is a message that says which. */
 function sizeSubtopologies(topology: Topology, countExisting: (topic: string) => number | undefined): ConfiguredSubtopology[] | string {
   const planned = deriveRepartitionCounts(topology, (name) => countExisting(name) ?? 0);
   const countOf = (name: string): number => countExisting(name) ?? planned.get(name) ?? 0;

@@ -4,7 +4,7 @@ import type { EndpointPartitions, StreamsMember, TopicPartitions } from "./strea
 import { type TaskId, toTaskLists } from "./tasks.ts";
 import { listInputs, type Topology } from "./topology.ts";
 
-/** One entry for each member that has an endpoint. Clients merge the entries of a process. */
+/** Returns one entry for each member that has an endpoint. Clients merge the entries of a process. */
 export function listEndpoints(members: readonly StreamsMember[], topology: Topology, getTopic: GetTopic): EndpointPartitions[] {
   const inputs = new Map(topology.subtopologies.map((part) => [part.subtopologyId, listInputs(part)]));
   // A subtopology has as many tasks as its largest input has partitions, so a smaller input lacks some of them.

@@ -7,11 +7,11 @@ import type { StreamsHeartbeat, StreamsMember, TaskOffset } from "./streams-grou
 import { type Tasks, toTaskId } from "./tasks.ts";
 import { isSameTopology, MAX_SUBTOPOLOGY_ID_LENGTH, MAX_TASKS, type Topology } from "./topology.ts";
 
-/** Comes first, because each task that is named costs memory. */
+/** This check must run first, because each task in the request costs memory. */
 export function findSizeError({ owned, taskOffsets = [], taskEndOffsets = [] }: StreamsHeartbeat): string | undefined {
   const lists = owned === undefined ? [] : [...owned.active, ...owned.standby, ...owned.warmup];
   const ownedCount = lists.reduce((sum, { partitions }) => sum + partitions.length, 0);
-  // A task that changes its role may be named in two.
+  // The count is halved, because a task that changes its role may be in two lists.
   if (Math.max(ownedCount / 2, taskOffsets.length, taskEndOffsets.length) > MAX_TASKS)
     return `A member can report at most ${MAX_TASKS} tasks.`;
   const isLong = [...lists, ...taskOffsets, ...taskEndOffsets].some(
@@ -20,7 +20,7 @@ export function findSizeError({ owned, taskOffsets = [], taskEndOffsets = [] }: 
   return isLong ? `A subtopology id can have at most ${MAX_SUBTOPOLOGY_ID_LENGTH} characters.` : undefined;
 }
 
-/** The member as the group knows it. For a static member that returns, this is the member whose place it takes. */
+/** Returns the member as the group knows it. For a static member that returns, this is the member that it replaces. */
 export function findMember(group: StreamsGroup, request: StreamsHeartbeat, owned: Tasks | undefined): StreamsMember | Refusal {
   const { memberId, memberEpoch, instanceId } = request;
   const ofInstance = group.getStaticMember(instanceId);
@@ -50,7 +50,7 @@ export function findMember(group: StreamsGroup, request: StreamsHeartbeat, owned
   return memberEpoch < epoch && memberEpoch === previousEpoch && isHarmless ? member : refuseEpoch("streams", memberEpoch, epoch);
 }
 
-/** The first topology of a group stays. A member with a lower epoch may join, and is told that it is behind. */
+/** A group keeps its first topology. A member with a lower topology epoch may join, and is told that it is behind. */
 export function findTopology({ topology: known }: StreamsGroup, sent: Topology | undefined): Topology | Refusal {
   if (known === undefined) return sent ?? refuse("fenced-member-epoch", "The group has no topology. The member must rejoin.");
   if (sent === undefined || sent.epoch < known.epoch || isSameTopology(known, sent)) return known;

@@ -33,7 +33,7 @@ export interface DescribedStreamsGroup {
   readonly state: string;
   readonly groupEpoch: number;
   readonly assignmentEpoch: number;
-  /** With the partitions of its internal topics if it is ready. */
+  /** If the topology is ready, it has the partition counts of its internal topics. */
   readonly topology: Topology | undefined;
   readonly description: TopologyDescription | undefined;
   readonly members: readonly DescribedStreamsMember[];
@@ -60,14 +60,17 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
     super.startSessions(group);
     for (const member of group.members()) {
       this.#awaitRevocation(group, member);
-      // The epoch of the endpoints is not stored. If it began at 0 again, it could meet the number of a member's outdated list.
+      // The epoch of the endpoints is not stored. If it began at 0 again, it could equal the epoch of a member's outdated list.
       if (member.subscription.endpoint !== undefined) group.endpointsEpoch = Math.floor(this.options.wallMs()) % LOADED_ENDPOINTS_EPOCHS;
     }
   }
 
   // --- heartbeats ---
 
-  /** It changes the group before it returns, and resolves when that is durable. `keepsDescriptions`: the broker takes descriptions of topologies. */
+  /**
+   * Changes the group synchronously, and resolves when that is durable. `keepsDescriptions` says that the broker accepts descriptions of
+   * topologies.
+   */
   async heartbeat(request: StreamsHeartbeat, keepsDescriptions: boolean): Promise<StreamsAnswer | Refusal> {
     const { groupId, memberId, memberEpoch } = request;
     if (memberEpoch < 0) return this.leave(request);
@@ -189,7 +192,7 @@ export class StreamsGroups extends ShardGroups<StreamsWords, StreamsGroup> {
     return true;
   }
 
-  /** It stays in memory. The next coordinator asks a member again. */
+  /** The description is kept only in memory. The next coordinator asks a member again. */
   keepDescription(groupId: string, memberId: string, topologyEpoch: number, description: TopologyDescription): Refusal | undefined {
     const group = this.findGroup(groupId);
     if (isRefusal(group)) return group;

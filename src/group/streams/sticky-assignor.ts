@@ -45,7 +45,7 @@ interface Task extends Item {
   readonly subtopologyId: string;
   readonly partition: number;
   readonly isStateful: boolean;
-  /** Threads that had it, or report its state. The most recent state comes first. */
+  /** The threads that had the task, or that report state for it. The one with the most recent state comes first. */
   readonly warm: Thread[];
 }
 
@@ -72,7 +72,7 @@ export function assignSticky(
   return new Map(threads.map(({ member, active, standby }) => [member.memberId, { active, standby }]));
 }
 
-/** Subtopology by subtopology, those with state first: dealt out in this order, each is spread over all members. */
+/** Lists the tasks by subtopology, stateful ones first. If they are assigned in this order, each subtopology is spread over all members. */
 function listTasks(subtopologies: readonly AssignedSubtopology[], threads: readonly Thread[], zones: Zones | undefined): Task[] {
   const tasks = new Map<TaskId, Task>();
   for (const { subtopologyId, taskCount, isStateful, inputIds = [] } of subtopologies.toSorted(
@@ -109,8 +109,8 @@ function assignActive(tasks: readonly Task[], threads: readonly Thread[]): void 
     placed.add(task);
   };
 
-  // A member with too many tasks keeps a like share of each subtopology. It gives up first what a member with too few has the state of,
-  // and then the tasks of other zones.
+  // A member with too many tasks keeps a similar share of each subtopology. It first gives up the tasks whose state a member with too few
+  // has, and then the tasks of other zones.
   const needy = new Set(threads.filter(({ member }) => member.previous.active.size < share).map(({ process }) => process));
   const isWanted = ({ id, warm }: Task): number =>
     Number(warm.some(({ member, process }) => needy.has(process) && !member.previous.active.has(id)));
@@ -138,13 +138,13 @@ function listShares(tasks: readonly Task[]): ReadonlyMap<Task, number> {
   return shares;
 }
 
-/** Than the thread that had it. */
+/** Returns whether the task's input is in another zone than the thread that had the task. */
 function isInOtherZone(task: Task): boolean {
   const [home, zone] = [findHome(task), task.warm[0]?.zone];
   return home !== undefined && zone !== undefined && home !== zone;
 }
 
-/** Within each subtopology, so that each stays spread over the members. */
+/** Tasks are exchanged only within a subtopology, so that each subtopology stays spread over the members. */
 function moveIntoZones(all: readonly Task[], threads: readonly Thread[]): void {
   const share = Math.floor(all.length / threads.length);
   const byId = new Map(all.map((task) => [task.id, task]));
@@ -198,7 +198,10 @@ function assignStandby(all: readonly Task[], threads: readonly Thread[], replica
   for (const task of open) give(task, findLeastLoaded(threads, ({ process }) => !process.tasks.has(task.id))!);
 }
 
-/** The threads of a process share its state directory, so a neighbour of a warm thread is the next best. */
+/**
+ * The threads of a process share its state directory. So if a thread with the state does not fit, another thread of its process is the next
+ * best.
+ */
 function findWarm({ warm }: Task, isFit: (thread: Thread) => boolean): Thread | undefined {
   for (const thread of warm) {
     const found = isFit(thread) ? thread : findLeastLoaded(thread.process.threads, isFit);

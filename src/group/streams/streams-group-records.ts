@@ -2,10 +2,10 @@
  * The records of streams groups in __consumer_offsets, in Kafka 4.4's formats, value version 0 each:
  *
  *     key type 17  StreamsGroupMetadata                   the group's epoch, the hash of its topics, whether they fit, its settings
- *     key type 19  StreamsGroupMemberMetadata             what a member says of itself
+ *     key type 19  StreamsGroupMemberMetadata             a member's process, endpoint and client details
  *     key type 20  StreamsGroupTargetAssignmentMetadata   the epoch of the target, and when it was made
  *     key type 21  StreamsGroupTargetAssignmentMember     a member's target
- *     key type 22  StreamsGroupCurrentMemberAssignment    how far a member has come
+ *     key type 22  StreamsGroupCurrentMemberAssignment    a member's current assignment
  *     key type 23  StreamsGroupTopology                   the topology of the first member
  */
 import {
@@ -82,7 +82,7 @@ function toProgress({
   };
 }
 
-/** Undefined if the record is not one of a streams group. DecodeError if it is not in Kafka's format. */
+/** Returns undefined if the record does not belong to a streams group. Throws DecodeError if it is not in Kafka's format. */
 export function decodeStreamsChange(type: number, key: Uint8Array, bytes: Uint8Array | null): Decoded<StreamsWords> | undefined {
   const decode = makeDecoder(key, bytes);
   switch (type) {
@@ -122,7 +122,7 @@ export function decodeStreamsChange(type: number, key: Uint8Array, bytes: Uint8A
 }
 
 function fromProgress(value: StreamsGroupCurrentMemberAssignmentValue): StreamsProgress {
-  // Older records of Kafka have no assignment epochs. The member's own epoch stands in.
+  // Older records of Kafka have no assignment epochs, so the member epoch is used instead.
   const toHeld = (active: readonly TaskIds[], standby: readonly TaskIds[]): HeldTasks => ({
     active: new Map(
       active.flatMap(({ subtopologyId, partitions, assignmentEpochs }) =>

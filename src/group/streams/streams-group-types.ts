@@ -14,7 +14,7 @@ export interface KeyValue {
   readonly value: string;
 }
 
-/** What a member says of itself. A member is one thread of a process. */
+/** The details that a member reports about itself. A member is one thread of a process. */
 export interface StreamsSubscription {
   readonly instanceId: string | undefined;
   readonly rackId: string | undefined;
@@ -23,12 +23,12 @@ export interface StreamsSubscription {
   readonly rebalanceTimeoutMs: number;
   readonly topologyEpoch: number;
   readonly processId: string;
-  /** For interactive queries. */
+  /** The endpoint for interactive queries. */
   readonly endpoint: Endpoint | undefined;
   readonly clientTags: readonly KeyValue[];
 }
 
-/** With the numbers of Kafka's records. */
+/** The member states, with the numbers that Kafka's records store. */
 export const MEMBER_STATES = { stable: 1, "unrevoked-tasks": 2, "unreleased-tasks": 3, unknown: 127 } as const;
 export type MemberState = keyof typeof MEMBER_STATES;
 
@@ -37,7 +37,7 @@ export interface StreamsProgress {
   readonly previousEpoch: number;
   readonly state: MemberState;
   readonly assigned: HeldTasks;
-  /** The member owns these until it reports them gone. */
+  /** The member owns these tasks until it reports that it has revoked them. */
   readonly pendingRevocation: HeldTasks;
 }
 
@@ -74,7 +74,7 @@ export interface Status {
   readonly statusDetail: string;
 }
 
-/** How far a member's local state is, as sums of changelog offsets. */
+/** The progress of a member's local state, as sums of changelog offsets. */
 export interface TaskOffsets {
   readonly offsets: ReadonlyMap<TaskId, bigint>;
   readonly endOffsets: ReadonlyMap<TaskId, bigint>;
@@ -86,7 +86,7 @@ export interface TaskOffset {
   readonly offset: bigint;
 }
 
-/** Undefined: the same as in the member's last heartbeat. */
+/** A StreamsGroupHeartbeat request. A field that is undefined has not changed since the member's last heartbeat. */
 export interface StreamsHeartbeat extends ClientZone {
   readonly groupId: string;
   readonly memberId: string;
@@ -126,14 +126,14 @@ export interface EndpointPartitions {
 export interface StreamsAnswer {
   readonly memberEpoch: number;
   readonly statuses: readonly Status[];
-  /** Undefined: unchanged. */
+  /** Undefined if the assignment has not changed. */
   readonly assigned?: HeldTasks | undefined;
   readonly endpointsEpoch: number;
-  /** Undefined: unchanged. */
+  /** Undefined if the endpoints have not changed. */
   readonly endpoints?: EndpointPartitions[] | undefined;
-  /** The api module creates them with the member's permissions. */
+  /** The api module creates these topics with the member's permissions. */
   readonly missingTopics: readonly TopicInfo[];
-  /** The group's, which the statuses and endpoints are about. A member with an older one has not sent it. */
+  /** The group's topology, which the statuses and endpoints refer to. A member with an older topology has not sent this one. */
   readonly topology?: Topology;
   readonly needsDescription?: boolean;
 }

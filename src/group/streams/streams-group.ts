@@ -34,15 +34,15 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
   readonly kind = "streams";
   readonly protocolType = "streams";
 
-  // These have no record. A load forgets them.
-  /** Runs from the first join of an empty group. No target is made meanwhile. */
+  // The following fields are not stored, so a load resets them.
+  /** This timer starts with the first join of an empty group. No target is computed while it runs. */
   initialDelay: Timer | undefined;
   /** The member that asked all others to stop. It is remembered until the group is empty. */
   shutdownBy: string | undefined;
   /** Changes when an endpoint or its tasks change. */
   endpointsEpoch = 0;
   description: TopologyDescription | undefined;
-  /** Wall clock, ms. */
+  /** The wall-clock time at which a member was last asked for the description. */
   descriptionAskedMs: number | undefined;
   readonly taskOffsets = new Map<string, TaskOffsets>();
 
@@ -50,7 +50,7 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
   #configured: ConfiguredTopology | undefined;
   /** The subtopologies that read each topic. */
   #readers = new Map<string, string[]>();
-  /** Members by task, in any role. In the middle of a load a task can have several active owners. */
+  /** The members that hold each task, in any role. In the middle of a load, a task can have several active owners. */
   readonly #holders = new Map<TaskId, Set<string>>();
 
   constructor(groupId: string) {
@@ -69,7 +69,7 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
     return this.#topology;
   }
 
-  /** Derived on demand, so it is there after a load too. Undefined without a topology. */
+  /** The result is computed on demand, so it is available after a load too. It is undefined if the group has no topology. */
   getConfigured(getTopic: GetTopic): ConfiguredTopology | undefined {
     if (this.isMetadataStale) this.#configured = undefined;
     this.isMetadataStale = false;
@@ -81,7 +81,7 @@ export class StreamsGroup extends MemberGroup<StreamsWords> {
     return this.taskOffsets.get(memberId) ?? NO_OFFSETS;
   }
 
-  /** All members except `memberIds`, as a member of `processId` sees them. */
+  /** Returns a view of all members except `memberIds`, for a member of the process `processId`. */
   viewOthers(memberIds: readonly string[], processId: string): OtherMembers {
     const holders = (task: TaskId) =>
       [...(this.#holders.get(task) ?? [])].filter((id) => !memberIds.includes(id)).map((id) => this.getMember(id)!);

@@ -1,8 +1,8 @@
 /**
  * Turns a StreamsGroupHeartbeat into records to write and a response. It changes nothing itself.
  *
- * The member is made or changed. The group's epoch rises if members, topics or settings have changed. A new target is made unless a delay
- * runs. Then the member goes one step towards its target.
+ * The member is created or updated. The group's epoch rises if members, topics or settings have changed. A new target is computed unless a
+ * delay applies. Then the member goes one step towards its target.
  */
 import { findFull, isTargetDue, memberTombstones, takePlace } from "../members/member-plans.ts";
 import { isRefusal, LEFT_STATIC_EPOCH, type Plan, type Refusal, refuse } from "../members/member-types.ts";
@@ -31,11 +31,11 @@ import { fromTaskLists, isSameTasks, NO_TASKS, NONE_HELD, type Tasks, toTaskId }
 import { listInputs, type Subtopology, type Topology } from "./topology.ts";
 
 export interface StreamsContext {
-  /** Wall clock. */
+  /** A wall-clock time. */
   readonly nowMs: number;
   readonly maxSize: number;
   readonly assignmentIntervalMs: number;
-  /** The initial rebalance delay runs, or begins with this heartbeat. */
+  /** True if the initial rebalance delay is running, or begins with this heartbeat. */
   readonly isDelayed: boolean;
   readonly standbyReplicas: number;
   /** Client tags that each member should have. */
@@ -45,7 +45,7 @@ export interface StreamsContext {
 }
 
 export interface StreamsPlan extends Plan<StreamsWords, StreamsAnswer> {
-  /** For the group to keep. They have no record. */
+  /** The group keeps these offsets only in memory. */
   readonly taskOffsets: TaskOffsets;
 }
 
@@ -56,7 +56,7 @@ interface Beat {
   readonly context: StreamsContext;
   readonly topology: Topology;
   readonly configured: ConfiguredTopology;
-  /** The member before this heartbeat. A static member had another id then. */
+  /** The member before this heartbeat. A static member may have had another id then. */
   readonly before: StreamsMember;
   readonly subscription: StreamsSubscription;
   readonly taskOffsets: TaskOffsets;
@@ -118,7 +118,7 @@ function updateOffsets(before: TaskOffsets, { taskOffsets, taskEndOffsets }: Str
   return { offsets: toMap(taskOffsets) ?? before.offsets, endOffsets: toMap(taskEndOffsets) ?? before.endOffsets };
 }
 
-/** The group's record as topics and settings are now, with the epoch unchanged. */
+/** Returns the group's record for the current topics and settings, with the epoch unchanged. */
 function describeEpoch(group: StreamsGroup, topology: Topology, configured: ConfiguredTopology, context: StreamsContext): StreamsEpoch {
   const assignmentConfigs: KeyValue[] = [{ key: "num.standby.replicas", value: String(context.standbyReplicas) }];
   if (context.rackTags.length > 0) assignmentConfigs.push({ key: "rack.aware.assignment.tags", value: context.rackTags.join(",") });
@@ -187,7 +187,7 @@ export function listInputIds(part: Subtopology, getTopic: GetTopic): string[] {
   return listInputs(part).flatMap((name) => getTopic(name)?.topicId ?? []);
 }
 
-/** The targets that the members would get now. */
+/** Returns the targets that the members would get now. */
 export function proposeTargets(group: StreamsGroup, zones: Zones, context: StreamsContext): ReadonlyMap<string, Tasks> {
   const configured = group.getConfigured(context.getTopic);
   const members = Array.from(group.members(), (member) => toAssigned(group, member));
@@ -241,7 +241,7 @@ function answerMember(beat: Beat, member: StreamsMember, owned: Tasks | undefine
   };
 }
 
-/** The end of the initial delay. Empty if the next heartbeat has to raise the epoch first. */
+/** Computes the targets at the end of the initial delay. The result is empty if the next heartbeat must raise the epoch first. */
 export function planDelayedTargets(group: StreamsGroup, context: StreamsContext): StreamsChange[] {
   const changes: StreamsChange[] = [];
   const configured = group.getConfigured(context.getTopic);

@@ -7,7 +7,7 @@
 import type { StreamsProgress } from "./streams-group-types.ts";
 import { type HeldTasks, NONE_HELD, type TaskId, type Tasks } from "./tasks.ts";
 
-/** What the other members hold, with what they are giving up. */
+/** The tasks that the other members hold, including those that they are revoking. */
 export interface OtherMembers {
   runsActive(task: TaskId): boolean;
   holdsInSameProcess(task: TaskId): boolean;
@@ -22,7 +22,10 @@ export function isReconciled({ state, epoch }: StreamsProgress, targetEpoch: num
   return state === "stable" && epoch === targetEpoch;
 }
 
-/** One step. `owned` is undefined if the member has not said what it runs. Returns `progress` itself if nothing changes. */
+/**
+ * Takes one step towards the target. `owned` is undefined if the member has not reported its tasks. Returns `progress` itself if nothing
+ * changes.
+ */
 export function reconcile(progress: StreamsProgress, goal: Goal, owned: Tasks | undefined, others: OtherMembers): StreamsProgress {
   if (isReconciled(progress, goal.epoch)) return progress;
   const wasRevoking = progress.state === "unrevoked-tasks";
@@ -73,7 +76,10 @@ function mayRunAny(owned: Tasks | undefined, { active, standby }: HeldTasks): bo
   return owned === undefined || [...active.keys()].some((task) => owned.active.has(task)) || !owned.standby.isDisjointFrom(standby);
 }
 
-/** For a member that joins again from another process. It runs nothing yet, and must not get what its new neighbours hold. */
+/**
+ * Call it for a member that rejoins from another process. It runs nothing yet, and must not get tasks that other members of its new process
+ * hold.
+ */
 export function withoutNeighboursTasks(progress: StreamsProgress, others: OtherMembers): StreamsProgress {
   const { active, standby } = progress.assigned;
   const assigned = {

@@ -10,12 +10,12 @@ export interface Tasks {
 }
 
 export interface HeldTasks {
-  /** With the epoch in which the member received each. */
+  /** Maps each active task to the epoch in which the member received it. */
   readonly active: ReadonlyMap<TaskId, number>;
   readonly standby: ReadonlySet<TaskId>;
 }
 
-/** As requests, answers and records list tasks. */
+/** The form in which requests, responses and records list tasks. */
 export interface TaskList {
   readonly subtopologyId: string;
   readonly partitions: number[];
@@ -37,7 +37,7 @@ export function fromTaskLists(lists: readonly TaskList[]): Set<TaskId> {
   return new Set(lists.flatMap(({ subtopologyId, partitions }) => partitions.map((partition) => toTaskId(subtopologyId, partition))));
 }
 
-/** Sorted by subtopology and partition. */
+/** The result is sorted by subtopology and partition. */
 export function toTaskLists(tasks: Iterable<TaskId>): TaskList[] {
   const bySubtopology = Map.groupBy(Array.from(tasks, splitTaskId), ({ subtopologyId }) => subtopologyId);
   return [...bySubtopology]

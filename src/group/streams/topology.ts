@@ -5,15 +5,15 @@ import { sortedUnique } from "../members/member-plans.ts";
 export type Topology = StreamsGroupTopologyValue;
 export type { Subtopology, TopicInfo };
 
-/** The records of a member that has them all must fit into one batch of __consumer_offsets. */
+/** The most tasks of a group. The records of a member that has them all must fit into one batch of __consumer_offsets. */
 export const MAX_TASKS = 50_000;
-/** Deriving partition counts takes up to the square of this in steps. */
+/** The number of subtopologies is limited, because deriving partition counts takes quadratic time in it. */
 const MAX_SUBTOPOLOGIES = 1_000;
 const MAX_NAMED_TOPICS = 20_000;
-/** The id of each task repeats it. Kafka Streams uses a number. */
+/** The length is limited, because the id of each task repeats the subtopology id. Kafka Streams uses a number. */
 export const MAX_SUBTOPOLOGY_ID_LENGTH = 255;
 
-/** The topics that its tasks read. */
+/** Returns the topics that the subtopology's tasks read. */
 export function listInputs({ sourceTopics, repartitionSourceTopics }: Subtopology): string[] {
   return [...new Set([...sourceTopics, ...repartitionSourceTopics.map(({ name }) => name)])];
 }
@@ -23,7 +23,7 @@ export function listRequiredTopics({ subtopologies }: Topology): string[] {
   return sortedUnique(subtopologies.flatMap((part) => [...listInputs(part), ...part.stateChangelogTopics.map(({ name }) => name)]));
 }
 
-/** With repeats, in the order of the topology. */
+/** Returns the topics in the order of the topology, including duplicates. */
 export function listNamedTopics({
   subtopologies,
 }: {
@@ -43,8 +43,8 @@ export function isSameTopology(a: Topology, b: Topology): boolean {
 }
 
 /**
- * The partitions of each repartition topic: its own number, or that of the largest input of its writer. A topic is absent if its number
- * cannot be derived. A loop is allowed if one of its subtopologies has an input from outside, as in a foreign-key join.
+ * Returns the partition count of each repartition topic. That is its own count, or else that of the largest input of its writer. A topic is
+ * absent if its count cannot be derived. A loop is allowed if one of its subtopologies has an input from outside, as in a foreign-key join.
  */
 export function deriveRepartitionCounts({ subtopologies }: Topology, countSource: (topic: string) => number): Map<string, number> {
   const counts = new Map<string, number>();
@@ -55,7 +55,7 @@ export function deriveRepartitionCounts({ subtopologies }: Topology, countSource
     subtopologies.flatMap((part) => part.repartitionSourceTopics.map(({ name }) => ({ name, part }))),
     ({ name }) => name,
   );
-  // A chain takes a round for each link. So a subtopology is looked at again only when one of its inputs has got a number.
+  // A chain needs one iteration for each link. So a subtopology is checked again only when one of its inputs has got its count.
   const due = new Set(subtopologies);
   let waiting = subtopologies;
   for (let before = Number.POSITIVE_INFINITY; waiting.length < before; ) {
@@ -76,7 +76,7 @@ export function deriveRepartitionCounts({ subtopologies }: Topology, countSource
   return counts;
 }
 
-/** Why no set of topics could ever fit this topology. The words are Kafka's where it has any. */
+/** Returns why no set of topics could ever fit this topology. The message is Kafka's if Kafka has one. */
 export function findTopologyError(topology: Topology): string | undefined {
   const { epoch, subtopologies } = topology;
   if (epoch < 0) return "Topology epoch must be non-negative.";

@@ -1,20 +1,20 @@
 /**
  * Tracks the availability zones of a group's members, and decides when a rebalance for zone locality alone is worthwhile.
  *
- * Nothing here has a record. The zone of a member's connection is learned from its heartbeats, so a new coordinator ignores zones until it has
+ * Nothing here is stored. The zone of a member's connection is learned from its heartbeats, so a new coordinator ignores zones until it has
  * heard from every member.
  */
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import type { Zone } from "./zone-placement.ts";
 
-/** A target is at least this old before zones alone replace it. */
+/** A target must be at least this old before it is replaced only for zone locality. */
 export const ZONE_REBALANCE_INTERVAL_MS = 300_000;
-/** A review reads the owner of every assigned partition. */
+/** The interval between two reviews of a group's zones. A review looks up the leader of every assigned partition. */
 export const ZONE_REVIEW_INTERVAL_MS = 30_000;
 
 export type FindOwnerZone = (topicId: string, partition: number) => Zone;
 
-/** What an assignor is given. */
+/** The zones that an assignor receives. */
 export interface Zones {
   ofMember(memberId: string): Zone;
   readonly ofPartition: FindOwnerZone;
@@ -37,14 +37,14 @@ export type Readings = Iterable<readonly [memberId: string, partitions: Iterable
 export interface ReviewedGroup {
   readonly members: readonly ZonedMember[];
   readonly targetEpoch: number;
-  /** Older than ZONE_REBALANCE_INTERVAL_MS. */
+  /** True if the target is older than ZONE_REBALANCE_INTERVAL_MS. */
   readonly isTargetOld: boolean;
   listTargets(): Readings;
   /** Runs the assignor. */
   propose(zones: Zones): Readings;
 }
 
-/** Numbers of assigned partitions whose owner is in the member's zone. */
+/** `local` of the `assigned` partitions have their leader in the member's zone. After a rebalance, `possible` would. */
 export interface ZoneGain {
   readonly local: number;
   readonly possible: number;
@@ -62,7 +62,7 @@ export function readOwnerZones(image: Pick<ImageView, "brokers" | "getPartition"
 }
 
 export class GroupZones {
-  /** At the last review: assigned partitions whose owner is in another zone than the member. */
+  /** The number of assigned partitions whose leader was in another zone than the member at the last review. */
   crossing = 0;
   /** The zone of the connection of each member that this coordinator has heard from. */
   readonly #heard = new Map<string, Zone>();
@@ -80,7 +80,7 @@ export class GroupZones {
     if (this.#heard.size === 0) this.crossing = 0;
   }
 
-  /** A member's rack counts if its connection has no zone. Undefined: a member has not been heard from, or none has a zone. */
+  /** A member's rack counts if its connection has no zone. Returns undefined if a member has not been heard from, or if none has a zone. */
   find(members: Iterable<ZonedMember>, ofPartition: FindOwnerZone, speaker?: Speaker): Zones | undefined {
     const zones = new Map<string, string>();
     for (const { memberId, subscription } of members) {
@@ -92,12 +92,12 @@ export class GroupZones {
     return zones.size === 0 ? undefined : { ofMember: (memberId) => zones.get(memberId), ofPartition };
   }
 
-  /** `nowMs`: the wall clock, which may be set back. A new target is reviewed at once, so that `crossing` describes it. */
+  /** `nowMs` is the wall clock, which may be set back. A new target is reviewed at once, so that `crossing` describes it. */
   isReviewDue(nowMs: number, targetEpoch: number): boolean {
     return targetEpoch !== this.#reviewedEpoch || Math.abs(nowMs - this.#reviewedMs) >= ZONE_REVIEW_INTERVAL_MS;
   }
 
-  /** Undefined: the group keeps its target. */
+  /** Returns undefined if the group should keep its target. */
   review(group: ReviewedGroup, ofPartition: FindOwnerZone, nowMs: number): ZoneGain | undefined {
     this.#reviewedMs = nowMs;
     this.#reviewedEpoch = group.targetEpoch;
@@ -115,7 +115,7 @@ export class GroupZones {
   }
 }
 
-/** `layout`: the zone of each member, followed by those of its partitions. */
+/** `layout` lists the zone of each member, followed by the zones of its partitions. */
 function survey(readings: Readings, zones: Zones) {
   const found = { assigned: 0, local: 0, crossing: 0, layout: [] as Zone[] };
   for (const [memberId, partitions] of readings) {

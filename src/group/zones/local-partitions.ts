@@ -1,6 +1,6 @@
 /**
  * Makes the assignors `uniform`, `range` and `simple` prefer partitions in a member's own availability zone. Pure. Each function names the
- * pools of partitions and members within which `zone-placement.ts` may exchange, so that its assignor's promises hold. Without a gain the
+ * pools of partitions and members within which `zone-placement.ts` may exchange, so that its assignor's guarantees hold. Without a gain the
  * result is not changed.
  */
 import type { Assignment } from "../consumer/consumer-group-types.ts";
@@ -10,11 +10,11 @@ import { type Item, placeInZones } from "./zone-placement.ts";
 export interface Subscriber {
   readonly memberId: string;
   readonly topicIds: ReadonlySet<string>;
-  /** The target before this one. */
+  /** The member's previous target assignment. */
   readonly before: Assignment;
 }
 
-/** By member id. */
+/** The assignments by member id. */
 type Assignments = Map<string, Assignment>;
 
 /** Members with the same subscription exchange any partitions. Other members exchange only partitions of one topic, one for one. */
@@ -29,7 +29,7 @@ export function localizeUniform(members: readonly Subscriber[], assignments: Ass
   return pools.result;
 }
 
-/** Topics with the same subscribers and as many partitions move as one, so equal partition numbers stay together. */
+/** Topics with the same subscribers and the same partition count move together, so equal partition numbers stay with one member. */
 export function localizeRange(
   members: readonly Subscriber[],
   assignments: Assignments,
@@ -48,7 +48,7 @@ export function localizeRange(
   return pools.result;
 }
 
-/** As `simple` itself: all topics together if all members have the same, and otherwise each topic on its own. */
+/** Like `simple` itself, it handles all topics together if all members have the same subscription, and otherwise each topic separately. */
 export function localizeSimple(members: readonly Subscriber[], assignments: Assignments, zones: Zones | undefined): Assignments {
   if (zones === undefined) return assignments;
   const pools = new Pools(assignments, zones);
@@ -86,8 +86,8 @@ class Pools {
   }
 
   /**
-   * `bundle`: topics of which each member has the same partition numbers. Undefined: all that the members have, each topic on its own.
-   * `even`: which members have one more than the others may change.
+   * `bundle` lists topics of which each member has the same partition numbers. If it is undefined, all partitions of the members are
+   * exchanged individually. With "even", it may change which members have one partition more than the others.
    */
   place(subscribers: readonly Subscriber[], bundle: readonly string[] | undefined, counts: "even" | "fixed"): void {
     if (subscribers.length < 2) return;

@@ -6,11 +6,11 @@
  * 2. As many items as possible go to a member of their zone.
  * 3. An item stays with the member that had it before.
  *
- * An item that several members hold keeps that many holders. Then 2 holds only nearly.
+ * An item that several members hold keeps that many holders. Rule 2 then holds only approximately.
  */
 import { assert } from "../../base/assert.ts";
 
-/** Undefined: not known. It matches no zone, and not itself. */
+/** An unknown zone is undefined. It matches no zone, not even another unknown one. */
 export type Zone = string | undefined;
 
 export interface Item {
@@ -20,17 +20,19 @@ export interface Item {
 
 export interface Holder<I extends Item> {
   readonly zone: Zone;
-  /** What the assignor has given it. */
+  /** The items that the assignor has given to this member. */
   readonly items: readonly I[];
-  /** What it had in the target before. Items that no holder has now are ignored. */
+  /** The member's items in the previous target. Items that no holder has now are ignored. */
   readonly before: readonly I[];
-  /** It gets at least so many: the length of `items`, or one less. */
+  /** The minimum number of items that the member gets. It is the length of `items`, or one less. */
   readonly least: number;
-  /** It may get one more than `least`. */
+  /** True if the member may get one item more than `least`. */
   readonly takesExtra: boolean;
 }
 
-/** The items of each holder. Undefined unless more partitions are in their member's zone than in the given assignment. */
+/**
+ * Returns the items of each holder. It returns undefined unless that puts more partitions in their member's zone than the given assignment.
+ */
 export function placeInZones<I extends Item>(holders: readonly Holder<I>[]): I[][] | undefined {
   if (holders.every(({ zone }) => zone === undefined)) return undefined;
   const deal = new Deal(holders);
@@ -46,7 +48,7 @@ function countLocal(items: readonly Item[], zone: Zone): number {
   return count;
 }
 
-/** The first of the most frequent ones. */
+/** Returns the item's most frequent zone. In a tie, the first one wins. */
 export function findHome({ zones }: Item): Zone {
   if (zones.length === 1) return zones[0];
   const counts = new Map<string, number>();
@@ -60,7 +62,7 @@ export function findHome({ zones }: Item): Zone {
 interface Area<I extends Item> {
   readonly vacancies: Vacancy<I>[];
   readonly lots: Lot<I>[];
-  /** Its items, each counted once for each holder. */
+  /** The number of the area's items, each counted once for each holder. */
   supply: number;
   /** How many more items of other areas its members must take. */
   imports: number;
@@ -71,7 +73,7 @@ interface Area<I extends Item> {
 interface Lot<I extends Item> {
   readonly item: I;
   readonly area: Area<I>;
-  /** How many more holders it takes. */
+  /** The number of further holders that the item needs. */
   free: number;
 }
 
@@ -108,7 +110,7 @@ class Deal<I extends Item> {
     });
   }
 
-  /** Undefined if an item with several holders finds no place. */
+  /** Returns undefined if an item with several holders cannot be placed. */
   run(): I[][] | undefined {
     this.#giveExtras();
     this.#keepBefore();
@@ -190,12 +192,12 @@ class Deal<I extends Item> {
   }
 }
 
-/** For the area's own items. A member holds each at most once. */
+/** Returns how many of the area's own items its members can take. A member holds each item at most once. */
 function countRoom<I extends Item>({ vacancies, lots }: Area<I>): number {
   return vacancies.reduce((sum, { quota }) => sum + Math.min(quota, lots.length), 0);
 }
 
-/** Round by round, so that each topic's partitions go to many members. */
+/** Assigns round-robin, so that each topic's partitions go to many members. */
 function fill<I extends Item>(vacancies: readonly Vacancy<I>[], lots: readonly Lot<I>[]): void {
   const line = vacancies.filter((vacancy) => vacancy.lots.size < vacancy.quota);
   let next = 0;
