@@ -4,7 +4,7 @@ import type { BlockCodecs } from "../protocol/compression.ts";
 
 export interface BackupWorld extends AuditWorld {
   readonly blockCodecs: BlockCodecs;
-  /** The memory for the objects that are being copied. Default: so much that a command stays below 300 MB. */
+  /** The memory for the objects that are being copied. The default keeps a command below 300 MB. */
   readonly bufferBytes?: number | undefined;
   /** It may be called for each object. */
   readonly onProgress: (text: () => string) => void;

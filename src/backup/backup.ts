@@ -132,7 +132,7 @@ export class Backup {
     return { unverified: points.slice(0, start), chain: points.slice(start), damaged };
   }
 
-  /** `checkLimit`: at most so many unverified points are looked up. Each costs the reading of its image. */
+  /** `checkLimit` is the most unverified points that are checked. Each check reads the point's image. */
   async list(checkLimit = Number.POSITIVE_INFINITY): Promise<PointList> {
     const { unverified, chain, damaged } = await this.readManifests();
     const unchecked = Math.max(0, unverified.length - checkLimit);

@@ -60,7 +60,7 @@ export class LinearPattern {
     }
   }
 
-  /** Matching takes at most so many steps for each character. */
+  /** An upper bound of the steps that matching takes for each character. */
   get programSize(): number {
     return this.#expression.programSize();
   }

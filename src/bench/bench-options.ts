@@ -19,7 +19,7 @@ export interface BenchLoad {
   readonly keys: number;
   readonly compression: keyof typeof Codec;
   readonly transactions: boolean;
-  /** A record that waits so long belongs to a stall. */
+  /** A record that waits at least this long counts as part of a stall. */
   readonly stallMs: number;
   /** Settings of the topic. */
   readonly topicConfigs: readonly (readonly [string, string])[];

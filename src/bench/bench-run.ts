@@ -15,9 +15,9 @@ import { LoadProducer } from "./load/load-producer.ts";
 import { Measurements, TICK_MS } from "./measure/measurements.ts";
 import type { BenchNames } from "./permissions.ts";
 
-/** Before the load and after it, the run waits so long for the next sign of progress. Kafka's producers give up after as long. */
+/** How long the run waits for the next sign of progress, before the load and after it. Kafka's producers give up after the same time. */
 const PATIENCE_MS = 120_000;
-/** With `--rate max`, producers wait while a group has so much left to read. */
+/** With `--rate max`, producers wait while a group's lag is above this number of bytes. */
 const MAX_UNREAD_BYTES = 32 * 1024 * 1024;
 const POOL = { retainedBytes: 32 * 1024 * 1024, idleMs: 5_000 };
 const POLL_MS = 10;

@@ -11,7 +11,10 @@ import { type BenchNames, checkPermissions } from "./permissions.ts";
 
 /** A new cluster creates its internal topics on first use. */
 const PREPARATION_MS = 60_000;
-/** The bootstrap server has responded. A broker that cannot be reached for so long probably advertises a wrong address. */
+/**
+ * How long the run tries to reach a broker after the bootstrap server has responded. A broker that is still unreachable then probably
+ * advertises a wrong address.
+ */
 const UNREACHABLE_MS = 10_000;
 const REMOVAL_MS = 60_000;
 

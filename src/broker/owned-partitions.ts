@@ -141,7 +141,10 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
   return { wal, storage, ownership, topicRules, partitions, handOver };
 }
 
-/** A takeover reads and uploads the tail. Among several brokers a cut therefore has at most so many times `upload.size.bytes`. */
+/**
+ * In a cluster of several brokers, a cut has at most this multiple of `upload.size.bytes`, because a takeover must read and upload the
+ * tail.
+ */
 const TAKEOVER_CUT_SHARE = 3;
 
 /** Undefined: who sets the size of a cut gets it. */

@@ -20,7 +20,10 @@ import type { RegisteredParts } from "./parts.ts";
 import { enableHttpLogins, type HttpHandlers, makeAuthenticator } from "./wire-http.ts";
 import type { Security } from "./wire-security.ts";
 
-/** The applications of many users may start at once. So many passwords are hashed within a few seconds. */
+/**
+ * The most logins that may wait for their password check. The applications of many users may start at once, and this number of passwords is
+ * hashed within a few seconds.
+ */
 const FLEET_PENDING_LOGINS = 500;
 
 /** Each part's code is loaded for its first user, so a broker without one starts as fast and stays as small. */

@@ -12,7 +12,7 @@ export const LOG_EVERY_MS = 5_000;
 /** It may be called for each record. A function is called only if its text is shown. */
 export type ShowProgress = (text: string | (() => string)) => void;
 
-/** `logEveryMs`: without a terminal, a line is written at most so often. By default nothing is written there. */
+/** Without a terminal, `logEveryMs` is the minimum interval between two lines. By default nothing is written there. */
 export function makeProgress(clock: Pick<Clock, "monotonicMs">, logEveryMs = Number.POSITIVE_INFINITY): ShowProgress {
   const isTerminal = hasStatusLine();
   let nextMs = clock.monotonicMs() + (isTerminal ? FIRST_DRAW_MS : logEveryMs);

@@ -5,7 +5,7 @@ import { withDeadline } from "../base/waits/deadline.ts";
 import type { Place } from "./client-connection.ts";
 import { connectionTrouble } from "./client-troubles.ts";
 
-/** For so long an address is the only new one that is tried. */
+/** How long a connection attempt runs before the next address is tried too. */
 const HEAD_START_MS = 500;
 
 /** Tries `places` in their order, and resolves with the first success. Other connections that come about are the caller's to close. */

@@ -25,11 +25,11 @@ export interface KafkaClientOptions extends ConnectionOptions {
   readonly bootstrap: readonly Place[];
   /** Tries after the first one. */
   readonly retries: number;
-  /** For so long after the first failure, an unavailable leader or coordinator is tried again beyond `retries`. */
+  /** For this long after the first failure, an unavailable leader or coordinator is retried even if `retries` is used up. */
   readonly takeoverWaitMs?: number;
   /** The same for a coordinator that answers that it is still loading. */
   readonly loadWaitMs?: number;
-  /** So long after the first failure, a broker that does not answer is given up, also if tries are left. */
+  /** This long after the first failure, the client gives up on a broker that does not respond, even if retries are left. */
   readonly silenceMs?: number;
   /** Before the second try; doubles up to `MAX_PAUSE_MS`. */
   readonly retryBackoffMs: number;

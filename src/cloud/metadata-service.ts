@@ -23,7 +23,7 @@ export interface MetadataAnswer {
 export type AskMetadata = (request: MetadataRequest) => Promise<MetadataAnswer>;
 
 const CLOCKS_AGREE_MS = 3_000;
-/** A machine that still runs so long after its end has been spared or resumed. */
+/** A notice is ignored this long after the end that it announced. A machine that still runs then has been spared or resumed. */
 export const STALE_MS = 10 * 60_000;
 export const METADATA_TIMEOUT_MS = 2_000;
 export const METADATA_REMEDY = "check `cloud` and `cloud.metadata.url`, or set cloud=none";

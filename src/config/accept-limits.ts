@@ -20,7 +20,10 @@ export interface AcceptLimits extends ListenerAcceptLimits {
   readonly maxPerAddress: number;
   /** By address as `canonicalAddress` writes it. */
   readonly addressOverrides: ReadonlyMap<string, number>;
-  /** Seconds over which the rates are averaged: so long may more come at once what had not come before. */
+  /**
+   * The number of seconds over which the rates are averaged. After a quiet time, this many seconds' worth of connections may arrive at
+   * once.
+   */
   readonly rateWindowS: number;
   getListener(name: string): ListenerAcceptLimits;
 }

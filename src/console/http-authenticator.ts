@@ -68,7 +68,7 @@ export interface HttpAuthenticatorOptions {
   };
   /** Default: true. */
   readonly takesPasswords?: boolean;
-  /** So many different passwords may wait for their check. Requests with the same password share one. */
+  /** The most distinct passwords that may wait for their check. Requests with the same password share one check. */
   readonly maxPending?: number | undefined;
   /** A password was checked, and was right. */
   readonly onLogin?: (host: string) => void;

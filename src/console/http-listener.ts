@@ -3,7 +3,7 @@ import type { TlsSettings } from "../base/transport.ts";
 import type { HttpListenerName } from "../config/security/http-listeners.ts";
 import type { HttpCaller } from "./http-authenticator.ts";
 
-/** A connection on which nothing moves for so long is closed. Longer than the usual pause between two scrapes, and than any long poll. */
+/** An idle connection is closed after this time. It is longer than the usual interval between two scrapes, and than any long poll. */
 export const IDLE_MS = 90_000;
 
 /** Where each listener serves the schema registry. */

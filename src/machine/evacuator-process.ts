@@ -80,9 +80,9 @@ interface Child {
 const FOLLOW_EVERY_MS = 1_000;
 /** After a standby has ended by itself, or could not be started. */
 const RESTART: Backoff = { firstPauseMs: 1_000, maxPauseMs: 30_000 };
-/** A failure that comes so long after the previous one counts as the first. */
+/** The count of failures restarts if the previous failure is at least this old. */
 const STEADY_MS = 300_000;
-/** A standby counts as failing after so many failures, until one has run for so long. */
+/** A standby counts as failing after this number of `failures`, until one has run for `untilRunMs`. */
 const FAILING = { failures: 3, untilRunMs: 10_000 };
 
 export class EvacuatorProcesses implements Evacuators {

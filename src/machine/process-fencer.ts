@@ -20,7 +20,7 @@ export interface ProcessFencerOptions {
   readonly logger: Logger;
 }
 
-/** A suspect that has not run for so long is killed. */
+/** A suspect whose process has been stopped for this long is killed. */
 const STOPPED_MS = 1_500;
 
 export class ProcessFencer implements Fencer {

@@ -9,7 +9,7 @@ import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { FindFault } from "./store-checks.ts";
 
 const RESTORE = "Stop whatever deletes objects there, such as a lifecycle rule, and restore them.";
-/** One in so many probes also races creates, which costs four times as much. */
+/** One probe in this number also tests concurrent creates, which costs four times as much. */
 const RACE_EVERY = 15;
 /** A race can be passed by luck. */
 const PASSES_AFTER_FAILURE = 10;

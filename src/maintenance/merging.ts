@@ -35,9 +35,9 @@ export interface MergingOptions extends ReclaimerOptions {
 
 type Run = readonly CommittedRange[];
 
-/** So many uploads come in an hour. */
+/** From this number of small objects on, a merge runs before it is due. It is the number of uploads in an hour. */
 const MANY_INPUTS = 360;
-/** Looked at so often within an interval. */
+/** The number of checks for work within one merge interval. */
 const CHECKS_PER_INTERVAL = 60;
 const RETENTION_SHARE = 1 / 8;
 /** Merging again and reclaiming each pause after about this time, so that new uploads are merged in between. */
@@ -158,7 +158,7 @@ export class Merging {
     }
   }
 
-  /** Merges when there are so many small objects. */
+  /** Merges while there are at least `minInputs` small objects. */
   async #mergeUploads(minInputs: number): Promise<void> {
     const { merger, clock, logger } = this.#options;
     for (;;) {

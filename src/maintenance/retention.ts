@@ -264,7 +264,10 @@ export class Retention {
     }
   }
 
-  /** The oldest first: the logger names so many topics and no more, and records that are too old are the greatest surprise. */
+  /**
+   * Logs the topics with the oldest records first. The logger names only a limited number of topics, and records that are too old are the
+   * greatest surprise.
+   */
   #log(trims: readonly TopicTrim[]): void {
     const { logger } = this.#options;
     const applied = trims.filter(({ partitions }) => partitions > 0).sort((a, b) => (a.newestMs ?? 0) - (b.newestMs ?? 0));

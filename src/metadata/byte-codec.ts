@@ -102,7 +102,7 @@ export class ByteWriter {
     this.#bytes.set(bytes, at);
   }
 
-  /** Appends a few bytes of `source`. For so few, a loop is cheaper than creating a view for `raw`. */
+  /** Appends a few bytes of `source`. For a few bytes, a loop is cheaper than creating a view for `raw`. */
   copy(source: Uint8Array, start: number, end: number): void {
     let at = this.#grow(end - start);
     const bytes = this.#bytes;
@@ -228,7 +228,10 @@ export class ByteReader {
     throw new DamagedBytes("varint out of range");
   }
 
-  /** Reads the length of a list whose items take at least `minItemBytes` each. Throws if the remaining bytes cannot hold so many. */
+  /**
+   * Reads the length of a list whose items take at least `minItemBytes` each. Throws if the remaining bytes cannot hold that number of
+   * items.
+   */
   count(minItemBytes: number): number {
     const count = this.varint();
     if (count * minItemBytes > this.remaining) throw new DamagedBytes(`count ${count} exceeds the bytes left`);

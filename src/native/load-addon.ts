@@ -11,7 +11,7 @@ import { getLibraryName, joinLibrary, loadLibrary } from "./load-library.ts";
 import { openNativeDevice } from "./native-device.ts";
 import type { RawAddon } from "./raw-addon.ts";
 
-/** Unpacking so much costs the caller no more than handing it to a thread. */
+/** Up to this size, decompressing a block costs the caller no more than handing it to a thread. */
 const SMALL_BLOCK_BYTES = 16 * 1024;
 
 let loaded: Addon | undefined;

@@ -19,8 +19,8 @@ const MIN_WRITE_BYTES = 256 * 1024;
 const MAX_WRITE_BYTES = 4 * 1024 * 1024;
 const WRITES_OF_OBJECT = 32;
 /**
- * Each piece waits for a turn of the event loop. Where that takes so long, pieces grow further: else uploads fall behind producers, and the
- * WAL fills up.
+ * If the write of a piece takes longer than this, the pieces grow further. Each piece waits for an event-loop iteration. So on a busy event
+ * loop, small pieces would let uploads fall behind producers, and the WAL would fill up.
  */
 const BUSY_WRITE_MS = 8;
 const NEW_FILE = fsConstants.O_WRONLY | fsConstants.O_CREAT | fsConstants.O_EXCL;

@@ -13,7 +13,10 @@ import { listWholeFolder, type ObjectStore, type StoreCallOptions } from "./obje
 import { storeTrouble } from "./troubles.ts";
 
 export const PROBE_PREFIX = "probe/";
-/** A probe seldom takes so long. */
+/**
+ * The age from which a probe's object counts as left over: a share of the sweep interval, but at least `leastMs`. A probe seldom takes that
+ * long.
+ */
 const LEFT_AFTER = { shareOfSweeps: 0.5, leastMs: 30_000 };
 
 /**

@@ -48,7 +48,7 @@ const METADATA_KEY = /^[^/]+\/meta\//;
 
 /** Stands for deleted topics that are not listed by name. A tenant's prefix may come before it. No topic can have this name. */
 export const DELETED_TOPICS = "(deleted)";
-/** So many deleted topics stay listed by name. Older ones are summed up whenever the number of entries has doubled. */
+/** The number of deleted topics that stay listed by name. Older ones are summed up whenever the number of entries has doubled. */
 export const NAMED_DELETED_TOPICS = 500;
 const FIRST_SWEEP_ENTRIES = 2 * NAMED_DELETED_TOPICS;
 

@@ -18,7 +18,7 @@ const FAILURES_IN_A_ROW = 5;
 const FEW_FAILURES = 2;
 const FEW_FAILURES_SPAN_MS = 10_000;
 const LOG_EVERY_MS = 60_000;
-/** Requests let through while it is unavailable: so many at once, so many a second. */
+/** The burst and the rate of the requests that are let through while the store is unavailable. */
 const PROBE_BURST = 4;
 const PROBES_PER_SECOND = 4;
 

@@ -11,7 +11,7 @@ export interface FramedProtocol<Message> {
   /** The end that opens a stream sends this byte before its frames, and the other end is chosen by it (`peer-arrival.ts`). */
   readonly firstByte?: number;
   readonly maxFrameBytes: number;
-  /** Whether so much waits to be sent that the peer counts as not reading. */
+  /** Returns whether the send queue is long enough for the peer to count as not reading. */
   isOverfull(waiting: Pick<FrameSender, "waitingFrames" | "waitingBytes">): boolean;
   /** `frame`: without its length. Throws if it is no message. */
   decode(frame: Uint8Array): Message;

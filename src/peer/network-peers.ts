@@ -33,7 +33,7 @@ const MEET_MS = 8000;
 const FORMER_MAX = 32;
 /** For the metadata log, before a peer is called lost. */
 const LEARN_MS = 250;
-/** After another broker's alert, all peers are pinged for so long. */
+/** The number of ticks for which all peers are pinged after another broker's alert. */
 const ALERT_TICKS = 2;
 
 /** What a world supplies. */

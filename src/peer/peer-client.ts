@@ -19,7 +19,7 @@ import type { PeerTransport } from "./peer-transport.ts";
 const CONNECT_MS = 2000;
 /** Longer: a peer that does not know us yet reads the metadata log first. */
 const HELLO_MS = 10_000;
-/** A connection on which nothing is answered for so long is given up. */
+/** A connection is closed if its peer has not responded for this long. */
 const SILENCE_MAX_MS = 10_000;
 const RECONNECT = { firstPauseMs: 50, maxPauseMs: 1000, shares: [0.5, 1] } as const;
 /** Failures in a row after which a line is logged: a peer that has only just registered is refused once or twice. */

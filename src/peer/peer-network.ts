@@ -25,7 +25,7 @@ export interface PeerState extends PulseAnswer {
   readonly silentMs: number;
 }
 
-/** A peer that has owed the answer to a ping for so long is too busy, cut off or lost with its machine. */
+/** A peer that has not responded to a ping for this long is too busy, cut off, or lost with its machine. */
 export const SILENCE_MS = 1_000;
 
 /** A connection alone proves nothing: a lost machine sends no reset. */

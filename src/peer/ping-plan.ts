@@ -6,7 +6,7 @@
  * that misses an answer raises an alert, and then everybody pings everybody (`network-peers.ts`). Pure.
  */
 
-/** So many peers are all pinged at every tick. */
+/** Up to this number of peers, all of them are pinged at every tick. */
 const FEW_PEERS = 6;
 const WATCHED_COUNT = 2;
 const OTHERS_PER_TICK = 2;

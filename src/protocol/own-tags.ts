@@ -35,7 +35,7 @@ export interface OwnCall<Request, Answer> {
   readonly answer: OwnField<Answer>;
 }
 
-/** So much JSON is parsed at once. */
+/** The most bytes of JSON that are parsed in one step. */
 const SHORT_JSON_BYTES = 64 * 1024;
 
 const declared = new Set<number>();

@@ -8,7 +8,7 @@ export interface ProfileRequest {
 }
 
 export interface ProfileResponse {
-  /** The sampler waits so long between two samples. */
+  /** The interval between two samples. */
   readonly intervalMicros: number;
   /** The JSON text of a `.cpuprofile` file. It has no samples for the time in which no JavaScript ran. */
   readonly profile: string;

@@ -28,7 +28,7 @@ export interface WrittenError {
   readonly part: object;
   /** In a response with deferred lists: its parts from the outside in. The last one is `part`, or has it in its arrays. */
   readonly within?: readonly object[];
-  /** So many further parts have this code, and are not listed. */
+  /** The number of further parts that have this code, and are not listed. */
   readonly repeats?: number;
 }
 
@@ -45,7 +45,7 @@ export interface DeferredList {
 /** Smaller Uint8Arrays are cheaper to copy than to send as a piece of their own. */
 const COPY_BELOW_BYTES = 4096;
 const ASCII_LOOP_CHARS = 48;
-/** So many bytes are copied in less time than it takes to make a view of them. */
+/** Up to this size, a loop copies the bytes in less time than it takes to create a view of them. */
 const LOOP_COPY_BYTES = 128;
 const ALL_ENTRIES = 0x7fff_ffff;
 

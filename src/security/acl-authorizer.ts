@@ -23,7 +23,7 @@ import { VerdictCache } from "./verdict-cache.ts";
 const MAX_LOGGED = 10_000;
 /** A resource that nobody names. As in Kafka, who may use it may use some resource. */
 const ANY_NAME = "hardcode";
-/** A refusal names so many groups. */
+/** The most groups that the log line of a denied request names. */
 const MAX_LOGGED_GROUPS = 20;
 
 /** The groups of a login that ACLs or `super.users` name. */

@@ -1,11 +1,12 @@
 /**
- * Client quotas in force on this broker: bytes produced and fetched a second, time that requests take, partitions created and deleted a second, and new connections a second from an
- * address. Each broker counts for itself, as in Kafka.
+ * Enforces client quotas on this broker: bytes produced and fetched a second, the time that requests take, partitions created and deleted a
+ * second, and new connections a second from an address. Each broker counts for itself, as in Kafka.
  *
- * A rate is kept on average over the quota windows (`quota.window.num`, `quota.window.size.seconds`): after a quiet time a client may send ten seconds' worth at once, and then as
- * fast as its quota. What a client has sent is always served. It is told how long it is above its quota, and its connection is not read for so long.
+ * A rate is kept on average over the quota windows (`quota.window.num`, `quota.window.size.seconds`). After a quiet time a client may send
+ * ten seconds' worth at once, and then as fast as its quota allows. What a client has sent is always served. Its response has the time for
+ * which it is above its quota, and its connection is not read during that throttle time.
  *
- * A member also counts for its tenant (`tenants/tenant-quotas.ts`), and is told the longer of the two throttle times.
+ * A member also counts for its tenant (`tenants/tenant-quotas.ts`), and receives the longer of the two throttle times.
  *
  * Without any quota or tenant a request costs a few comparisons.
  */

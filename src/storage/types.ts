@@ -67,7 +67,7 @@ export interface ReadLimits {
   readonly emptyBatchBytes?: number | undefined;
   /** The reader will go on to `endOffset`, so objects are read ahead from its first read on. */
   readonly isScan?: boolean;
-  /** The reader reads so many streams in turn, and announces its reads. The streams share its read-ahead. */
+  /** The number of streams that the reader reads in rotation, announcing its reads. These streams share its read-ahead. */
   readonly streamsInTurn?: number | undefined;
 }
 

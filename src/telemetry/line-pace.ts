@@ -12,7 +12,7 @@ export interface LinePace {
   readonly lines: number;
   readonly windowMs: number;
   readonly isBySubject: boolean;
-  /** So many kinds of lines are distinguished in one window; all others share one count. */
+  /** The most kinds of log lines that are counted separately in one window. All others share one count. */
   readonly maxKinds: number;
 }
 

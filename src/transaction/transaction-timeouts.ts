@@ -1,6 +1,6 @@
 /**
- * Whether a transaction has been open for longer than its producer said. Its start is a wall time, which a wrong clock may have put days
- * ahead. Readers would wait for so long. So the time for which this coordinator has seen it open counts too.
+ * Decides whether a transaction has been open for longer than its producer's timeout. Its start is a wall-clock time, which a wrong clock
+ * may have put days ahead. Consumers would then wait for days. So the time for which this coordinator has seen it open counts too.
  */
 import type { Clock } from "../base/clock.ts";
 import { NO_TIMEOUT_MS, type TransactionEntry } from "./transaction-entry.ts";

@@ -32,7 +32,7 @@ export interface RelayOptions
   readonly config: Config;
   readonly metadata: RelayRoutesOptions["metadata"] & ReachWatchOptions["metadata"] & ZoneStoresOptions["metadata"];
   readonly peers: PeerNetwork;
-  /** This broker has relayed so many bytes of records, in one request. */
+  /** Is called with the bytes of records that this broker has relayed in one request. */
   readonly countWork: (bytes: number) => void;
   /** For the simulator: memory that is given back is overwritten. */
   readonly poisonReused?: boolean;

@@ -4,7 +4,7 @@
  * `client/admin/topics/read-gaps.ts`. Pure.
  */
 
-/** A gap is a multiple of this, because one empty batch covers so many offsets. */
+/** The length of a gap is a multiple of this, which is the number of offsets that one empty batch covers. */
 export const GAP_STEP = 2 ** 31;
 
 /**

@@ -17,7 +17,9 @@ export class RateMeter {
     this.#level += amount;
   }
 
-  /** How much more may come now for `rate` (a second) to be kept on average over `windowS`. Negative: so much has come too much. */
+  /**
+   * Returns how much more may be used now without exceeding an average of `rate` a second over `windowS`. A negative result is the excess.
+   */
   getRoom(nowMs: number, rate: number, windowS: number): number {
     this.#settle(nowMs);
     if (rate !== this.#rate) this.#level = 0;

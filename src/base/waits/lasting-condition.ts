@@ -9,7 +9,7 @@ const CHECK_EVERY_MS = 1_000;
 export interface LastingConditionOptions {
   readonly clock: Clock;
   readonly isPresent: () => boolean;
-  /** It begins when all checks of so long have found it, and ends when none has. */
+  /** The condition begins when all checks during this time have found it. It ends when none during this time has. */
   readonly afterMs: number;
   readonly onBegun: () => void;
   readonly onEnded: () => void;
@@ -18,7 +18,7 @@ export interface LastingConditionOptions {
 export class LastingCondition {
   readonly #options: LastingConditionOptions;
   #isLasting = false;
-  /** For so long the checks have contradicted `#isLasting`. */
+  /** How long the checks have contradicted `#isLasting` without a break. */
   #contraryMs = 0;
   #timer: TimerHandle | undefined;
 

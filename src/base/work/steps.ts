@@ -11,10 +11,10 @@ export type Steps<Result> = Generator<Promise<unknown> | undefined, Result, unde
 /** Lets the promises that the work has begun advance, so that their time counts for this turn. */
 export const MICROTASK: Promise<unknown> = Promise.resolve();
 
-/** A step has about so many elements of a list. */
+/** The approximate number of list elements that one step processes. */
 export const ELEMENTS_IN_STEP = 16;
 
-/** Work of so few steps never pauses, however busy the event loop is. */
+/** Work of at most this number of steps never pauses, however busy the event loop is. */
 const UNSPLIT_STEPS = 8;
 
 export interface StepOptions {
@@ -105,7 +105,7 @@ export function* visitInSteps<Element>(elements: Iterable<Element>, visit: (elem
   }
 }
 
-/** So many items are sorted or merged in one step. */
+/** The number of items that are sorted or merged in one step. */
 const SORTED_IN_STEP = 128;
 
 const compareNames = <Name>(left: Name, right: Name): number => (left < right ? -1 : left > right ? 1 : 0);

@@ -7,7 +7,7 @@
 import type { Clock } from "../clock.ts";
 import { Turns } from "../turns.ts";
 
-/** The clock is read after so many tasks. */
+/** The number of tasks that run between two reads of the clock. */
 const TASKS_AT_ONCE = 4;
 
 export class TaskQueue<Task> {

@@ -6,7 +6,7 @@
  */
 import { assert } from "../../base/assert.ts";
 
-/** The offsets of so many recent batches are known. They name a lost record. */
+/** The number of recent batches whose offsets are kept, so that a lost record can be reported with its offset. */
 const REMEMBERED_BATCHES = 65_536;
 const [WRITER, PARTITION, SEQUENCE, COUNT, OFFSET, FIELDS] = [0, 1, 2, 3, 4, 5];
 

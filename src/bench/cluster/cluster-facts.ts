@@ -19,7 +19,7 @@ import { type Bill, CostMeter, MAX_BROKERS } from "./cost-meter.ts";
 import { MAX_EVENTS, type RunEvent, RunEvents } from "./run-events.ts";
 
 const REQUEST_MS = 2_000;
-/** The load waits so long for the first facts, and the result for the last ones. */
+/** How long the load waits for the first facts about the cluster, and the result for the last ones. */
 const ROUND_MS = 8_000;
 /** A broker uploads records 10 s after they arrive. Until then its costs are lower than those of a steady load. */
 const WARM_UP_MS = 10_000;

@@ -4,7 +4,7 @@ import { ClientConnection, formatPlace, type Place } from "../../client/client-c
 import type { Leaders } from "./leaders.ts";
 
 export const RETRY_MS = 50;
-/** A request that waits so long for a broker which is no longer the leader is given up. */
+/** A request to a broker that is no longer the leader is abandoned after this time. */
 export const ABANDON_MS = 500;
 
 export interface LeaderConnection {

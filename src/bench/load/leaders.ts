@@ -11,7 +11,10 @@ import { type MetadataResponse, metadataApi, newMetadataRequest, newMetadataRequ
 const REFRESH_MS = 1_000;
 const EARLY_REFRESH_MS = 50;
 const REMEMBERED_CHANGES = 4;
-/** One broker can lag. The topic is deleted if no broker has known it for so long, and in so many responses. */
+/**
+ * The topic counts as deleted when it has been unknown for `afterMs`, and in this number of `responses`. One response is not enough,
+ * because a broker's metadata can lag.
+ */
 const DELETED = { afterMs: 3_000, responses: 10 };
 /** Versions in which topics are named. */
 const METADATA_VERSIONS = { min: 4, max: 12 };

@@ -20,18 +20,18 @@ import { Transactions } from "./transactions.ts";
 
 /** For all producers together, as Java's `buffer.memory`. */
 export const BUFFER_BYTES = 48 * 1024 * 1024;
-/** With `--rate max`, so much waits for a free request. More would only add latency. */
+/** With `--rate max`, the most bytes that wait for a free request. More would only add latency. */
 const MAX_UNSENT_BYTES = 2 * 1024 * 1024;
-/** One turn of the event loop writes at most so much, so that responses are not kept waiting. */
+/** The most bytes that one event-loop iteration writes, so that responses are not kept waiting. */
 const TURN_BYTES = 1024 * 1024;
 /** As Kafka Streams commits with exactly-once. */
 const COMMIT_INTERVAL_MS = 100;
 const ABORT_EVERY = 10;
 const ABORTED_RECORDS = 3;
 const NEW_WRITER_PAUSE_MS = 100;
-/** A producer gives up after so many producer ids in a row with which nothing was acknowledged. */
+/** A producer gives up after this number of consecutive producer ids with which nothing was acknowledged. */
 const MAX_FAILED_WRITERS = 100;
-/** Overdue records are still written for so long after the end. */
+/** How long after the planned end overdue records are still written. */
 const LATE_MS = 2_000;
 /** With these, a producer can go on under a new id or epoch. */
 const PRODUCER_STATE_ERRORS: ReadonlySet<string> = new Set([

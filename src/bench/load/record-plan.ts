@@ -5,7 +5,7 @@
 import { partitionOfKey } from "../../client/partitioner.ts";
 import type { BenchLoad } from "../bench-options.ts";
 
-/** Keys are made once, up to so many. */
+/** The number of keys that are cached, so that each of them is built only once. */
 const KEPT_KEYS = 10_000;
 
 export interface PlannedKey {

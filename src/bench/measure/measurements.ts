@@ -5,7 +5,7 @@ import type { BenchError, BenchResult, TimelinePoint } from "../bench-result.ts"
 import { Stalls, type WaitKind } from "./stalls.ts";
 import { Span, Timeline } from "./timeline.ts";
 
-/** `tick` is called so often. */
+/** The interval between two calls of `tick`. */
 export const TICK_MS = 100;
 const OWN_PAUSE_MS = 250;
 const MAX_ERRORS = 50;

@@ -22,7 +22,7 @@ export interface JobToolParts {
   readonly crc32c: Crc32c;
   readonly blockCodecs: compression.BlockCodecs;
   readonly keyTables: KeyTables;
-  /** So much free memory is kept for the blocks of the next object. */
+  /** The amount of free memory that is kept for the blocks of the next object. */
   readonly objectBytes: number;
   /** For tests: memory that is used again is filled with poison first. */
   readonly poisonReleased?: boolean;

@@ -47,7 +47,7 @@ interface BucketRole {
 const WAL_BUCKET: BucketRole = {
   name: "WAL bucket",
   setting: "wal",
-  /** A WAL in a bucket sends a PUT a second time after so long at the latest. */
+  /** This is the longest time that a WAL in a bucket waits before it sends a PUT a second time. */
   slowPutMs: 250,
   slowRemedy: "an acknowledgement from this bucket waits for such a PUT; use a bucket in this region",
 };

@@ -1,9 +1,11 @@
 /** Cuts JSON into its members without parsing them, so that they stay as they were written. */
 import { BACKSLASH, CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from "../../schema/columns/json/json-text.ts";
 
-/** A loop reads so many bytes in about the time that a call of `indexOf` takes. Beyond them, that call is far faster. */
+/**
+ * The number of bytes that a plain loop searches first. That takes about as long as one call of `indexOf`, which is far faster beyond them.
+ */
 const NEAR_BYTES = 64;
-/** Searching so many bytes takes a few milliseconds at most. */
+/** The most bytes that are searched in one step. That takes a few milliseconds at most. */
 export const STEP_BYTES = 256 * 1024;
 
 const isSpace = (byte: number | undefined): boolean => byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;

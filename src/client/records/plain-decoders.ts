@@ -26,7 +26,7 @@ interface Codec {
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const CONTROL = /[^\P{Cc}\t\n\r]/u;
 const HEX_PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
-/** So many arguments fit into one call. */
+/** The number of bytes for one call of `String.fromCharCode`. Each is an argument, and the number of arguments is limited. */
 const PIECE_BYTES = 8192;
 
 const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -16,7 +16,7 @@ export interface WriteWarning {
 
 /** No shorter retention is looked for, so live records cause no request for the settings. */
 const RECENT_MS = 60_000;
-/** The years from 2001 to 2286 have so many digits. */
+/** In each of these units, the timestamps of the years 2001 to 2286 lie between `from` and `to`. */
 const OTHER_UNITS = [
   { unit: "seconds", from: 10n ** 9n },
   { unit: "microseconds", from: 10n ** 15n },

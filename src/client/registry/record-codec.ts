@@ -82,7 +82,7 @@ const PLAIN: Decoded = { kind: "plain" };
 const ANY_JSON: SchemaSource = { type: "JSON", text: "true", references: [] };
 /** Binary data can look like ids, and then each record has another one. */
 const MAX_MISSES_OF_A_CALL = 32;
-/** So long a schema that could not be read is not asked for again. */
+/** How long a schema that could not be read is not requested again. */
 const FAILURE_KEPT_MS = 10_000;
 /** These keep a call far below the decoder's limits for time and output. */
 const MAX_RECORDS_OF_A_SLICE = 2_000;

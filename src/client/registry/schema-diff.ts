@@ -66,8 +66,8 @@ export function diffLines(older: readonly string[], newer: readonly string[]): D
 }
 
 /**
- * The shortest list of edits, by Myers's algorithm. `rounds[edits][added]` is how many lines of `left` can be covered with so many edits,
- * of which `added` are additions.
+ * The shortest list of edits, by Myers's algorithm. `rounds[edits][added]` is how many lines of `left` can be covered with that number of
+ * `edits`, of which `added` are additions.
  */
 function tryFindEdits(left: readonly string[], right: readonly string[]): DiffLine[] | undefined {
   const rounds: Int32Array[] = [];

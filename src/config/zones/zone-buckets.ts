@@ -5,7 +5,7 @@ import { parseBucket } from "../storage-urls.ts";
 import { badValue, splitList } from "../values.ts";
 import { usesZoneBuckets } from "../wal-kinds.ts";
 
-/** Under load an object leaves after each interval, or earlier when so many bytes wait. */
+/** Under load, an object is sent after each `intervalMs`, or earlier when `sendBytes` are waiting. */
 export const ZONE_BUCKET_PACE = { intervalMs: 5, sendBytes: 512 * 1024 } as const;
 
 const FORM = "a list of ZONE=URL, such as a=s3://BUCKET-A/weir,b=s3://BUCKET-B/weir";

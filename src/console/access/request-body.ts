@@ -4,7 +4,7 @@ import type { Config } from "../../config/config.ts";
 import { ApiProblem } from "../api/problems.ts";
 import { GrowingBytes } from "./growing-bytes.ts";
 
-/** A body may take so long, and a further second for each BYTES_PER_SECOND that have arrived. */
+/** The time that any request body may take. It gets one more second for each BYTES_PER_SECOND that have arrived. */
 const GRACE_MS = 10_000;
 const BYTES_PER_SECOND = 64 * 1024;
 export const READS_OF_A_TURN = 256;
@@ -15,7 +15,7 @@ export const getRecordsBodyBytes = ({ sizeLimits }: Config): number => Math.ceil
 export interface BodyBounds {
   readonly clock: Clock;
   readonly maxBytes: number;
-  /** Called before so many more bytes are kept. It may throw. */
+  /** Is called before `bytes` more bytes are kept in memory. It may throw. */
   charge(bytes: number): void;
 }
 

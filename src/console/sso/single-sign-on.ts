@@ -17,7 +17,7 @@ import type { OpenIdProvider } from "./openid-provider.ts";
 import { fitGroups } from "./session-groups.ts";
 import { SsoCookies } from "./sso-cookies.ts";
 
-/** So long may a user take at the provider. */
+/** The time that a user has to sign in at the identity provider. */
 export const ATTEMPT_MS = 15 * 60_000;
 
 export interface SingleSignOnParts extends Pick<ConsoleServices, "config" | "clock" | "random" | "logger" | "sendHttp"> {

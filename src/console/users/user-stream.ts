@@ -18,7 +18,7 @@ const DATA = 1;
 const END = 2;
 const HEADER_BYTES = 5;
 const DATA_BYTES_MAX = 256 * 1024;
-/** A peer that leaves so many frames unread loses its stream. */
+/** The most frames that a peer may leave unread before its stream is closed. */
 const WAITING_FRAMES_MAX = 4_000;
 const NOTHING = new Uint8Array();
 

@@ -7,7 +7,7 @@ import type { TopicResult } from "../../protocol/links/link-call.ts";
 import { type AdminParts, chooseTopics, edit, findStarts, listTopics, reportCopies } from "./admin-parts.ts";
 import { sumProgress } from "./link-status.ts";
 
-/** The command waits so long for the groups. */
+/** How long the command waits for the groups to move. */
 const GROUPS_WAIT_MS = 3_000;
 
 export async function failOver(parts: AdminParts, link: Link, patterns: readonly string[], acceptsLoss: boolean): Promise<TopicResult[]> {

@@ -21,7 +21,7 @@ export interface ControlledLinkOptions extends TopicTaskOptions {
 }
 
 const POLL_MS = 5_000;
-/** A caller waits so long for a poll, which then goes on. */
+/** How long a caller waits for a poll. After that the poll continues in the background. */
 export const POLL_WAIT_MS = 4_000;
 export const FIND_WAIT_MS = 1_000;
 

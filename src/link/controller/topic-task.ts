@@ -37,9 +37,9 @@ export interface TopicTaskOptions extends GoneTopicsOptions {
   findTopicError(topic: NewTopic): string | undefined;
 }
 
-/** So many topics are created together. */
+/** The most topics that are created together. */
 const NEW_TOPICS = 50;
-/** The settings of so many linked topics are compared in one poll. The topics take turns. */
+/** The number of linked topics whose settings are compared in one poll. The polls rotate through the topics. */
 const COMPARED_TOPICS = 500;
 /** Leader epochs have 31 bits, and must have room to rise. */
 const MAX_SOURCE_EPOCH = 2 ** 30;

@@ -29,7 +29,10 @@ import { LocalGroup } from "./local-group.ts";
 
 const CHANGE_WAIT_MS = 4_000;
 const HELD_REUSE_MS = 250;
-/** For so long a group that the source lacks is not asked about again, and a held one is reported. */
+/**
+ * How long the outcome for a group is remembered. Meanwhile the source is not asked again about a group that it lacks, and a held group is
+ * reported.
+ */
 const REMEMBER_MS = 10_000;
 const MAX_REPORTED_HOLDS = 20;
 const ORDERS_AT_ONCE = 64;

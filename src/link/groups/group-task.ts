@@ -52,7 +52,7 @@ const TAKEN: LinkProblem = {
   remedy: "to copy them, delete the group or those offsets here",
 };
 const MAX_NAMES = 10;
-/** Unchanged offsets are sent again so often, because a lost WAL removes them here. */
+/** Unchanged offsets are sent again after this number of polls, because a lost WAL removes them here. */
 const POLLS_PER_RENEWAL = 12;
 
 /** One problem for each of the first groups, because the status shows a client only the groups that it may describe. */

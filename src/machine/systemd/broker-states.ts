@@ -21,7 +21,7 @@ interface Watched {
 export interface BrokerStatesParts {
   readonly clock: Pick<Clock, "schedule">;
   readonly logger: Logger;
-  /** A broker that reports nothing for so long is killed. Undefined: none is. */
+  /** A broker that reports nothing for this long is killed. If it is undefined, there is no watchdog. */
   readonly watchdogMs: number | undefined;
 }
 

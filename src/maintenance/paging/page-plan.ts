@@ -14,13 +14,13 @@ import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 
 /** Members of a full page. */
 export const PAGE_WIDTH = 32;
-/** So many pages' worth of uncompressed objects wait in the image of one log for merging. */
+/** The most uncompressed objects that wait for merging in the image of one log, counted in pages. */
 const YIELDED_PAGES = 8;
 
 /** What the image does not tell. The functions are not asked about pages. */
 export interface PageRules {
   readonly width: number;
-  /** So many of the first ranges stay in the image. Default: `width`. */
+  /** The number of ranges at the start of a log that stay in the image. The default is `width`. */
   readonly keptCount?: number;
   /** Merging is done with the range. Default: it is. */
   readonly isFinal?: (range: RangeEntry) => boolean;

@@ -36,7 +36,7 @@ export const isPassingStatus = (status: number): boolean => status >= 500 || sta
 /** The runtime's error for a bad header would repeat the token. */
 export const isToken = (value: unknown): value is string => typeof value === "string" && /^[!-~]+$/.test(value);
 
-/** What a token service said, as one line. It may repeat what it was sent, so long words are left out. */
+/** Returns a token service's message as one line. Long words are hidden, because the service may repeat what it was sent. */
 export function quoteService(text: string): string {
   const hidden = text.replace(/\b(?:ya29\.|1\/\/|eyJ)[\w./+=-]+|[\w+=-]{64,}/g, "[hidden]");
   return escapeControls(hidden.replace(/\s+/g, " ").trim().slice(0, 400));

@@ -3,7 +3,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import { loadAddon } from "../../native/load-addon.ts";
 
-/** MD5 takes about two milliseconds for so much. */
+/** The bytes that are hashed in one piece. MD5 takes about two milliseconds for them. */
 export const PIECE_BYTES = 1024 ** 2;
 
 /** A kind of checksum. */

@@ -9,7 +9,7 @@ import type { ApplicationName } from "./clients-report.ts";
 
 /** Of each list in a request or an answer. */
 export const CLIENT_FINDINGS_MAX = 50;
-/** Records are counted in periods of this length. So many whole periods are judged. */
+/** Records are counted in periods of this length. WRITE_PERIODS complete periods are evaluated. */
 export const WRITE_PERIOD_MS = 20_000;
 export const WRITE_PERIODS = 4;
 /** A topic is uneven if one partition gets this share of its records. */
@@ -44,7 +44,7 @@ export interface WritePeriodFields {
   readonly records: number;
   /** The partition with most of them, if one has the majority. Otherwise any partition, or -1. */
   readonly partition: number;
-  /** That partition has got at least so many. */
+  /** A lower bound of the number of records that this partition has received. */
   readonly partitionRecords: number;
 }
 

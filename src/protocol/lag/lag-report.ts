@@ -7,9 +7,9 @@ import type { HistoryFindingFields } from "./history-findings.ts";
 
 /** An open transaction is reported as a finding from this age on. It is the default timeout of producers. */
 export const OLD_TRANSACTION_MS = 60_000;
-/** A group is reported after so long without progress. It is the default `max.poll.interval.ms`. */
+/** A group is reported after this long without progress. It is the default `max.poll.interval.ms`. */
 export const STUCK_MS = 300_000;
-/** A group that goes on fetching is reported after so long without a commit. Sinks often commit only a few times an hour. */
+/** A group that keeps fetching is reported after this long without a commit. Sinks often commit only a few times an hour. */
 export const UNCOMMITTED_MS = 3_600_000;
 
 /** The least number of offsets that a partition skips in a failover, in a restore or after a lost WAL. */
@@ -102,7 +102,7 @@ export interface GroupClientFields {
 
 /** What the member that has a stuck partition fetches there. */
 export type StuckCause =
-  /** It has gone back to the record at least so many times. */
+  /** The member has gone back to the record at least `count` times. */
   | { readonly kind: "retries"; readonly count: number }
   /** It has fetched before, and no longer advances. */
   | { readonly kind: "no-progress" }
@@ -122,7 +122,10 @@ interface WaitingRecord {
 /** `clients`: the members that it is about. Earlier releases leave them out, and know only "rebalancing", "stuck" and "deleted". */
 export type GroupFindingFields = { readonly group: string; readonly clients?: readonly GroupClientFields[] } & (
   | { readonly kind: "rebalancing"; readonly forMs: number }
-  /** So many members have come and gone, one after the other, while records waited in so many partitions. */
+  /**
+   * `restarts` members have joined and left, one after the other, while records waited. `partitions` counts the partitions with such
+   * records.
+   */
   | ({ readonly kind: "rebalancing"; readonly partitions: number; readonly restarts: number } & WaitingRecord)
   /** Without `cause`, the fetches are not known. */
   | ({ readonly kind: "stuck"; readonly partitions: number; readonly cause?: StuckCause } & WaitingRecord)
@@ -132,10 +135,13 @@ export type GroupFindingFields = { readonly group: string; readonly clients?: re
   | ({ readonly kind: "commits-too-low"; readonly count: number } & WaitingRecord)
   /** `offset` null: the group has no offsets at all. */
   | ({ readonly kind: "not-committing"; readonly offset: number | null; readonly fetchOffset: number } & Omit<WaitingRecord, "offset">)
-  /** Two `clients` seem to be different applications. `topic` has so many `unassigned` partitions, or else both subscribe to it. */
+  /**
+   * Two `clients` seem to be different applications. `unassigned` counts the partitions of `topic` that nobody reads. If it is 0, both
+   * subscribe to `topic`.
+   */
   | { readonly kind: "shared"; readonly topic?: string; readonly unassigned: number; readonly forMs: number }
   | { readonly kind: "unassigned"; readonly topic: string; readonly partitions: number; readonly forMs: number }
-  /** The members began after so many `records`, and have received nothing since. */
+  /** The members skipped `records` records when they began, and have received nothing since. */
   | { readonly kind: "began-at-end"; readonly topic: string; readonly records: number; readonly forMs: number }
 );
 

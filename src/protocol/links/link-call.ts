@@ -39,7 +39,7 @@ export interface TopicResult {
   readonly problem?: LinkProblem;
   /** After a promotion: how long producers were held. */
   readonly pauseMs?: number;
-  /** After a failover: what the source acknowledged in so many last seconds may be lost. null: not known. */
+  /** After a failover, records that the source acknowledged in its last `lossSeconds` may be lost. It is null if that time is unknown. */
   readonly lossSeconds?: number | null;
   /** After a failover: the records that the source is known to have beyond the copy. */
   readonly lostRecords?: number | null;

@@ -8,10 +8,10 @@ import { ELEMENTS_IN_STEP, MICROTASK, type Steps } from "../../base/work/steps.t
 import { type DeferredList, Writer, type WrittenError } from "../writer.ts";
 import { LazyList, type Made } from "./lazy-list.ts";
 
-/** The codec of a message, or of one entry, writes so many entries of arrays at once. Further arrays are deferred. */
+/** The most array entries that the codec of a message, or of one entry, writes at once. Further arrays are deferred. */
 export const ENTRIES_AT_ONCE = 2048;
 const PIECE_BYTES = 64 * 1024;
-/** So many entries of one list may be begun and not yet written, for example while they wait for the bucket. */
+/** The most entries of one list that may be begun but not yet written, for example while they wait for the bucket. */
 export const MAX_PENDING_ENTRIES = 256;
 /** Further errors are only counted, so that their entries are not kept. */
 export const MAX_KEPT_ERRORS = 256;

@@ -28,7 +28,7 @@ import { type Caller, REGISTRY_CALL, type RegistryCall, type RegistryReply } fro
 
 /** Longer than a takeover, and shorter than the 30 s after which Confluent's clients give up. */
 const ANSWER_WITHIN_MS = 20_000;
-/** So often a waiting request looks for a new owner. A lost machine sends no reset. */
+/** The interval at which a waiting request polls for a new leader. A lost machine sends no TCP reset. */
 const LOOK_EVERY_MS = 500;
 const RETRIES = { firstPauseMs: 5, maxPauseMs: 200 } as const;
 /** A call first has this room for its response. If that is too small, it is repeated with more. */

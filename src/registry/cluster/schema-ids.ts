@@ -10,7 +10,10 @@ import { notNow, RegistryError } from "../registry-error.ts";
 import { MAX_INT32 } from "../state/stored-records.ts";
 
 const NOTE_WITHIN_MS = 10_000;
-/** An owner reserves a tenth of what it has assigned. So few ids have no gaps, and many need few writes to the bucket. */
+/**
+ * A leader reserves a tenth as many ids as it has assigned. So a small registry has no gaps in its ids, and a large one needs few writes to
+ * the bucket.
+ */
 const RESERVED_SHARE = 0.1;
 const MAX_RESERVED = 1000;
 

@@ -18,7 +18,7 @@ export interface DecimalMeaning {
   putNumber(column: Column, position: number, text: string): void;
 }
 
-/** A double holds so many bytes exactly. */
+/** The most bytes of an integer that a double always holds exactly. */
 const SAFE_BYTES = 6;
 
 export const UNSIGNED_LONG = toDecimalType({ precision: 20, scale: 0 });

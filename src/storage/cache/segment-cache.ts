@@ -33,7 +33,7 @@ const CHECKPOINTS_CACHE_BYTES = 4 * CHECKPOINTS_READ_BYTES;
 /** The limit for blocks that are being decompressed. */
 const OPENING_MAX_BYTES = 16 * 1024 * 1024;
 const SMALL_OBJECTS_MAX_BYTES = 32 * 1024 * 1024;
-/** With so many requests in flight, read-ahead pauses. The S3 client sends 192 at a time, and uploads must not queue behind reads. */
+/** Read-ahead pauses at this number of requests in flight. The S3 client sends 192 at a time, and uploads must not queue behind reads. */
 const READ_AHEAD_REQUESTS = 128;
 
 export interface SegmentCacheOptions extends IndexSource {

@@ -14,7 +14,7 @@ import type { MemoryBudget } from "./memory-budget.ts";
 const OBJECT_MAX_BYTES = 8 * 1024 * 1024;
 /** With fewer, requests for single blocks are few too. */
 const MIN_STREAMS = 8;
-/** So many of the largest objects fit. */
+/** The cache has room for at least this number of the largest objects that it accepts. */
 const MIN_OBJECTS = 2;
 const REMEMBERED_OBJECTS = 256;
 

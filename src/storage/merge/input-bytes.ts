@@ -18,9 +18,9 @@ interface Piece {
   memory?: Uint8Array;
 }
 
-/** Reading so much that nobody needs is cheaper than another request. */
+/** The largest gap between needed bytes that is read along with them. That is cheaper than another request. */
 const GAP_BYTES = 64 * 1024;
-/** At most so much of the bytes that are needed is read for nothing: it takes memory too. */
+/** The limit of all gaps that are read, as a share of the needed bytes. The gaps take memory too. */
 const WASTE_SHARE = 1 / 4;
 /**
  * An output needs a piece of each of hundreds of uploads, so the store's latency bounds a pass. More reads at once take no more memory.

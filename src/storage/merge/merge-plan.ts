@@ -54,7 +54,7 @@ export interface PlannedRun extends MergeRun {
 
 export interface RunSizes {
   readonly objectBytes: number;
-  /** A run is divided each time that it has reached so many stored bytes. At most `objectBytes`. */
+  /** A run is divided each time that its stored bytes reach this size. It is at most `objectBytes`. */
   readonly pieceBytes: number;
   readonly largeBytes: number;
 }

@@ -26,7 +26,10 @@ export interface StreamSection {
   readonly checkpoint: { readonly bytes: Uint8Array; readonly endOffset: number } | undefined;
 }
 
-/** Index bytes of an object with so many streams and blocks; the caller splits what would exceed INDEX_MAX_BYTES. */
+/**
+ * Returns the size of the index of an object with `streamCount` streams and `blockCount` blocks. The caller must split an object whose
+ * index would exceed INDEX_MAX_BYTES.
+ */
 export function indexBytes(streamCount: number, blockCount: number): number {
   return format.INDEX_HEADER_BYTES + format.STREAM_ENTRY_BYTES * streamCount + format.BLOCK_ENTRY_BYTES * blockCount;
 }

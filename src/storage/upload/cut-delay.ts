@@ -18,7 +18,7 @@ export interface CutRoom {
 export interface Crowding {
   /** In the place of `CutRoom.maxBytes`. */
   readonly maxBytes: number;
-  /** A cut waits so long for each of its ranges. 0: the cluster is not crowded. */
+  /** Returns how long a cut waits for each of its ranges. It is 0 if the cluster is not crowded. */
   getMsPerRange(): number;
 }
 

@@ -47,7 +47,7 @@ export interface BuiltObject {
 
 /** How much of an upload is done at once. */
 interface Pace {
-  /** A group is closed when it has so much. Its jobs are then short enough not to hold up a cold read. */
+  /** A group is closed when it reaches this size. Its jobs are then short enough not to delay a cold read. */
   readonly groupBytes: number;
   /** The same for the batches, which the event loop lists in one turn. */
   readonly groupBatches: number;

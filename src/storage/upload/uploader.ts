@@ -92,16 +92,22 @@ interface FlushWaiter {
 }
 
 /**
- * A cut that keeps the tail short has at least so much in all and for each stream, and is not made more often: each costs two requests, and
- * a range for each stream.
+ * The minimum size of a cut that keeps the tail short, in total and for each stream, and the minimum interval between two such cuts. Each
+ * cut costs two requests, and a range for each stream.
  */
 const EARLY_CUT = { bytes: 16 * 1024 * 1024, streamBytes: 48 * 1024, everyMs: 1_000 };
 const WINDOW_CUT_SHARE = 1 / 3;
-/** A group of parts has about so many times `uploadSizeBytes` at most, so that the backlog of an outage is committed step by step. */
+/**
+ * The approximate size limit of a group of parts, as a multiple of `uploadSizeBytes`. So the backlog of an outage is committed step by
+ * step.
+ */
 const GROUP_SHARE = 8;
 /** The objects of a divided cut are small. Twice as many are sent at once, because each waits for the store's latency. */
 const DIVIDED_WEIGHT = 1 / 2;
-/** S3 takes 0.2 s for so much in one request. If somebody waits for twice as much, several requests are faster despite a second slot. */
+/**
+ * The size of the objects of an urgent upload. S3 takes 0.2 s for it in one request. If a caller waits for twice as much, several requests
+ * are faster despite a second slot.
+ */
 const URGENT_PIECE_BYTES = 16 * 1024 * 1024;
 
 export class Uploader {
@@ -119,7 +125,7 @@ export class Uploader {
   #unsentBytes = 0;
   #storedShare = 1;
   #dirtySinceMs = 0;
-  /** A cut by size waits until there are so many dirty bytes, and is then considered again. */
+  /** A cut by size is delayed until the dirty bytes reach this value, and is then considered again. */
   #delayedToBytes = 0;
   #timer: TimerHandle | undefined;
   #isCutDeferred = false;
@@ -174,7 +180,7 @@ export class Uploader {
     return this.#committedBytes;
   }
 
-  /** About so many bytes have yet to be sent. */
+  /** An estimate of the bytes that have yet to be sent. */
   get backlogBytes(): number {
     return (this.#dirtyBytes + this.#unsentBytes) * this.#storedShare;
   }

@@ -13,7 +13,7 @@ import type { EndedJob } from "./draft.ts";
 
 /** How long a result waits for other jobs. */
 const GRACE_MS = 5_000;
-/** A job that ends so long after its round began belongs to a backlog, or to a slow owner. */
+/** A job that ends at least this long after its round began belongs to a backlog, or to a slow leader. */
 const PROMPT_MS = 15_000;
 /** Until dropped results are converted again. */
 const REPEAT_MS = 1_000;

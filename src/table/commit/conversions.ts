@@ -18,7 +18,7 @@ import { BACKLOG_BYTES, JOB_BYTES, splitIntoJobs } from "./split-jobs.ts";
 
 /** A partition whose job has not reached its end is asked again after this time, or when the end has moved. Usually a transaction is open. */
 const STALL: Backoff = { firstPauseMs: 1_000, maxPauseMs: 10_000 };
-/** A partition of an upsert table rests for so many times its last scan. */
+/** The pause of a partition of an upsert table, as a multiple of the duration of its last scan. */
 const REST_FACTOR = 10;
 
 interface Pause {

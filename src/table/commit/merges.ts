@@ -20,11 +20,11 @@ import { type DeadCounts, planMerge } from "./plan-merge.ts";
 import { isPeerTrouble, type RunningJobs } from "./running-jobs.ts";
 
 const RETRY: Backoff = { firstPauseMs: 2_000, maxPauseMs: 300_000, shares: [0.5, 1] };
-/** After so many failures in a row, the files of a merge are left alone until the next review. */
+/** After this number of consecutive failures, the files of a merge are left alone until the next review. */
 const MAX_FAILURES = 3;
 /** A broker that could not be reached gets no merge for this time. */
 const ABSENCE_MS = 30_000;
-/** Conversions that follow each other without a break make room for a merge after so many intervals. */
+/** The most intervals for which a merge waits while conversions follow each other without a break. */
 const MAX_WAIT_INTERVALS = 10;
 
 export interface MergeEvents {

@@ -13,7 +13,7 @@ const FILES_PER_MERGE = 10;
 const TIER_LIMITS = [1_000, 100, 10].map((divisor) => FULL_FILE_BYTES / divisor);
 const MAX_MERGED_FILES = 100;
 const WINDOWS_PER_RETENTION = 4;
-/** Files that have had no new neighbour for so long are merged although they are fewer than ten. */
+/** Files that have had no new neighbour for this long are merged even if they are fewer than ten. */
 const QUIET_MS = 3_600_000;
 const DEAD_SHARE = 0.3;
 const DEAD_AGE_MS = 7 * 86_400_000;

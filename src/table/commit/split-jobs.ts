@@ -2,7 +2,7 @@
 
 /** Counts record batches. Less is not worth a job of its own. */
 export const JOB_BYTES = 64 * 1024 ** 2;
-/** So much is converted at once, without waiting for the next round. */
+/** A backlog of this size is converted at once, without waiting for the next round. */
 export const BACKLOG_BYTES = 4 * JOB_BYTES;
 /** Keeps a job and its result small messages. */
 const MAX_JOB_PARTITIONS = 5_000;

@@ -27,7 +27,7 @@ const SCAN_PAUSE_MS = 250;
 const SCAN_PAUSE_MS_PER_PARTITION = 0.3;
 /** A load is not repeated sooner, however often the version is called stale. */
 const FRESH_MS = 250;
-/** A committer that has lost its role gives its draft up after so many failures. */
+/** A committer that has lost its role abandons its draft after this number of failures. */
 const MAX_LAST_FAILURES = 3;
 /** A commit that leaves more lag than an interval and this is logged. */
 const LONG_BACKLOG_MS = 30_000;

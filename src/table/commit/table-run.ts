@@ -22,7 +22,7 @@ import type { SharedLimits } from "./shared-limits.ts";
 import type { TableJournal } from "./table-journal.ts";
 
 export const JOB_KINDS = ["convert", "merge"] as const;
-/** A draft with so many results is committed at once. With twice as many, no job begins. */
+/** A draft with this number of results is committed at once. With twice as many, no job begins. */
 const FULL_DRAFT = 250;
 /** A snapshot's time is taken before it replaces the former one, and a commit may wait before it expires snapshots. */
 const HISTORY_MARGIN_MS = 60_000;

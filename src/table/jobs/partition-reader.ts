@@ -20,14 +20,20 @@ import { aheadOfLog, lostChanges, TableStop } from "./table-stops.ts";
 
 const READ_BYTES = 512 * 1024;
 const TURN_BYTES = 16 * 1024 ** 2;
-/** A job reads ahead as one of so many streams of a consumer does. That leaves most of the block cache to consumers. */
+/**
+ * A job gets the read-ahead of one stream of a consumer that reads this number of streams. That leaves most of the block cache to
+ * consumers.
+ */
 const STREAMS_IN_TURN = 8;
 /**
  * Blocks that are read ahead are decompressed side by side, which takes the cores from requests for milliseconds. So a reader begins that
  * only when its reads have waited longer than this, as they do for a remote store.
  */
 const TOLERATED_WAIT = { firstMs: 25, msPerByte: 8 / 1024 ** 2 };
-/** Tombstones age from the start of a run of log compaction, which is taken to be so long before its results. */
+/**
+ * The assumed duration of a run of log compaction. Tombstones age from the start of the run, which is taken to be this long before its
+ * results.
+ */
 const RUN_MS = 3_600_000;
 
 export interface ReaderParts {

@@ -7,7 +7,7 @@
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import type { Exclusions } from "../worker/messages.ts";
 
-/** So many costly records within so many offsets begin a stretch. */
+/** A stretch begins when this number of costly `records` lie within this number of `offsets`. */
 export const DENSE = { records: 4, offsets: 4_000 } as const;
 const MAX_PARTITIONS = 256;
 const MAX_RECORDS = 64;

@@ -10,9 +10,9 @@ export const IDLE_MS = 90_000;
 /** A share of its limit. A worker that holds more after a job is replaced. */
 const KEPT_MEMORY_SHARE = 0.7;
 const LONG_WORK_BYTES = 8 * 1024 ** 2;
-/** After a worker was starved, the others keep their nice value for so long. That is enough for the retry of its job. */
+/** How long the other workers keep their nice value after one was starved. That is enough for the retry of its job. */
 export const FIRST_CROWDED_MS = 60_000;
-/** The same after a worker was starved again, within so long after the end of that time. */
+/** This time applies instead if a worker is starved again, within CROWDED_MS after the previous period has ended. */
 export const CROWDED_MS = 30 * 60_000;
 
 export class WorkerPool {

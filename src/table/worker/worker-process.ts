@@ -50,7 +50,7 @@ export interface Replies {
 const CHECK_EVERY_MS = 100;
 /** Processor time for a row group, for the scan of one file, or for a merge. */
 const FILES_LIMIT_MS = 120_000;
-/** For so long a worker that owes a response may get no processor time. */
+/** The longest time for which a worker that owes a response may get no CPU time. */
 const STALL_TIMEOUT_MS = 60_000;
 /** A worker on idle cores is starved if it gets less than this share of a core, while it owes answers for this time. */
 const STARVED = { share: 0.05, ms: 5_000 };

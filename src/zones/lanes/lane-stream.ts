@@ -3,7 +3,7 @@ import type { Clock } from "../../base/clock.ts";
 import { type FramedProtocol, FramedStream, type StreamEvents } from "../../peer/framed-stream.ts";
 import { decodeLaneMessage, encodeLaneMessage, type LaneMessage, STREAM_BYTE } from "./lane-messages.ts";
 
-/** A peer that leaves so many writes unread loses its connection. The budgets of both ends bound their bytes. */
+/** The most writes that a peer may leave unread before its connection is closed. The budgets of both ends limit their bytes. */
 const WAITING_WRITES_MAX = 10_000;
 
 const PROTOCOL: FramedProtocol<LaneMessage> = {

@@ -12,7 +12,7 @@ export interface OwnerChannelOptions {
   readonly onLaneEnded: (why: LaneEnd) => void;
 }
 
-/** After a parcel that the other end could not read, records go over the stream for so long. */
+/** How long records are sent over the stream after the other end could not read a parcel. */
 const DIRECT_MS = 5_000;
 
 export class OwnerChannel {

@@ -17,7 +17,7 @@ export interface RelayedClient {
   readonly connection: Omit<LaneClient, "clientId"> & { readonly groups?: RelayLane["groups"]; readonly closed: AbortSignal };
 }
 
-/** An owner that has owed the answer to a ping for so long is given up. A lost machine sends no reset. */
+/** A leader that has not responded to a ping for this long counts as unreachable. A lost machine sends no TCP reset. */
 const SILENT_MS = 3_000;
 
 export class OwnerChannels {

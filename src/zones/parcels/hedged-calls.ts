@@ -6,7 +6,7 @@ import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import type { StoreCallOptions } from "../../objectstore/object-store.ts";
 
 export interface CallTimes {
-  /** A request that has moved no byte for so long is given up, and its bytes go over the connection between the brokers. */
+  /** A request that has moved no byte for this long is abandoned, and its bytes go over the connection between the brokers. */
   readonly deadlineMs: number;
   /** Undefined: no second request is sent. */
   readonly hedgeAfterMs: number | undefined;

@@ -21,7 +21,7 @@ const KEPT_MS = 60_000;
 const DELETE_EVERY_MS = 10_000;
 /** One request. */
 const KEYS_AT_ONCE = 1_000;
-/** If deletions fail for so long, the oldest keys are forgotten. A listing finds them again. */
+/** The most keys that wait for deletion. If deletions keep failing, the oldest keys are forgotten. A listing finds them again. */
 const KEYS_MAX = 100_000;
 const LAST_DELETION_MS = 1_000;
 

@@ -8,7 +8,7 @@ import type { CallTimes } from "./hedged-calls.ts";
 import { PARCEL_DEADLINE_MS } from "./parcel-place.ts";
 
 export interface ParcelPace {
-  /** A parcel is closed so long after the one before it, or when it has `fullBytes`. */
+  /** A parcel is closed this long after the previous one, or when it has `fullBytes`. */
   readonly intervalMs: number;
   readonly fullBytes: number;
   readonly puts: CallTimes;

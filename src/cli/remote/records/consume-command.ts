@@ -22,7 +22,7 @@ import { RecordPrinter, type Rendering } from "./print-records.ts";
 
 export interface ConsumeLimits {
   readonly maxMessages: number | undefined;
-  /** Ends after so long without a record; undefined: never. */
+  /** The command ends after this time without a record. If it is undefined, there is no timeout. */
   readonly timeoutMs: number | undefined;
 }
 

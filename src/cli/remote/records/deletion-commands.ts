@@ -25,7 +25,7 @@ import { openCodec } from "../schemas/open-registry.ts";
 import type { DataLossFlags } from "../subcommand-options.ts";
 
 const POLL_MS = 500;
-/** A partition that has a record to send and sends none for so long fails the search. */
+/** The search fails if a partition that has a record to send sends none for this long. */
 const STALL_MS = 60_000;
 
 export async function emptyTopic(session: BrokerSession, name: string, { dryRun, acceptDataLoss }: DataLossFlags): Promise<number> {

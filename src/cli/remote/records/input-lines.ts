@@ -13,7 +13,7 @@ const CARRIAGE_RETURN = 0x0d;
 const UTF8_MARK = Buffer.from("\uFEFF");
 /** What a request of Kafka's default size can hold. */
 const MAX_LINE_BYTES = 100 * 1024 * 1024;
-/** The encoding is chosen by at most so many bytes. */
+/** The most bytes at the start of the input that are examined to detect its encoding. */
 const HEAD_BYTES = 64 * 1024;
 
 /** A failure to read becomes Trouble "input-failed". */

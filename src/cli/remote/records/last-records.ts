@@ -14,7 +14,7 @@ export type Ranges = ReadonlyMap<number, { readonly start: bigint; readonly end:
 export type RecordPlace = Pick<ConsumedRecord, "partition" | "offset" | "timestamp">;
 
 const WINDOW_GROWTH = 4n;
-/** So much is held in memory to be put in order. */
+/** The most records and bytes that are held in memory to be sorted. */
 const MAX_SORTED = { records: 10_000, bytes: 128 * 1024 * 1024 };
 
 interface Tail {

@@ -8,7 +8,7 @@ import { countOf, quote, showCount } from "./finding-words.ts";
 const NAMED_MAX = 5;
 /** The share of a sample that decides its kind. */
 const MOST = 0.8;
-/** So many keys can end up in one partition by chance. */
+/** Up to this number of distinct keys, all of them can end up in one partition by chance. */
 const FEW_KEYS = 10;
 
 export interface UnevenTopic extends PartitionName {

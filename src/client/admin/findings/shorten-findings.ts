@@ -2,7 +2,7 @@
 import type { Attention } from "../attention.ts";
 import { showCount } from "./finding-words.ts";
 
-/** The Overview shows so many. */
+/** The number of findings that the Overview shows. */
 export const OVERVIEW_FINDINGS = 3;
 
 const LOOK_AT_LAG = "Look at the groups with the greatest lag in time.";

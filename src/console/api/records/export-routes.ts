@@ -23,7 +23,7 @@ import { ExportQuery, ReadQuery } from "./record-schemas.ts";
 
 const PAGE_RECORDS = 5000;
 const HELD_BYTES = 2;
-/** A search without matches sends a blank so often, or a proxy would close its connection. */
+/** The interval at which a search without matches sends a blank. Otherwise a proxy would close its connection. */
 const QUIET_MS = 20_000;
 /** Pages in a row without progress. Each has waited for records. */
 const MAX_STUCK_PAGES = 10;

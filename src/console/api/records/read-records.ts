@@ -36,8 +36,8 @@ const MAX_ANSWER_BYTES = 4 * MEBIBYTE;
 const FETCH_BYTES = 2 * MEBIBYTE;
 const FIRST_PARTITION_BYTES = 32 * 1024;
 /**
- * A search backwards asks a broker for so many partitions at a time. Each then gets a window of 128 KiB, which the job skims. Windows of
- * 32 KiB in each of 100 partitions would be searched on the event loop.
+ * The number of partitions that a backward search requests from a broker at a time. Each then gets a window of 128 KiB, which the job
+ * skims. Windows of 32 KiB in each of 100 partitions would be searched on the event loop.
  */
 const SEARCHED_PARTITIONS = 16;
 /** A partition whose records were not ready is asked again first. If they never come, the others still get their turn. */

@@ -5,9 +5,9 @@
 import type { Clock } from "../../../base/clock.ts";
 
 export const ROUND_MS = 2_000;
-/** While so many rounds are unread, no more are made. */
+/** While this number of rounds is unread, further rounds are skipped. */
 export const QUEUED_ROUNDS_MAX = 4;
-/** A reader that misses so many in a row is gone. */
+/** A reader that misses this number of consecutive rounds counts as gone. */
 export const SKIPPED_ROUNDS_MAX = 60;
 
 export type ServerEvent = readonly [name: string, data: unknown];

@@ -4,7 +4,7 @@ import type { SchemaDiff } from "../../api/schemas/subject-schemas.ts";
 import { Button, formatCount, toVisibleText } from "../kit/kit.ts";
 
 type Line = SchemaDiff["lines"][number];
-/** `hidden`: so many equal lines from here on are folded. */
+/** `hidden` is the number of unchanged lines that are folded, starting with this one. */
 type Row = Line & { readonly index: number; readonly older: number; readonly newer: number; readonly hidden?: number };
 
 const ROWS_AT_ONCE = 2000;

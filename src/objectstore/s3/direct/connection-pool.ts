@@ -11,7 +11,7 @@ import { type ConnectionOwner, HttpConnection, type HttpRequest, type Server } f
 /** Amazon S3 closes an idle connection after about 20 s. A request that meets the close has an unknown outcome. */
 const IDLE_MS = 15_000;
 const SWEEP_EVERY_MS = 5_000;
-/** After a request has waited so long, the connections that have not been answered since may be dead too. */
+/** When a request has waited this long, the connections that have had no response since it began may be dead too. */
 const SUSPECT_AFTER_MS = 500;
 
 export class ConnectionPool implements JobSteps {

@@ -5,7 +5,7 @@ import { BadRecord, type RowState } from "../buffers/column.ts";
 import type { Cursor } from "../cursor.ts";
 import { toNumber } from "../longs.ts";
 
-/** A skipped value counts against the row's limit as if it took so many bytes. */
+/** The number of bytes that a skipped value counts against the row's limit. */
 const SKIPPED_VALUE_BYTES = 8;
 
 export function readInt(cursor: Cursor): number {

@@ -25,7 +25,7 @@ import {
   ZERO,
 } from "./json-text.ts";
 
-/** A double holds so many digits exactly. */
+/** The most decimal digits that a double always holds exactly. */
 const SAFE_DIGITS = 15;
 /** Those that a double holds exactly. */
 const POWERS_OF_TEN = Array.from({ length: 23 }, (_, power) => Number(`1e${power}`));

@@ -5,7 +5,7 @@ import { readMessageIndexes } from "../../protobuf/records/message-indexes.ts";
 import { chooseMessage } from "../../protobuf/records/records.ts";
 import type { Cursor } from "../cursor.ts";
 
-/** So many bytes of indexes make one small integer. */
+/** The most bytes of message indexes that are packed into one small integer, which is the key of the cache. */
 const MAX_SHORT_BYTES = 4;
 
 export class MessageChooser {

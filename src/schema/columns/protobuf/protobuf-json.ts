@@ -9,7 +9,7 @@ import { createShape, NulledMark, type Shape } from "../shape.ts";
 import type { Framing } from "./protobuf-fields.ts";
 import { passBytes, passGroup } from "./protobuf-wire.ts";
 
-/** Each merge decodes all earlier parts again. A byte of them counts against the row's limit as so many. */
+/** Each merge decodes all earlier parts again. Each of their bytes counts as this number of bytes against the row's limit. */
 const MERGE_COST = 16;
 
 export function shapeJson(schema: LinkedSchema, message: MessageType, framing: Framing): Shape {
