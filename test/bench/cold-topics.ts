@@ -7,6 +7,7 @@
  * request share an object. Each request is the first one of a new broker, and is sent before that broker opens anything in the background.
  * The column "GETs" proves that: it counts the reads of segment objects during the request. Several executables read the same objects.
  */
+import { resolve as resolvePath } from "node:path";
 import { parseArgs } from "node:util";
 import { createTopicsApi, newCreatableTopic, newCreateTopicsRequest } from "../../src/protocol/messages/create-topics.ts";
 import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "../../src/protocol/messages/list-offsets.ts";
@@ -54,7 +55,7 @@ function start(executable: string): Promise<WeirProcess> {
     "merge.interval.ms": "-1",
     "upload.interval.ms": "10",
   };
-  return WeirProcess.start({ folder: folder.path, settings, environment: BUCKET_ENVIRONMENT, executable });
+  return WeirProcess.start({ folder: folder.path, settings, environment: BUCKET_ENVIRONMENT, executable: resolvePath(executable) });
 }
 
 const nameTopics = (count: number): string[] => Array.from({ length: count }, (_, index) => `narrow-${index}`);

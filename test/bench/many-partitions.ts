@@ -5,7 +5,9 @@
  *
  *   bun test/bench/many-partitions.ts [--topics 10000] [--single 1000] (of them created and deleted one by one) [--partitions 20000] [--per-topic 100]
  *                                     [--brokers 3] [--idle 30] (seconds) [--store file|minio|versitygw] [--losses few,each]
+ *                                     [--restart 0] (seconds)
  *
+ * With --restart, a broker that is alone is restarted when all is uploaded. It is watched for so long without a client, and then as an idle one.
  * With --brokers 1 the broker is one that is alone (`cluster.brokers=one`). TEST_WEIR_EXECUTABLE names another executable.
  * With --profile FOLDER the brokers run from source and write CPU profiles there.
  */
@@ -111,6 +113,16 @@ async function measurePartitions(cluster: ManyBrokers, count: number, perTopic: 
   await measureState("with a record each");
 }
 
+/** The broker opens partitions in the background meanwhile. */
+async function measureRestart(cluster: ManyBrokers, watchSeconds: number, idleSeconds: number): Promise<void> {
+  await cluster.kill(1);
+  await cluster.restart(1);
+  await cluster.measureIdle(watchSeconds);
+  cluster.sayLog(/partition\.opened-in-background/);
+  await cluster.measureIdle(idleSeconds);
+  cluster.say(`restarted: resident memory ${(cluster.residentBytes()[0]! / 2 ** 20).toFixed(0)} MiB`);
+}
+
 /** Kills the last broker. One that is alone is started again, others take over. */
 async function measureLoss(cluster: ManyBrokers, kind: keyof typeof LOSSES): Promise<void> {
   const victim = cluster.ports.length;
@@ -140,6 +152,7 @@ const { values } = parseArgs({
     "per-topic": number(100),
     brokers: number(3),
     idle: number(30),
+    restart: number(0),
     store: { type: "string", default: "file" },
     profile: { type: "string" },
     losses: { type: "string", default: "few,each" },
@@ -151,6 +164,7 @@ await using cluster = await ManyBrokers.start(Number(values.brokers), parseStore
 if (Number(values.topics) > 0) await measureTopics(cluster, Number(values.topics), Number(values.single));
 if (Number(values.partitions) > 0) {
   await measurePartitions(cluster, Number(values.partitions), Number(values["per-topic"]), Number(values.idle));
+  if (Number(values.restart) > 0 && cluster.ports.length === 1) await measureRestart(cluster, Number(values.restart), Number(values.idle));
   const kinds = values.losses.split(",").filter((kind): kind is keyof typeof LOSSES => kind in LOSSES);
   for (const kind of kinds) await measureLoss(cluster, kind);
 }
