@@ -50,10 +50,10 @@ const ROUND_PAUSE_MS = 100;
 /** The first round waits for about a second, in which clients ask for the partitions that they need. */
 const BACKOFF: Backoff = { firstPauseMs: 1_500, maxPauseMs: 30_000, shares: [0.5, 1] };
 /** Estimates of an open log without its state, and of each producer or aborted transaction in it. */
-export const LOG_BYTES = 4 * 1024;
+export const LOG_BYTES = 6 * 1024;
 export const ENTRY_BYTES = 256;
-/** That is about 10,000 partitions with a few producers each. */
-const MEMORY_BYTES = 48 * 1024 * 1024;
+/** That is about 5,000 partitions with a few producers each. */
+const MEMORY_BYTES = 32 * 1024 * 1024;
 const LOG_EVERY_MS = 30_000;
 
 export class BackgroundOpening {
