@@ -93,7 +93,7 @@ describe("dist/weir alone", () => {
     const present = join(folder.path, "present");
     mkdirSync(present);
     await using weir = await WeirProcess.start({ folder: folder.path, environment: { TMPDIR: present, BUN_TMPDIR: present } });
-    expect(weir.isReady()).resolves.toBe(true);
+    await expect(weir.isReady()).resolves.toBe(true);
     expect(readdirSync(present)).toEqual([]);
   });
 

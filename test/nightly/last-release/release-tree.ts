@@ -26,6 +26,7 @@ export class ReleaseTree implements Disposable {
       await extractRelease(release, tree.path);
       tree.#linkPrograms();
       tree.#describeExecutable(version);
+      tree.#awaitAssertion();
       return tree;
     } catch (error) {
       tree[Symbol.dispose]();
@@ -53,12 +54,18 @@ export class ReleaseTree implements Disposable {
 
   /** Some tests compare the executable with the tree's version or with its generated pages. */
   #describeExecutable(version: string): void {
-    const edit = (path: string, change: (text: string) => string): void => {
-      const file = join(this.path, path);
-      if (existsSync(file)) writeFileSync(file, change(readFileSync(file, "utf8")));
-    };
-    edit("package.json", (text) => JSON.stringify({ ...JSON.parse(text), version }, undefined, 2));
-    for (const page of REFERENCE_PAGES) edit(page, (text) => addNewRows(text, readFileSync(join(repositoryRoot, page), "utf8")));
+    this.#edit("package.json", (text) => JSON.stringify({ ...JSON.parse(text), version }, undefined, 2));
+    for (const page of REFERENCE_PAGES) this.#edit(page, (text) => addNewRows(text, readFileSync(join(repositoryRoot, page), "utf8")));
+  }
+
+  /** Up to release 0.4.0, one test relies on a runtime in which `resolves` blocks. Without `await`, it kills its broker too early. */
+  #awaitAssertion(): void {
+    this.#edit("test/conformance/product/executable.test.ts", (text) => text.replace(/^ +(?=expect\(.*\)\.resolves)/m, "$&await "));
+  }
+
+  #edit(path: string, change: (text: string) => string): void {
+    const file = join(this.path, path);
+    if (existsSync(file)) writeFileSync(file, change(readFileSync(file, "utf8")));
   }
 
   [Symbol.dispose](): void {

@@ -280,7 +280,7 @@ describe("Produce", () => {
   test("acks=0 answers nothing, and an error closes the connection", async () => {
     const api = harness();
     expect(await api.call(produceApi, 9, request(makeBatch(), { acks: 0 }))).toBeUndefined();
-    expect(api.call(produceApi, 9, request(makeBatch(), { acks: 0, topic: "u" }))).rejects.toThrow("acks=0");
+    await expect(api.call(produceApi, 9, request(makeBatch(), { acks: 0, topic: "u" }))).rejects.toThrow("acks=0");
   });
 
   test("a full ring holds the request and those behind it; room that never comes is a retriable timeout", async () => {

@@ -257,7 +257,7 @@ describe("producer state over a restart", () => {
     api.partitions.close();
     api.storage.checkpoints.set(`${topicId}-0`, new Uint8Array(40));
     const again = restart(api);
-    expect(again.partitions.open(topicId, 0)).rejects.toThrow("checkpoint cannot be read");
+    await expect(again.partitions.open(topicId, 0)).rejects.toThrow("checkpoint cannot be read");
     expect((await send(again, 7, 1))?.code).toBe(ErrorCodes.NOT_LEADER_OR_FOLLOWER);
   });
 

@@ -269,7 +269,7 @@ describe("over real sockets", () => {
     answer.resolve({ records: Buffer.from("answered") });
     expect((await client.wait(1))[0]?.records.toString()).toBe("answered");
     await drained;
-    expect(Bun.connect({ hostname: "127.0.0.1", port, socket: { data: () => {} } })).rejects.toThrow();
+    await expect(Bun.connect({ hostname: "127.0.0.1", port, socket: { data: () => {} } })).rejects.toThrow();
   });
 
   test("a drain cuts off what does not end", async () => {

@@ -27,8 +27,8 @@ describe("SystemClock", () => {
     const abort = new AbortController();
     const sleeping = clock.sleep(1_000_000, abort.signal);
     abort.abort(new Error("enough"));
-    expect(sleeping).rejects.toThrow("enough");
-    expect(clock.sleep(0, AbortSignal.abort(new Error("before")))).rejects.toThrow("before");
+    await expect(sleeping).rejects.toThrow("enough");
+    await expect(clock.sleep(0, AbortSignal.abort(new Error("before")))).rejects.toThrow("before");
   });
 
   test("a deadline that has passed fires without a warning of the runtime", async () => {
