@@ -102,7 +102,7 @@ test.each(FAILURES)("a Fetch serves its open partition and keeps its long poll, 
   }
   for (const offsets of [{ rare: 0, busy: 2 }, { rare: 0 }]) {
     const { answer, tookMs } = fetch(offsets);
-    expect(answer).toEqual([KAFKA_STORAGE_ERROR, "none"].slice(0, Object.keys(offsets).length));
+    expect(answer).toEqual("busy" in offsets ? [KAFKA_STORAGE_ERROR, "none"] : [KAFKA_STORAGE_ERROR]);
     expect(tookMs).toBeGreaterThanOrEqual(2_000);
   }
 });

@@ -2,9 +2,11 @@ import { expect, test } from "bun:test";
 import { Trouble } from "../../../../src/base/trouble.ts";
 import { toRestoringConfigs } from "../../../../src/metadata/topics/restoring-topics.ts";
 import { BackgroundOpening, LOG_BYTES, ROUND_SIZE } from "../../../../src/partition/opening/background-opening.ts";
+import { Ownership } from "../../../../src/partition/ownership.ts";
 import type { CommittedRangesPort } from "../../../../src/storage/ports.ts";
 import type { StreamId } from "../../../../src/storage/types.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
+import { onBug } from "../../support/on-bug.ts";
 import { NO_METRICS } from "../../support/recording-telemetry.ts";
 
 const troubleOf = (code: string) => new Trouble({ code, message: code, retryable: true });
@@ -32,7 +34,16 @@ function start(count: number, memoryBytes?: number) {
     findRange: (id: StreamId) => ({ maxTimestampMs: world.writtenMs(id.partition) }),
   } as unknown as CommittedRangesPort;
   const metrics = { ...NO_METRICS, observedGauge: (name: string, _: string, get: () => number) => void gauges.set(name, get) };
-  const opening = new BackgroundOpening({ ...h.services, ranges, metrics, bandwidth: world, ...(memoryBytes && { memoryBytes }) });
+  const ownership = new Ownership({ metadata: h.metadata, nodeId: h.services.config.nodeId });
+  const opening = new BackgroundOpening({
+    ...h.services,
+    ownership,
+    onBug,
+    ranges,
+    metrics,
+    bandwidth: world,
+    ...(memoryBytes && { memoryBytes }),
+  });
   opening.start();
   const run = async (forMs: number): Promise<void> => {
     for (let ms = 0; ms < forMs; ms += 100) await h.clock.advance(100).then(() => h.clock.endTurn());
