@@ -8,7 +8,7 @@ import { settle } from "../support/manual-clock.ts";
 import { makeBatch } from "../support/record-batches.ts";
 import { produce, ScriptedGate } from "../support/transactions.ts";
 
-const [STORED, RETRY, GAP] = ["NONE", "NOT_LEADER_OR_FOLLOWER", "OUT_OF_ORDER_SEQUENCE_NUMBER"];
+const [STORED, RETRY, GAP] = ["NONE", "NOT_LEADER_OR_FOLLOWER", "OUT_OF_ORDER_SEQUENCE_NUMBER"] as const;
 
 /** Each batch has two records. Producer 7 has written the sequences 0 and 1 to partition 0. */
 async function start() {
@@ -24,7 +24,7 @@ async function start() {
       );
     const request = newProduceRequest({ acks: -1, timeoutMs: 1000, topicData: [newTopicProduceData({ name: "t", partitionData })] });
     const response = await api.callOverWire(produceApi, 9, request);
-    return errorInfo(response.responses[0].partitionResponses[0].errorCode)?.name;
+    return errorInfo(response.responses[0]!.partitionResponses[0]!.errorCode)?.name;
   };
   const timeOut = async (baseSequence: number, producerEpoch = 0) => {
     api.storage.hasRoom = false;
@@ -82,7 +82,7 @@ test("the second batch of a new epoch is rejected if the first one was", async (
 
 test("a rejection counts although its response still waits for another partition's write", async () => {
   const { api, topicId, send } = await start();
-  const [log] = [...api.partitions.listOpen()].filter(({ partition }) => partition === 0);
+  const log = api.partitions.getOpen(topicId, 0)!;
   api.storage.isDurableAtOnce = false;
   const frozen = api.partitions.freeze([{ topicId, partition: 0 }]);
   const first = send([2, 2]);
