@@ -1,6 +1,6 @@
 /** The checker of the cluster runs finds what it is for: histories of one partition, each spoiled in one way. */
 import { describe, expect, test } from "bun:test";
-import { checkCopy, checkHistory, checkReread, type PartitionHistory, type Run } from "./cluster/check-history.ts";
+import { checkCopy, checkEpochRises, checkHistory, checkReread, type PartitionHistory, type Run } from "./cluster/check-history.ts";
 
 const run = (counter: number, offset: number, count: number): Run => ({ counter, offset, count });
 const clean: PartitionHistory = {
@@ -86,6 +86,22 @@ describe("the checker of cluster runs", () => {
     const failed = [run(50, -1, 1)];
     expect(check({ acknowledged, failed, group: acknowledged, log: acknowledged, end: 99 })).toBe("");
     expect(check({ acknowledged: [run(0, 0, 50), run(51, 51, 49)], failed })).toBe("");
+  });
+});
+
+describe("the checker of epochs", () => {
+  const rise = { from: { id: 4, epoch: 0 }, to: { id: 4, epoch: 1 }, topic: "t", partition: 2, offset: 9, hasGivenUp: false };
+
+  test("finds a new epoch and a new id", () => {
+    expect(checkEpochRises([rise, { ...rise, to: { id: 5, epoch: 0 } }], false)).toEqual([
+      "producer 4 raised its epoch to 1, at offset 9 of t-2",
+      "producer 4 changed its id to 5, at offset 9 of t-2",
+    ]);
+  });
+
+  test("excuses a client that has given up a record, and a cluster with an earlier release", () => {
+    expect(checkEpochRises([{ ...rise, hasGivenUp: true }], false)).toEqual([]);
+    expect(checkEpochRises([rise], true)).toEqual([]);
   });
 });
 

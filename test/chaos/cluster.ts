@@ -1,7 +1,8 @@
 /**
  * A cluster of brokers under faults, as its clients see it: idempotent producers write to all partitions in an open loop and a consumer group follows,
  * while brokers are killed, stopped, drained and restarted. Prints for each round how long partitions paused, and at the end whether an acknowledged
- * record was lost, duplicated or reordered. Runs the same against Apache Kafka with three replicas (test/support/kafka-peer/setup.sh first).
+ * record was lost, duplicated or reordered, or a producer has raised its epoch. Runs the same against Apache Kafka with three replicas
+ * (test/support/kafka-peer/setup.sh first).
  *
  *   bun test/chaos/cluster.ts SCENARIO... [--server weir|kafka] [--rounds 10] [--seconds 5] [--seed 1] [--partitions 200] [--rate 20] (MB/s)
  *                             [--brokers 3] [--store file|minio|versitygw|gcs|azure|oss] [--transactions] [--logs] [--json FILE]
@@ -96,7 +97,8 @@ export async function runCluster(
       // What was acknowledged until then is judged all the same.
       stage.findings.push(`the run broke off: ${error}`);
     }
-    const { clientErrors, acknowledged, copied, ...verdict } = await clients.finish(retention);
+    const { clientErrors, acknowledged, copied, epochRises, ...verdict } = await clients.finish(retention, scenario);
+    say(`new epochs of producers: ${epochRises}`);
     say(`errors at clients: ${clientErrors.length === 0 ? "none" : clientErrors.slice(0, 20).join("; ")}`);
     const findings = [
       ...stage.findings,

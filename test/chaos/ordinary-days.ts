@@ -18,6 +18,7 @@ import { SeededRandom } from "../unit/support/seeded-random.ts";
 import { LAGS_MS, whyNoApplications } from "./ordinary-days/application.ts";
 import { HICCUP_KINDS, type Hiccup, tryDrawHiccup } from "./ordinary-days/hiccups.ts";
 import { Stage, WALS, type WalName } from "./ordinary-days/stage.ts";
+import { listEpochRises, readStoredBatches } from "./stored-producers.ts";
 
 const RECOVERY_MS = 5_000;
 const CHECKED_MS = 10_000;
@@ -63,11 +64,17 @@ async function judgeHiccup(stage: Stage, hiccup: Hiccup, calm: Span[]): Promise<
   return [...findings, ...ofBrokers];
 }
 
-/** Ends the load. Throws unless every client finishes its work, so each acknowledged record was read. Returns the applications' errors. */
+/** Ends the load. Throws unless every client finishes its work, so each acknowledged record was read. Returns the applications' errors and new epochs. */
 export async function finishLoad(stage: Stage): Promise<readonly string[]> {
   for (const application of stage.applications) application.finish();
   await stage.waitForNone(async () => stage.roles.flatMap(({ title, open }) => (open.size === 0 ? [] : `${title} misses ${open.size}`)));
-  return stage.applications.flatMap(({ errors }) => errors);
+  const findings = stage.applications.flatMap(({ errors }) => errors);
+  // No hiccup lasts as long as a producer's timeout. Ids are not counted, because a killed application returns with new ones.
+  const ports = stage.brokers.map(({ kafkaPort }) => kafkaPort);
+  for (const { topicName } of stage.roles.filter(({ name }) => name === "producer" || name === "tuned-producer")) {
+    findings.push(...listEpochRises(await readStoredBatches(ports, topicName)).map((rise) => `${topicName}: ${rise}`));
+  }
+  return findings;
 }
 
 async function main(): Promise<number> {

@@ -15,6 +15,7 @@
  * name leads to the new one only after so many seconds. With `--cached-by clients`, the brokers resolve it correctly at once.
  *
  * The exit code is 1 if an error reaches an application, a member cannot commit or misses a record, or a broker ends with an error.
+ * It is also 1 if a producer raises its epoch or changes its id, or if a transaction is aborted. With --earlier, these are only counted.
  */
 import { realpathSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -28,6 +29,7 @@ import { publishNames } from "./deployment/names.ts";
 import { Application, everyJavaClient, franzGo, java, librdkafka } from "./hosts/applications.ts";
 import { type Host, KAFKA_PORT, type Settings } from "./hosts/host.ts";
 import { Hosts, parseWalKind, plainWalKinds, type WalKind, whyNoHosts } from "./hosts/hosts.ts";
+import { listEpochRises, listNewProducerIds, readStoredBatches } from "./stored-producers.ts";
 
 const LIBRARIES = [everyJavaClient, librdkafka, franzGo];
 /** With `late`, one broker serves all clients for minutes. */
@@ -120,6 +122,24 @@ class RollingRestart {
     }
   }
 
+  /** Java and franz-go are idempotent by default, and librdkafka is not. `producer-epochs.ts` has its idempotent producers. */
+  async checkProducers(): Promise<void> {
+    const { earlier, say } = this.#options;
+    const ports = await Promise.all(this.#hosts.present.map((host) => host.forward()));
+    const changes: string[] = [];
+    for (const { title, library } of this.#applications.filter(({ library }) => library !== librdkafka)) {
+      const written = await readStoredBatches(ports, title.toLowerCase());
+      const output = library.writers.length > 1 ? await readStoredBatches(ports, `${title.toLowerCase()}-out`) : [];
+      const aborts = output.flat().filter(({ kind }) => kind === "abort").length;
+      const found = [...listEpochRises(written), ...listNewProducerIds(written, 1), ...listEpochRises(output)];
+      if (aborts > 0) found.push(`${aborts} markers abort transactions`);
+      changes.push(...found.map((change) => `${title}: ${change}`));
+    }
+    say(`  new epochs, new ids and aborts: ${changes.length}`);
+    // A broker of an earlier release can answer OUT_OF_ORDER_SEQUENCE_NUMBER for a gap that it has made itself.
+    if (earlier === undefined) this.findings.push(...changes);
+  }
+
   async #replace(host: Host, lateMs: number): Promise<Host> {
     await host.lose();
     const next = await this.#hosts.add(host.zone);
@@ -202,6 +222,7 @@ export async function runRollingRestart(options: RestartOptions): Promise<Restar
   const [beganMs, busyBefore] = [performance.now(), readMachineBusySeconds()];
   await run.restartAll().catch((error: unknown) => run.findings.push(`the run broke off: ${error}`));
   const cpuLoad = (readMachineBusySeconds() - busyBefore) / ((performance.now() - beganMs) / 1000) / availableParallelism();
+  await run.checkProducers().catch((error: unknown) => run.findings.push(`the logs could not be read: ${error}`));
   const failed = hosts.all.filter(({ exitCodes }) => exitCodes.some((code) => code !== 0));
   const findings = [...run.errors, ...run.findings, ...failed.map(({ name, exitCodes }) => `${name} ended with ${exitCodes.join(", ")}`)];
   for (const finding of findings) say(`  FINDING: ${finding}`);

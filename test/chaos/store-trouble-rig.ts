@@ -15,6 +15,7 @@ import { hasTool } from "../support/tools.ts";
 import { WeirProcess } from "../support/weir-process.ts";
 import { IdempotentProducer } from "./idempotent-producer.ts";
 import { checkLog, fingerprint } from "./log-checker.ts";
+import { readProducerChanges } from "./stored-producers.ts";
 
 const TOPIC = "trouble";
 const KCAT_TOPIC = "trouble-librdkafka";
@@ -239,7 +240,10 @@ export class Rig {
       readBack += records.length;
       duplicates += records.length - names.size;
     }
-    this.findings.push(...((await this.kcat?.check(connection)) ?? []).map((finding) => when + finding));
+    if (this.kcat !== undefined) {
+      const found = [...(await this.kcat.check(connection)), ...(await readProducerChanges([this.ports[0]], KCAT_TOPIC, 1))];
+      this.findings.push(...found.map((finding) => when + finding));
+    }
     return { readBack, duplicates };
   }
 

@@ -106,6 +106,38 @@ export function checkCopy(partition: number, { acknowledged, failed, copy }: Cop
   return findings.map((finding) => `copied partition ${partition}: ${finding}`);
 }
 
+interface ProducerIdentity {
+  readonly id: number;
+  readonly epoch: number;
+}
+
+/** An idempotent producer has changed its epoch or its id. The place is that of its first record after the change. */
+export interface EpochRise {
+  readonly from: ProducerIdentity;
+  readonly to: ProducerIdentity;
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  /** The client had given up a record before. */
+  readonly hasGivenUp: boolean;
+}
+
+/**
+ * After a rise, a producer sends its batches with an unknown outcome again as new ones. So a rise is a finding after any fault, even if no
+ * record was stored twice. There are two excuses, and neither covers a record that is stored twice:
+ *
+ * - A client that has given up a batch must raise its epoch, because its next batch would reuse that sequence.
+ * - A broker of an earlier release can answer OUT_OF_ORDER_SEQUENCE_NUMBER for a gap that it has made itself.
+ */
+export function checkEpochRises(rises: readonly EpochRise[], hasEarlierRelease: boolean): string[] {
+  return rises
+    .filter(({ hasGivenUp }) => !hasGivenUp && !hasEarlierRelease)
+    .map(({ from, to, topic, partition, offset }) => {
+      const change = to.id === from.id ? `raised its epoch to ${to.epoch}` : `changed its id to ${to.id}`;
+      return `producer ${from.id} ${change}, at offset ${offset} of ${topic}-${partition}`;
+    });
+}
+
 function checkOffsets(reader: string, read: readonly Run[], from: number, end: number): string[] {
   const findings: string[] = [];
   let next = from;

@@ -3,7 +3,16 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { LineProgram } from "../../support/line-program.ts";
 import { hasTool, mustRunTool, repositoryRoot } from "../../support/tools.ts";
-import { type CopyHistory, checkCopy, checkHistory, type PartitionHistory, type Retention, type Run } from "./check-history.ts";
+import {
+  type CopyHistory,
+  checkCopy,
+  checkEpochRises,
+  checkHistory,
+  type EpochRise,
+  type PartitionHistory,
+  type Retention,
+  type Run,
+} from "./check-history.ts";
 
 const buildFolder = join(repositoryRoot, "build", "chaos");
 export const loadExecutable = join(buildFolder, "cluster-load");
@@ -67,6 +76,7 @@ interface LoadHistory {
   readonly copies: readonly CopyHistory[];
   readonly findings: readonly string[];
   readonly reread: number;
+  readonly epochRises: readonly EpochRise[];
   /** The errors that producers, consumers and transactions received in the whole run, after all retries: text and count. */
   readonly clientErrors: Readonly<Record<string, number>>;
 }
@@ -151,6 +161,8 @@ export interface LoadVerdict {
   readonly acknowledged: number;
   /** Records that the exactly-once loop had to copy. */
   readonly copied: number;
+  /** New epochs and ids of the idempotent producers, also the excused ones. */
+  readonly epochRises: number;
 }
 
 export class LoadClients {
@@ -285,22 +297,24 @@ export class LoadClients {
   }
 
   /** Ends the load, reads everything once more, and judges the history. */
-  async finish(retention: Retention): Promise<LoadVerdict> {
+  async finish(retention: Retention, { hasEarlierRelease = false } = {}): Promise<LoadVerdict> {
     let history: LoadHistory;
     try {
       history = (await this.ask("finish")) as LoadHistory;
     } catch (error) {
-      return { findings: [`no history: ${error}`], clientErrors: [], acknowledged: 0, copied: 0 };
+      return { findings: [`no history: ${error}`], clientErrors: [], acknowledged: 0, copied: 0, epochRises: 0 };
     }
     return {
       findings: [
         ...history.findings,
         ...history.partitions.flatMap((partition, index) => checkHistory(index, partition, retention)),
         ...history.copies.flatMap((copy, index) => checkCopy(index, copy)),
+        ...checkEpochRises(history.epochRises, hasEarlierRelease),
       ],
       clientErrors: Object.entries(history.clientErrors).map(([text, count]) => `${count} times at a client: ${text}`),
       acknowledged: countAcknowledged(history.partitions),
       copied: countAcknowledged(history.copies),
+      epochRises: history.epochRises.length,
     };
   }
 

@@ -25,6 +25,7 @@ export class Upgrade implements ClusterRunParts {
   readonly scenario = {
     about: "rolling upgrade from an earlier executable, and back",
     forbidsClientErrors: true,
+    hasEarlierRelease: true,
     round: (stage: Stage, round: number) => this.#roll(stage, round % 2 === 1 ? this.#current : this.#earlier),
   };
   readonly #earlier: Executable;

@@ -75,10 +75,11 @@ async function runOnNewHosts(name: string, scenario: Scenario, options: RunOptio
 
   // Without a limit, the clients wait minutes for a cluster that does not recover.
   const limit = rounds.length < options.rounds && stage.findings.length > 0 ? setTimeout(() => clients.end(), BROKEN_FINISH_MS) : undefined;
-  const { clientErrors, acknowledged, copied, ...verdict } = await clients.finish(KEEP_EVERYTHING);
+  const hasEarlierRelease = scenario.needsEarlier === true;
+  const { clientErrors, acknowledged, copied, epochRises, ...verdict } = await clients.finish(KEEP_EVERYTHING, { hasEarlierRelease });
   clearTimeout(limit);
   await clients.end();
-  say(`  kinds of errors at clients: ${clientErrors.length}`);
+  say(`  kinds of errors at clients: ${clientErrors.length}; new epochs of producers: ${epochRises}`);
   if (stage.findings.length === 0) await checkRelayed(stage).catch(noteFailure);
   if (stage.findings.length === 0) await scenario.conclude?.(stage).then((figures) => rounds.push(figures), noteFailure);
 

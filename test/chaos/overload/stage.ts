@@ -120,7 +120,10 @@ export class OverloadStage {
     await this.setLimit();
     let count = 0;
     for (const topic of topics) {
-      const { acknowledged, lost, doubled } = await this.tell<{ acknowledged: number; lost: number; doubled: number }>("verify", topic);
+      type Counts = Record<"acknowledged" | "lost" | "doubled" | "epochRises", number>;
+      const { acknowledged, lost, doubled, epochRises } = await this.tell<Counts>("verify", topic);
+      // These producers have no delivery timeout, so they never give up a batch.
+      if (epochRises > 0) this.findings.push(`${topic}: producers have raised their epochs ${epochRises} times`);
       if (lost + doubled > 0 || acknowledged === 0)
         this.findings.push(`${topic}: of ${acknowledged} records, ${lost} are lost and ${doubled} doubled`);
       count += acknowledged;

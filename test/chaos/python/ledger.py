@@ -39,6 +39,19 @@ def settled(error, message):
         say("lost", partition, number, error)
 
 
+identities = []
+
+
+def watch_identity(text):
+    """The producer gives up no record and the brokers lose none, so nothing excuses a new epoch or id."""
+    state = json.loads(text)["eos"]
+    identity = state["producer_id"], state["producer_epoch"]
+    if identity[0] >= 0 and identity not in identities:
+        if identities:
+            say("error", f"the producer's id and epoch went from {identities[-1]} to {identity}")
+        identities.append(identity)
+
+
 def read(settings):
     consumer = Consumer(settings | {"group.id": f"{TOPIC}-readers", "auto.offset.reset": "earliest", "session.timeout.ms": 6000})
     consumer.subscribe([TOPIC])
@@ -58,7 +71,7 @@ def main():
     settings = json.loads(SETTINGS) | {"error_cb": complain, "log_level": 0, "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 200}
     reader = threading.Thread(target=read, args=(settings,))
     reader.start()
-    producer = Producer(settings | {"enable.idempotence": True, "linger.ms": 2})
+    producer = Producer(settings | {"enable.idempotence": True, "linger.ms": 2, "statistics.interval.ms": 200, "stats_cb": watch_identity})
     following = [int(number) for number in NEXT.split(",") if number]
     while not ended.is_set():
         for partition, number in enumerate(following):

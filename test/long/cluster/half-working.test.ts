@@ -1,5 +1,6 @@
 /** Real brokers that answer pings and serve nobody, under a steady producer of librdkafka. */
 import { expect } from "bun:test";
+import { readProducerChanges } from "../../chaos/stored-producers.ts";
 import { FakeS3, refusal } from "../../support/fake-s3.ts";
 import { askUntil, LocalBrokers } from "../../support/local-brokers.ts";
 import { getFreePortRun } from "../../support/ports.ts";
@@ -24,12 +25,14 @@ class SteadyProducer implements Disposable {
     this.#child = Bun.spawn(command, { stdin: "pipe", stdout: "ignore", stderr: "ignore" });
   }
 
-  async expectAllStored(): Promise<void> {
+  async expectAllStored(others: readonly WeirProcess[]): Promise<void> {
     clearInterval(this.#timer);
     await this.#child.stdin.end();
     expect(await this.#child.exited).toBe(0);
     const keys = await mustRunTool(["kcat", "-C", "-e", "-q", "-b", this.#broker.bootstrap, "-t", "orders", "-f", "%k\\n"]);
     expect(keys.trim().split("\n")).toHaveLength(this.rounds * KEYS);
+    const ports = [this.#broker, ...others].map(({ kafkaPort }) => kafkaPort);
+    expect(await readProducerChanges(ports, "orders", 1)).toEqual([]);
   }
 
   [Symbol.dispose](): void {
@@ -67,7 +70,7 @@ test("a broker whose PUTs alone get 403 is not ready, and is taken over", async 
   );
   await victim.waitForLog("broker.fenced", WITHIN_MS);
   expect(await victim.waitExit()).toBe(70);
-  await producer.expectAllStored();
+  await producer.expectAllStored([cluster.get(3)]);
 });
 
 test("a broker that joins with a closed client port receives no partitions, and says why", async () => {
@@ -77,7 +80,7 @@ test("a broker that joins with a closed client port receives no partitions, and 
   await cluster.add(3, { "advertised.listeners": `PLAINTEXT://127.0.0.1:${getFreePortRun(1)}` });
   const newcomer = cluster.get(3);
   await newcomer.waitForLog("broker.awaits-address", WITHIN_MS);
-  await producer.expectAllStored();
+  await producer.expectAllStored([cluster.get(2)]);
   expect(await newcomer.metrics()).toContain('weir_broker_mark{mark="unproven"} 1');
   expect(await weir(cluster.get(1), "cluster", "brokers")).toMatch(/^ +3 .* 0 +serving .*unproven: clients may not reach/m);
   const { attention } = await cluster.read<{ attention: { code: string }[] }>(1, "/cluster");

@@ -18,7 +18,12 @@ import (
 
 const shareProtocol = "share"
 
-type fate struct{ isAcknowledged, isRead bool }
+type fate struct {
+	isAcknowledged, isRead bool
+	// Where it was first read.
+	partition int32
+	offset    int64
+}
 
 type application struct {
 	options            options
@@ -30,6 +35,8 @@ type application struct {
 	fates []fate
 	// Records that were read and never written.
 	strangers int
+	// Deliveries of a record from another place than the first one.
+	doubled int
 }
 
 // startApplication needs zones and -latencies. Without keys, producers are rack-aware.
@@ -140,8 +147,10 @@ func (a *application) follow(client *kgo.Client) {
 			if len(record.Value) != a.options.recordBytes || binary.BigEndian.Uint64(record.Value) >= uint64(len(a.fates)) {
 				a.strangers++
 			} else if state := &a.fates[binary.BigEndian.Uint64(record.Value)]; !state.isRead {
-				state.isRead = true
+				state.isRead, state.partition, state.offset = true, record.Partition, record.Offset
 				a.options.meter.read.add(record, now)
+			} else if state.partition != record.Partition || state.offset != record.Offset {
+				a.doubled++
 			}
 		})
 		a.Unlock()
@@ -191,5 +200,10 @@ func (a *application) finish() (any, error) {
 	if unread+strangers > 0 {
 		findings = append(findings, fmt.Sprintf("the group did not read %d acknowledged records, and read %d that nobody wrote", unread, strangers))
 	}
-	return map[string]any{"partitions": []any{}, "copies": []any{}, "findings": findings, "clientErrors": clientErrors.all()}, nil
+	a.Lock()
+	defer a.Unlock()
+	if a.doubled > 0 {
+		findings = append(findings, fmt.Sprintf("the group read %d records that are stored twice", a.doubled))
+	}
+	return map[string]any{"partitions": []any{}, "copies": []any{}, "findings": findings, "clientErrors": clientErrors.all(), "epochRises": listEpochRises()}, nil
 }

@@ -419,5 +419,6 @@ func (l *load) finish(ctx context.Context) (any, error) {
 		"findings":     findings,
 		"reread":       reread,
 		"clientErrors": clientErrors.all(),
+		"epochRises":   listEpochRises(),
 	}, nil
 }

@@ -80,6 +80,7 @@ func openProducer(o options, partitioning ...kgo.Opt) (*kgo.Client, error) {
 		settings = append(settings, kgo.WithHooks(o.meter), kgo.ProducerBatchMaxBytes(64<<10))
 	}
 	return kgo.NewClient(append(settings,
+		kgo.WithHooks(&epochWatcher{}),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerLinger(2*time.Millisecond),
 		kgo.MaxBufferedRecords(1<<30),

@@ -142,7 +142,13 @@ func verify(topic string) any {
 	wanted := acknowledged[topic]
 	lock.Unlock()
 	found, lost, doubled := map[uint64]bool{}, 0, 0
+	// By producer id. An idempotent producer begins with epoch 0, and each rise adds 1.
+	epochs, epochRises := map[int64]int16{}, 0
 	readAll(ctx, topic, func(record *kgo.Record) {
+		if former := epochs[record.ProducerID]; record.ProducerEpoch > former {
+			epochs[record.ProducerID] = record.ProducerEpoch
+			epochRises += int(record.ProducerEpoch - former)
+		}
 		key := binary.BigEndian.Uint64(record.Key)
 		if found[key] {
 			doubled++
@@ -154,5 +160,5 @@ func verify(topic string) any {
 			lost++
 		}
 	}
-	return map[string]int{"acknowledged": len(wanted), "lost": lost, "doubled": doubled}
+	return map[string]int{"acknowledged": len(wanted), "lost": lost, "doubled": doubled, "epochRises": epochRises}
 }
