@@ -80,6 +80,8 @@ export class RelayedProduce implements Handler {
           if (typeof log === "string" || !(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return false;
           const { producerId, producerEpoch, baseSequence } = readBatchProducer(records);
           if (producerId < 0 || baseSequence <= 0) return false;
+          // A copy gets a forwarded batch only back from its source, so it always lacks those that are in flight.
+          if (log?.isCopy === true) return !log.knowsProducer(producerId);
           return log?.hasSequenceOf({ producerId, producerEpoch, lastSequence: baseSequence - 1 }) !== true;
         });
       })

@@ -1,6 +1,7 @@
 /** A broker over fakes with the copy "t" and the ordinary topic "own". The test answers for the source, and copies by hand. */
-import type { ConnectionView } from "../../../../src/api/handler.ts";
+import type { ConnectionView, PipelinedHandler } from "../../../../src/api/handler.ts";
 import { ProduceHandler } from "../../../../src/api/handlers/00-produce.ts";
+import { RelayedProduce } from "../../../../src/api/relay/relayed-produce.ts";
 import { POISON_BYTE } from "../../../../src/base/buffer-pool.ts";
 import type { Trouble } from "../../../../src/base/trouble.ts";
 import type { ClientConnection, Place } from "../../../../src/client/client-connection.ts";
@@ -34,6 +35,7 @@ import {
   type ProduceResponse,
 } from "../../../../src/protocol/messages/produce.ts";
 import { ZERO_UUID } from "../../../../src/protocol/reader.ts";
+import type { Relay } from "../../../../src/zones/relay.ts";
 import { ApiHarness } from "../../support/api-harness.ts";
 import { onBug } from "../../support/on-bug.ts";
 import { NO_METRICS } from "../../support/recording-telemetry.ts";
@@ -67,7 +69,7 @@ export class ForwardingBroker extends ApiHarness {
   loginTrouble: Trouble | undefined;
   settle: (topicId: string) => Promise<boolean> = () => Promise.reject(new Error("nothing was registered"));
   log!: PartitionLog;
-  readonly #handler: ProduceHandler;
+  #handler: PipelinedHandler<ProduceRequest, ProduceResponse>;
   readonly #waiting = new Set<() => void>();
   #admitted: Promise<unknown> = Promise.resolve();
 
@@ -105,6 +107,12 @@ export class ForwardingBroker extends ApiHarness {
     const sources = { open: () => this.#makeClient() };
     this.forwarder = new Forwarder({ metadata, clock, logger, onBug, metrics: NO_METRICS, sources, copies });
     this.#handler = new ProduceHandler({ ...this.services, links: { commands: {} as LinkCommands, forwarder: this.forwarder } });
+  }
+
+  /** All topics get `weir.zone.relay=all`, and the client is in this broker's zone. */
+  enableRelays(): void {
+    const routes: Partial<Relay["routes"]> = { isInUse: true, getMode: () => "all", findOwner: () => undefined };
+    this.#handler = new RelayedProduce(this.services, { routes } as Relay, this.#handler);
   }
 
   setLink(fields: Partial<Link>): void {

@@ -136,6 +136,16 @@ describe("a forwarded batch", () => {
     expect(sent.error).toMatchObject({ code: "produce-unacknowledged-error" });
   });
 
+  test("of a relayed topic waits for no poll of the metadata log, although the copy lacks the batch before it", async () => {
+    const broker = await ForwardingBroker.start();
+    broker.enableRelays();
+    await broker.copy(numbered(0));
+    let pollCount = 0;
+    broker.metadata.onReadOn = () => void pollCount++;
+    for (const sequence of [1, 2, 3]) await broker.produce({ t: numbered(sequence) });
+    expect({ forwarded: broker.requests.length, pollCount }).toEqual({ forwarded: 3, pollCount: 0 });
+  });
+
   test("has one pipelined connection for each client, which ends with it or when idle", async () => {
     const broker = await ForwardingBroker.start();
     await writeFirst(broker);
