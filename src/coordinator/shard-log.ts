@@ -6,8 +6,8 @@
  * - Batches are appended in the order given, also when some had to wait for room.
  * - `done` of an append runs when it and all before it are durable. After `close`, or after `onLost`, none runs any more.
  *
- * The queue of batches that wait for room needs no limit of its own. Each entry belongs to a request whose frame is still charged to the
- * memory budget, or to one change of a group's state.
+ * The queue of batches that wait for room has no limit of its own. Each entry belongs to a request, or to one change of a group's state.
+ * It stays when its request times out, so a caller with many requests must stop appending at `isOverdue`.
  */
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { CheckedBatch } from "../partition/batch/batch-validation.ts";
@@ -20,6 +20,8 @@ import { LogSizes } from "./log-sizes.ts";
 interface WaitingBatch {
   readonly batch: CheckedBatch;
   readonly done: (() => void) | undefined;
+  /** Wall time. */
+  readonly givenMs: number;
 }
 
 export interface ShardLogOptions {
@@ -33,6 +35,7 @@ export interface ShardLogOptions {
 }
 
 const SIZE_STEP_BYTES = 64 * 1024;
+export const MAX_OVERDUE_BATCHES = 100;
 
 export class ShardLog {
   readonly log: PartitionLog;
@@ -65,11 +68,18 @@ export class ShardLog {
     return this.#givenCount - this.#durableCount;
   }
 
+  /** True if MAX_OVERDUE_BATCHES have waited for room for `timeoutMs` or longer. */
+  isOverdue(timeoutMs: number): boolean {
+    const last = this.#waiting[MAX_OVERDUE_BATCHES - 1];
+    return last !== undefined && this.#options.wallMs() - last.givenMs >= timeoutMs;
+  }
+
   append(batches: readonly CheckedBatch[], done: () => void): void {
     if (this.isClosed) return;
+    const givenMs = this.#options.wallMs();
     batches.forEach((batch, index) => {
       this.#givenCount += 1;
-      this.#waiting.push({ batch, done: index === batches.length - 1 ? done : undefined });
+      this.#waiting.push({ batch, done: index === batches.length - 1 ? done : undefined, givenMs });
     });
     this.#appendWaiting();
   }

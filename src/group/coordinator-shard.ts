@@ -318,6 +318,8 @@ export class CoordinatorShard implements GroupHost, LogShard {
     const error = known === undefined ? undefined : this.#findCommitError(known, request, { isTransactional: false, isNewClient });
     if (error !== undefined) return Promise.resolve(error);
     if (known?.kind === "classic" && (known.state === "Stable" || known.state === "PreparingRebalance")) known.keepAlive(request.memberId);
+    // The WAL stays full. This commit times out like those before it, but leaves no batch in memory.
+    if (this.#log.isOverdue(this.#options.settings.commitTimeoutMs)) return this.#answers.create<never>().promise;
     this.history.noteCommit(groupId, known?.getMembership(request.memberId), request.offsets);
     return this.putOffsets(groupId, request.offsets, request.retentionMs);
   }

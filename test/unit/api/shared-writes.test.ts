@@ -1,6 +1,7 @@
 /** The real handlers behind a real connection: which requests share a durable write, and in which order they take effect. */
 import { describe, expect, test } from "bun:test";
 import type { Fencing } from "../../../src/api/services.ts";
+import { MAX_OVERDUE_BATCHES } from "../../../src/coordinator/shard-log.ts";
 import type { TransactionGate } from "../../../src/partition/transaction-ports.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
@@ -187,6 +188,28 @@ describe("commits of one connection", () => {
     api.storage.grant();
     await client.write();
     expect({ codes: read(later), offset: await fetchOffset(api) }).toEqual({ codes: [NONE, NONE], offset: 3n });
+  });
+
+  test("do not collect in memory while the WAL stays full", async () => {
+    const api = await setUp();
+    const client = new Client(api);
+    const timeoutMs = api.services.config.getNumber("offsets.commit.timeout.ms");
+    const perRound = 100;
+    api.storage.hasRoom = false;
+    for (let round = 0; round < 10; round++) {
+      const commits = Array.from({ length: perRound }, () => client.commit(1n));
+      for (let turn = 0; turn < perRound; turn++) await client.settle();
+      expect(new Set(read(commits))).toEqual(new Set([undefined]));
+      await api.clock.advance(timeoutMs);
+      await client.settle();
+      expect(new Set(read(commits))).toEqual(new Set([COORDINATOR_NOT_AVAILABLE]));
+    }
+    api.storage.grant();
+    const last = client.commit(2n);
+    await client.write();
+    expect({ code: last(), offset: await fetchOffset(api) }).toEqual({ code: NONE, offset: 2n });
+    const [shard] = api.services.groups.listShards();
+    expect(shard!.endOffset).toBeLessThanOrEqual(MAX_OVERDUE_BATCHES + perRound + 1);
   });
 
   test("are all rejected if the coordinator loses its partition before the write", async () => {
