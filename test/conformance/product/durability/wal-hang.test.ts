@@ -45,8 +45,13 @@ describe.concurrent("a WAL device that hangs", () => {
         expect(await weir.readMetric("weir_wal_oldest_write_seconds")).toBeLessThan(5);
 
         await disk.hold("write");
+        // After a failed check, the broker could not be killed while its write hangs.
+        await using _release = { [Symbol.asyncDispose]: () => disk.release() };
         const produced = produceValues(connection, "orders", 0, ["one"]);
+        produced.catch(() => {});
         await disk.whenHeld("write");
+        // On a busy machine, a slow operation of the start may have logged the line already.
+        while ((await weir.readMetric("weir_wal_oldest_write_seconds"))! < 5) await Bun.sleep(100);
         await weir.waitForLog("wal.device-hung");
         expect(await readReadiness(weir)).toMatch(/^503 the WAL device does not respond: a write has not finished for \d+ s\n$/);
         expect(await weir.readMetric("weir_wal_oldest_write_seconds")).toBeGreaterThanOrEqual(5);
