@@ -400,8 +400,9 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
     scenario: "groups",
     harm: "a committed offset is acknowledged before it is durable",
     file: "src/coordinator/shard-log.ts",
-    find: "      this.#waiting.push({ batch, done: index === batches.length - 1 ? done : undefined });",
-    replace: "      this.#waiting.push({ batch, done: undefined });\n      if (index === batches.length - 1) queueMicrotask(done);",
+    find: "      this.#waiting.push({ batch, done: index === batches.length - 1 ? done : undefined, givenMs });",
+    replace:
+      "      this.#waiting.push({ batch, done: undefined, givenMs });\n      if (index === batches.length - 1) queueMicrotask(done);",
   },
   {
     name: "session-forgets-partitions",

@@ -15,8 +15,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     scenario: "commits-full-wal",
     harm: "a commit is acknowledged when the commit before it is durable, although it has missed that write",
     file: "src/coordinator/shard-log.ts",
-    find: "    if (this.isClosed) return;\n    batches.forEach((batch, index) => {",
-    replace:
-      "    if (this.isClosed) return;\n    if (this.pendingCount > 0) this.whenDurable(done);\n    batches.forEach((batch, index) => {",
+    find: "    if (this.isClosed) return;\n    const givenMs =",
+    replace: "    if (this.isClosed) return;\n    if (this.pendingCount > 0) this.whenDurable(done);\n    const givenMs =",
   },
 ];
