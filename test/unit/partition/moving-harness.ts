@@ -122,6 +122,7 @@ export class MovingCluster {
   maxDelayMs = 0;
   /** Calls to the bucket wait until it is back. */
   isBucketAway = false;
+  #outageStep: Promise<void> | undefined;
 
   constructor(seed = 1) {
     this.random = new SeededRandom(seed);
@@ -173,7 +174,13 @@ export class MovingCluster {
     const logger = new RecordingLogger();
     const reach = async (): Promise<void> => {
       await delay();
-      while (this.isBucketAway) await clock.sleep(50);
+      while (this.isBucketAway) {
+        // All waiting calls share one timer. Each retry adds a call, and the clock sorts its timers at each step.
+        this.#outageStep ??= this.clock.sleep(50).finally(() => {
+          this.#outageStep = undefined;
+        });
+        await this.#outageStep;
+      }
     };
     const opening = { store: during(life, this.store, reach), clock, nodeId, seed: random.nextInt(1e9), logger };
     const header = await readHeader(disk, tableCrc32c);
