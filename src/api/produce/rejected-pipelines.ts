@@ -72,9 +72,11 @@ export class RejectedPipelines implements Handler {
   }
 
   async #review(request: ProduceRequest, response: ProduceResponse, connection: ConnectionView, open: Set<Answer>, own: Answer): Answer {
-    // An earlier request may still wait for another leader, or for the durability of its other partitions.
-    const all = [...open];
-    await Promise.allSettled(all.slice(0, all.indexOf(own)));
+    if (hasGap(response)) {
+      // An earlier request may still wait for another leader, or for the durability of its other partitions.
+      const all = [...open];
+      await Promise.allSettled(all.slice(0, all.indexOf(own)));
+    }
     for (const [topicAt, { name, topicId, partitionData }] of request.topicData.entries()) {
       // No such topic can exist, and its name may be 32 KiB long.
       if (name !== "" && findTopicNameError(name) !== undefined) continue;
@@ -110,4 +112,8 @@ function hasError({ responses }: ProduceResponse): boolean {
     for (const { errorCode } of partitionResponses) if (errorCode !== ErrorCodes.NONE) return true;
   }
   return false;
+}
+
+function hasGap({ responses }: ProduceResponse): boolean {
+  return responses.some((topic) => topic.partitionResponses.some(({ errorCode }) => errorCode === ErrorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER));
 }
