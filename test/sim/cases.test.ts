@@ -52,7 +52,7 @@ test("each of the 36 ways in which many machines could fail names a test and pla
 });
 
 test.each([
-  [17, "relays", ZONE_FAILURES],
+  [18, "relays", ZONE_FAILURES],
   [34, "share groups and streams groups", QUEUE_FAILURES],
 ])("each of the %d ways in which %s could fail names tests that exist, and something notices its planted bugs", (count, _, ways) => {
   const noticed = new Set([...Object.keys(readNoticed()), ...UNIT_MUTANTS.map(({ name }) => name)]);

@@ -56,6 +56,8 @@ test("a new process counts the members as live bytes, and reads none of their in
     await fillDeep(broker);
     const readGauge = watchGauges(broker);
     await broker.restart(SETTINGS);
+    // The background opening of the partition reads an index too.
+    await broker.clock.sleep(5_000);
     const tails = spyOn(broker.store, "getTail");
     await broker.clock.sleep(HOUR_MS + 5 * MINUTE_MS);
     expect(tails).toHaveBeenCalledTimes(5);
