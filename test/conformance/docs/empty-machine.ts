@@ -94,11 +94,11 @@ export async function prepareEmptyMachine(machine: Machine): Promise<void> {
   await mustRunTool([...machine.wrapper, "bash", "-ec", SETUP, "setup", weirExecutable, ...credentials]);
 }
 
-/** Gives a prepared machine a stand-in for `scp FILES root@ADDRESS:`, which copies to the disk of one of `targets`. */
+/** Gives a prepared machine a stand-in for `scp FILES ubuntu@ADDRESS:`, which copies to the disk of one of `targets`. As in a cloud, root cannot log in. */
 export async function addScp(machine: Machine, targets: readonly Machine[]): Promise<void> {
   const script = `#!/bin/bash -e
 case "\${!#}" in
-${targets.map(({ address, diskPath }) => `  root@${address}:) cp "\${@:1:$#-1}" '${diskPath}' ;;`).join("\n")}
+${targets.map(({ address, diskPath }) => `  ubuntu@${address}:) cp "\${@:1:$#-1}" '${diskPath}' ;;`).join("\n")}
   *) echo "scp: cannot copy to \${!#}" >&2; exit 1 ;;
 esac
 `;

@@ -169,6 +169,9 @@ testIf(whyNot === undefined, whyNot ?? "")(
     using reader = new Reader(hosts);
     for (const step of steps) await reader.follow(step);
 
+    const warning = /It warns that `([^`]+)`/.exec(page)![1]!;
+    expect(readFileSync(join(hosts.clients.diskPath, "journal"), "utf8")).toContain(warning);
+
     const ofDoctor = readPage("checklist.md").split("\n## ")[2]!;
     const doctorRows = [...ofDoctor.matchAll(/^\| `([^`]+)` \|/gm)].map(([, row]) => row);
     expect(doctorRows).toContain("lifecycle rules");
