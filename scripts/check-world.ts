@@ -50,6 +50,7 @@ export const implementations: Readonly<Record<string, readonly string[]>> = {
   "src/objectstore/s3/direct/http-connection.ts": ["sockets"],
   "src/server/bun-transport.ts": ["sockets"],
   "src/machine/routes.ts": ["sockets"],
+  "src/machine/status-socket.ts": ["sockets"],
   "src/peer/tls-transport.ts": ["sockets"],
   "src/console/http-server.ts": ["sockets"],
   // Only the parser of HTTP: its connections come from a Transport.

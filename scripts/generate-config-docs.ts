@@ -103,10 +103,10 @@ const LARGEST_BATCH = `
 
 - \`socket.request.max.bytes\`, 100 MiB by default
 - a third of \`ring.capacity.bytes\`
-- a quarter of the WAL: 1 GiB of the default file, 16 MiB of one of 64 MiB
+- a quarter of the WAL: 1 GiB of a file of 4 GiB, 16 MiB of one of 64 MiB
 
 A higher value is accepted and described as it was set. The broker logs \`config.warning\`.
-A batch above the limit is rejected with MESSAGE_TOO_LARGE. The response and \`weir cluster clients\` name the limit. By default, with a WAL of 4 GiB:
+A batch above the limit is rejected with MESSAGE_TOO_LARGE. The response and \`weir cluster clients\` name the limit. With the default WAL:
 `;
 
 function largestBatchRow(gibibytes: number): readonly string[] {

@@ -18,5 +18,9 @@ WORKDIR /var/lib/weir
 VOLUME /var/lib/weir
 EXPOSE 9092 8080
 STOPSIGNAL SIGTERM
+# Commands in the container find its brokers through a socket in this folder, which is writable also with a read-only root.
+ENV WEIR_STATUS_DIRECTORY=/dev/shm
+# The first success ends the start period. It is long, because a start may have to recover a large WAL.
+HEALTHCHECK --interval=5s --timeout=30s --start-period=5m --retries=3 CMD ["/weir", "health"]
 ENTRYPOINT ["/entrypoint"]
 CMD ["start"]

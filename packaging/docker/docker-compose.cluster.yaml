@@ -13,6 +13,11 @@ x-broker: &broker
   restart: on-failure
   # Longer than drain.timeout.ms.
   stop_grace_period: 40s
+  healthcheck:
+    test: ["CMD", "/weir", "health"]
+    interval: 5s
+    timeout: 30s
+    start_period: 5m
   ulimits:
     nofile: 1048576
 

@@ -22,6 +22,12 @@ services:
     restart: on-failure
     # Longer than drain.timeout.ms.
     stop_grace_period: 40s
+    # An application waits for it with `depends_on: { weir: { condition: service_healthy } }`.
+    healthcheck:
+      test: ["CMD", "/weir", "health"]
+      interval: 5s
+      timeout: 30s
+      start_period: 5m
     ulimits:
       nofile: 1048576
     environment:

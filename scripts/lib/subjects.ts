@@ -11,6 +11,7 @@ export const SETTING_SUBJECTS: Subjects = {
   "Memory and requests": "ring. request. block. catch. max.",
   "Balancing and scaling": "broker. balance. scaling.",
   Zones: "zone.",
+  "Topics at the start": "create.",
   "Console and HTTP API": "http. console. rest.proxy.",
   "Single sign-on": "console.oidc.",
   "Kafka Connect in the console": "console.connect.",

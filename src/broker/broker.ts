@@ -10,6 +10,7 @@ import type { ListenerConfig } from "../config/config.ts";
 import { describeConsole } from "../config/security/console-access.ts";
 import type { StopGate } from "../console/access/stop-gate.ts";
 import { takenOverTrouble } from "../controller/broker-channel.ts";
+import type { LocalListener } from "../machine/status-socket.ts";
 import type { RecoveredOpening } from "../partition/opening/recovered-opening.ts";
 import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
 import { type Condition, toCondition } from "../protocol/causes/conditions.ts";
@@ -19,6 +20,7 @@ import type { Relay } from "../zones/relay.ts";
 import type { StoreWatchers } from "./life/wire-store-checks.ts";
 import type { ServingParts } from "./parts.ts";
 import type { Services } from "./services.ts";
+import type { FirstTopicCreation } from "./start/create-first-topics.ts";
 import type { BrokerFencing } from "./wal/wire-fencing.ts";
 import type { Replicas } from "./wal/wire-replicas.ts";
 import type { Sides } from "./wal/wire-sides.ts";
@@ -42,6 +44,7 @@ export interface BrokerParts extends ServingParts {
   readonly lease: Lease | undefined;
   readonly fencing: BrokerFencing | undefined;
   readonly recovered: RecoveredOpening;
+  readonly firstTopics: FirstTopicCreation;
   readonly waiters: FetchWaiters;
   readonly cluster: Cluster;
   readonly coordinators: Coordinators;
@@ -82,6 +85,8 @@ export class Broker {
   readonly leaving: Cluster["leaving"];
   /** After a drain: the metadata log says that this broker has stopped. */
   isStopRecorded = false;
+  /** Those that are advertised. Empty before `start`. */
+  listeners: readonly LocalListener[] = [];
   private readonly parts: BrokerParts;
   private readonly fence = Promise.withResolvers<Trouble>();
   private isFenced = false;
@@ -110,6 +115,10 @@ export class Broker {
     const [http, registry] = [this.parts.http?.servers.get("http"), this.parts.http?.servers.get("registry")];
     const { storage } = owned;
     this.missingWalIds = facts.missingWalIds;
+    this.listeners = facts.advertised.map(({ name, securityProtocol, host, port }) => {
+      const opened = facts.listeners.find((listener) => listener.name === name)!;
+      return { name, securityProtocol, opened: { host: opened.host, port: opened.port }, advertised: { host, port } };
+    });
     for (const id of storage.getRecoveredStreams()) {
       if (metadata.image.getTopicById(id.topicId) === undefined) storage.dropRecovered(id);
     }
@@ -148,6 +157,11 @@ export class Broker {
   getWarnings(): readonly Condition[] {
     const { owned, server, services } = this.parts;
     return [...[...owned.storage.admission.getWarnings(), ...server.getWarnings()].map(toCondition), ...services.getWarnings()];
+  }
+
+  /** Why topics of `create.topics` do not exist. The broker is ready without them. */
+  getMissingTopics(): readonly Condition[] {
+    return this.parts.firstTopics.getWarnings();
   }
 
   /** Why this broker serves no client now, is about to stop, or lacks records of its own WAL. Empty: it is ready. */

@@ -33,6 +33,7 @@ export interface HttpListeners {
 
 /** What the listeners ask of the broker. */
 export interface HttpStatus extends Record<"getReadinessProblems" | "getImpairments" | "getWarnings", () => readonly Condition[]> {
+  getMissingTopics?(): readonly Condition[];
   /** Undefined until the broker serves. */
   readonly handlers?: HttpHandlers | undefined;
 }
@@ -75,6 +76,7 @@ export function startHttp(
             authenticator,
             getReadinessProblems: () => status.getReadinessProblems().map(toText),
             getImpairments: () => status.getImpairments().map(toText),
+            getMissingTopics: () => status.getMissingTopics?.().map(toText) ?? [],
             getWarnings: () => status.getWarnings().map(toText),
             getConsole: () => status.handlers?.[name],
             renderMetrics: async (view) =>

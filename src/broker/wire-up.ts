@@ -45,6 +45,7 @@ import { hashText, limitSizes, openOwnWal, ownPartitions } from "./owned-partiti
 import type { FirstParts, RegisteredParts, StoreParts } from "./parts.ts";
 import { Services } from "./services.ts";
 import { chooseAdvertisedHost } from "./start/choose-host.ts";
+import { FirstTopicCreation } from "./start/create-first-topics.ts";
 import { DeviceLock } from "./start/device-lock.ts";
 import { checkMovedDisk } from "./start/moved-disk.ts";
 import { StartRetry } from "./start/start-retry.ts";
@@ -109,6 +110,10 @@ class Status implements HttpStatus {
 
   getImpairments(): readonly Condition[] {
     return this.broker?.getImpairments() ?? [];
+  }
+
+  getMissingTopics(): readonly Condition[] {
+    return this.broker?.getMissingTopics() ?? [];
   }
 
   getWarnings(): readonly Condition[] {
@@ -187,9 +192,11 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     // 7. Serving.
     const deadlineMs = config.getNumber("request.timeout.ms");
     await logins.setUpUsers(firstUsers);
+    const firstTopics = new FirstTopicCreation(parts);
+    await firstTopics.create();
     const owned = ownPartitions({ ...parts, nodeId, opened });
     const fencing = wireFencing(parts, lease, wal, device);
-    const early = { http, replicas, membership, logins, lease, sides, mirror, log: cluster.log };
+    const early = { http, replicas, membership, logins, lease, sides, mirror, firstTopics, log: cluster.log };
     const broker = new Broker(wireServices({ ...parts, ...early, owned, fencing }, status));
     status.broker = broker;
     const walDescription = isMirror(config) ? `${config.get("wal")} on ${device.description}` : device.description;
@@ -270,7 +277,7 @@ async function register(found: FirstParts & StoreParts, cluster: OpenedCluster, 
 }
 
 /** What steps 1 to 6 have constructed for the services. */
-interface EarlyParts extends RegisteredParts, Pick<BrokerParts, "http" | "lease" | "sides" | "owned" | "fencing"> {
+interface EarlyParts extends RegisteredParts, Pick<BrokerParts, "http" | "lease" | "sides" | "owned" | "fencing" | "firstTopics"> {
   readonly replicas: Replicas;
   readonly membership: Membership;
   readonly logins: Logins;
@@ -293,6 +300,7 @@ function wireServices(early: EarlyParts, status: Status): BrokerParts {
     drop: (id) => owned.storage.dropRecovered(id),
   });
   services.add("begun", new BackgroundOpening({ ...world, ...owned, metadata, ranges: metadata.committedRanges }));
+  services.add("begun", early.firstTopics);
   const waiters = new FetchWaiters(world.clock);
   const tables = wireTables(parts, () => registry, services);
   services.add("handed-over", wireMaintenance(parts, tables.hold));

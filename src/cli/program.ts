@@ -12,6 +12,7 @@ import { describeVersion } from "../broker/version.ts";
 import { NO_CHECK_VARIABLE, refuseUnsafeRuntimeOptions } from "../config/security/tls-environment.ts";
 import { deferCompiling } from "../machine/compiler.ts";
 import { warnOfDoubtfulNames } from "./doubtful-names.ts";
+import type { HealthFlags } from "./health/health-command.ts";
 import { translateKafkaFlags } from "./kafka-flags.ts";
 import { addBackupSubcommands } from "./offline/backup-subcommands.ts";
 import { addBucketSubcommands, addWalSubcommands } from "./offline/storage-subcommands.ts";
@@ -32,6 +33,7 @@ import {
   type Finish,
   inheritOption,
   makeRunner,
+  parseDuration,
   toStartOptions,
   withConfigOptions,
   withOutputOption,
@@ -75,6 +77,7 @@ interface StartFlags extends ConfigFlags {
   readonly childOf?: number;
   readonly afterNotice?: true;
   readonly inherit?: true;
+  readonly allInterfaces?: true;
 }
 
 /** As commander does it, without the defaults that say nothing: false and []. */
@@ -85,9 +88,33 @@ function describeOption(option: Option): string {
 }
 
 function addStart(program: Command, finish: Finish): void {
+  const start = program.command("start").description("run a broker, or several (brokers=N)");
+  makeStart(start, finish).addHelpText("after", START_EXAMPLES);
+}
+
+function addLocal(program: Command, finish: Finish): void {
+  const local = program.command("local").description("run a broker for a laptop or CI; outside the container image, the same as start");
+  makeStart(local, finish).option(
+    "--all-interfaces",
+    "open Kafka's ports and the console, without a login, to everybody who reaches this machine. The container image adds it",
+  );
+}
+
+function addHealth(program: Command, finish: Finish): void {
   program
-    .command("start")
-    .description("run a broker, or several (brokers=N)")
+    .command("health")
+    .description("exit with 0 only if the broker serves, and the topics of create.topics exist")
+    .option("--wait <duration>", "wait this long until it does, such as 60s", parseDuration("--wait", 0))
+    .option("--url <url>", "the broker's http.listener (default: all brokers of this container, or else http://127.0.0.1:8080)")
+    .action(async (flags: HealthFlags) => {
+      await (await import("./health/health-command.ts")).runHealth(flags);
+      finish(0);
+    });
+}
+
+/** Gives `command` the options and the action of `weir start`. */
+function makeStart(command: Command, finish: Finish): Command {
+  return command
     .argument("[file]", "a properties file, the same as --config")
     .option("--config <file>", "a properties file, like Kafka's server.properties")
     .option("--override <key=value>", "override one setting; can be repeated", collect, [])
@@ -101,7 +128,6 @@ function addStart(program: Command, finish: Finish): void {
     .addOption(new Option("--child-of <process-id>", "exit when the supervisor exits").argParser(Number).hideHelp())
     .addOption(new Option("--after-notice", "wait until the cloud has had no termination notice for a minute").hideHelp())
     .addOption(inheritOption())
-    .addHelpText("after", START_EXAMPLES)
     .action(async (file: string | undefined, flags: StartFlags) => {
       if (file !== undefined && flags.config !== undefined) throw usage(`two properties files: ${flags.config} and ${file}`, "name one");
       deferCompiling();
@@ -113,6 +139,7 @@ function addStart(program: Command, finish: Finish): void {
           configFile: flags.config ?? file,
           overrides: flags.override,
           inMemory: flags.memory,
+          isPublished: flags.allInterfaces === true,
           firstUsers: flags.addScram,
           isAfterNotice: flags.afterNotice === true,
           inherits: flags.inherit === true,
@@ -178,7 +205,7 @@ export function buildProgram(finish: (exitCode: number) => void, args: readonly 
     program.commandsGroup(`${heading}:`);
     for (const add of adders) add(program, runner);
   };
-  addGroup("Running a broker", finish, [addStart, addDoctor]);
+  addGroup("Running a broker", finish, [addStart, addLocal, addHealth, addDoctor]);
   addGroup("Topics and records", run, [addTopicSubcommands, addProduceSubcommand, addConsumeSubcommand]);
   addGroup("Groups and transactions", run, [addGroupSubcommands, addTransactionSubcommands]);
   addGroup("Schemas and Iceberg tables", run, [addSchemaSubcommands, addTableSubcommands]);

@@ -15,6 +15,8 @@ export interface StartOptions {
   readonly configFile: string | undefined;
   readonly overrides: readonly string[];
   readonly inMemory: boolean;
+  /** `weir local --all-interfaces` */
+  readonly isPublished?: boolean;
   /** The values of `--add-scram`. */
   readonly firstUsers?: readonly string[];
   /** Process id of the supervisor of several brokers. */
@@ -49,6 +51,7 @@ function readInput(options: StartOptions): ConfigInput {
     files: SYSTEM_FILES,
     overrides: options.overrides,
     inMemory: options.inMemory,
+    isPublished: options.isPublished,
     ...readMachine(),
     hostName: hostname(),
   };

@@ -32,6 +32,7 @@ import { LOG_LEVELS, StructuredLogger } from "../telemetry/logger.ts";
 import { LoopPauses } from "../telemetry/loop-pauses.ts";
 import { RecentLog } from "../telemetry/recent-log.ts";
 import type { LogLevel } from "../telemetry/telemetry.ts";
+import { StatusSource } from "./health/local-status.ts";
 import { followKeyStores, type Inheritance, inherit } from "./inheritance.ts";
 import { buildConfig, describeRestore, listBrokers, readBrokerConfig, type StartOptions } from "./read-config.ts";
 import { resolveRack } from "./resolve-rack.ts";
@@ -64,6 +65,8 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   if (isChild && !dieWithParent(options.parentId)) return 1;
   const { config, inheritance, warnings } =
     options.inherits === true ? { ...inherit(options.overrides), warnings: [] } : await readStart(options);
+  const health = new StatusSource();
+  await health.serve(isChild);
   status.drainMs = config.getNumber("drain.timeout.ms");
   const writeOut = (line: string, level?: LogLevel): void => writeLine(1, line, level);
   const auditPath = config.get("audit.log");
@@ -104,7 +107,7 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   if (brokers.length > 0) {
     const notices = shareNotices(config, logger);
     const shares = brokers.map((broker) => ({ ...broker, overrides: [...broker.overrides, ...notices.overrides] }));
-    return superviseBrokers(shares, inheritance, logger, status).finally(notices.close);
+    return superviseBrokers(shares, inheritance, logger, status, health).finally(notices.close);
   }
 
   let mayNeedDevice = false;
@@ -131,6 +134,7 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   };
   signals.onFirst(stop);
   status.followBroker(life, false);
+  health.followBroker(life.broker, config.get("cluster.brokers") === "many");
   let isWalDeleted = false;
   const { filePath } = getWalKind(config.wal);
   if (filePath !== undefined) {
@@ -141,6 +145,7 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
     });
   }
   const end = await life.whenEnded;
+  health.get = () => ({ problems: ["the broker has stopped"] });
   if (end.kind === "fenced") writeLine(2, renderTrouble(end.trouble), "error");
   logger.flush();
   if (end.kind !== "left") return end.kind === "fenced" ? 70 : Number(!end.isClean || (isWalDeleted && !signals.isDraining));
@@ -188,6 +193,7 @@ async function superviseBrokers(
   first: Inheritance,
   logger: StructuredLogger,
   status: StartStatus,
+  health: StatusSource,
 ): Promise<number> {
   // While all brokers wait for their next start, nothing but a timer holds this process.
   const clock = new SystemClock({ holdsProcess: true });
@@ -195,17 +201,21 @@ async function superviseBrokers(
   const nodeIds = brokers.map(({ nodeId }) => nodeId);
   const states = new BrokerStates(nodeIds, { clock, logger, watchdogMs: status.watchdogMs });
   const started = new Set<number>();
+  const processIds = new Map<number, number>();
   let inheritance = first;
   const start = (nodeId: number): BrokerProcess => {
     if (started.has(nodeId)) inheritance = followKeyStores(inheritance);
     started.add(nodeId);
     const config = buildConfig(inheritance.values, brokers.find((broker) => broker.nodeId === nodeId)!.overrides);
     const own = { ...inheritance, values: config.values };
-    return states.watch(nodeId, (takeReport) =>
+    const broker = states.watch(nodeId, (takeReport) =>
       startBrokerProcess(config.isSet("node.id") ? nodeId : undefined, own, clock, (line) => {
         if (!takeReport(line)) writeError(line);
       }),
     );
+    if (broker.processId !== undefined) processIds.set(nodeId, broker.processId);
+    void broker.ended.then(() => processIds.delete(nodeId));
+    return broker;
   };
   const supervisor = new Supervisor({
     clock,
@@ -226,6 +236,7 @@ async function superviseBrokers(
     isStopping = true;
     report();
   });
+  health.followSupervisor(nodeIds, processIds, () => supervisor.isStopping);
   const running = supervisor.run();
   report();
   const exitCode = await running;

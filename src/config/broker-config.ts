@@ -17,7 +17,7 @@ import type {
   WalWriteMethod,
   ZoneBucket,
 } from "./config.ts";
-import { deriveMemoryDefaults, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
+import { deriveMemoryDefaults, deriveQuickStartWalBytes, deriveSizeLimits, PAGE_BYTES, type SizeLimits } from "./limits.ts";
 import { parseHttpListener, parseListeners, parsePeerListener } from "./listeners.ts";
 import { readConnectSettings } from "./security/connect-settings.ts";
 import { checkConsoleHosts } from "./security/console-access.ts";
@@ -236,6 +236,10 @@ export class BrokerConfig implements Config {
     if (set !== undefined) return set.value;
     const setting = SETTINGS.get(name);
     assert(setting !== undefined, "no setting has this name", name);
+    if (name === "wal" && !this.isSet("object.store")) {
+      const sizes = { ringCapacityBytes: this.getNumber("ring.capacity.bytes"), maxFrameBytes: this.getNumber("socket.request.max.bytes") };
+      return `file:./weir-data/wal?size=${deriveQuickStartWalBytes(sizes) / 1024 ** 2}MiB`;
+    }
     if (name === "cluster.brokers" && parseWalSides(this.get("wal"), this.sourceOf("wal")).remote !== undefined) return "many";
     if (name === "deleted.records.removal.ms") return String(Math.max(Number(setting.default), getNeededRemovalMs(this)));
     const value = setting.default;

@@ -62,6 +62,15 @@ export function deriveMemoryWalBytes(ringCapacityBytes: number): number {
   return clampToPages((ringCapacityBytes * WAL_PARTS) / RING_PARTS + MEBIBYTE, 64 * MEBIBYTE, 512 * MEBIBYTE);
 }
 
+/** It takes a batch of 100 MiB, the default of `socket.request.max.bytes`, so the file is still enough when the machine gets more memory. */
+const LEAST_QUICK_START_WAL_BYTES = 416 * MEBIBYTE;
+
+/** Size of the default WAL beside the default store. A folder has no outage to bridge, so the WAL only has to take the largest batch. */
+export function deriveQuickStartWalBytes(sizes: SizesInUse): number {
+  const neededBytes = deriveSizeLimits(sizes).largestCommitBytes * WAL_PARTS + MEBIBYTE;
+  return Math.min(4 * GIBIBYTE, Math.max(LEAST_QUICK_START_WAL_BYTES, Math.ceil(neededBytes / MEBIBYTE) * MEBIBYTE));
+}
+
 /** Size of the address space of `wal=s3:`. It costs no memory, and takes the batches that the ring takes. */
 export function deriveRingOnlyWalBytes(ringCapacityBytes: number): number {
   return clampToPages((ringCapacityBytes * WAL_PARTS) / RING_PARTS + MEBIBYTE, MEBIBYTE, Number.POSITIVE_INFINITY);

@@ -9,6 +9,7 @@ import { Trouble } from "../base/trouble.ts";
 import { BrokerConfig } from "./broker-config.ts";
 import { warnOfShortUndelete } from "./checks/deletion-times.ts";
 import { type ConfigWarning, listSecurityWarnings } from "./config-warnings.ts";
+import { listLocalDefaults } from "./local-mode.ts";
 import { listMemoryDefaults, MEMORY_SOURCE } from "./memory-mode.ts";
 import { readAuthorizerSettings } from "./security/authorizer-settings.ts";
 import { type CompletedSecurity, completeSecurity } from "./security/complete-security.ts";
@@ -34,6 +35,8 @@ export interface ConfigInput {
   readonly overrides: readonly string[];
   /** `--memory`: WAL and object store in memory, above every other source. The defaults of `memory-mode.ts` apply. */
   readonly inMemory: boolean;
+  /** `weir local --all-interfaces`: the defaults of `local-mode.ts` apply. */
+  readonly isPublished?: boolean | undefined;
   readonly memoryLimitBytes: number;
   /** That this process may use. Default: 1. */
   readonly cores?: number;
@@ -63,7 +66,9 @@ export function loadConfig(input: ConfigInput): LoadedConfig {
   const providers = new ConfigProviders(all, world);
   const keys = all.filter(({ value }) => value.trim() !== "").map(({ key }) => key);
   const environment = sortVariables(variables, keys, providers);
-  const ofUser = [...ofFile, ...environment.settings, ...ofCommandLine];
+  const stronger = [...environment.settings, ...ofCommandLine];
+  const local = input.isPublished === true ? listLocalDefaults(stronger, (set) => providers.resolve(set.key, set).value) : [];
+  const ofUser = [...ofFile, ...local, ...stronger];
   const settings = input.inMemory ? [...listMemoryDefaults(ofUser), ...ofUser] : ofUser;
   return providers.hidingValues(() => build(input, { settings, environment, providers, world }));
 }

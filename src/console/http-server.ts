@@ -4,6 +4,7 @@
  *   /healthz   200 whenever the event loop responds; a broker reports no health problems, so it never responds 503
  *   /readyz    200 when clients are served, with what operators should know; 503 with one reason a line otherwise
  *              With `?strict`, which is for rolling restarts, also 503 while a part of the work fails
+ *              With `?topics`, which is for `weir health`, also 503 while a topic of `create.topics` is missing
  *   /metrics   Prometheus exposition text
  *   /registry  the schema registry (`registry-app.ts`)
  *   /iceberg   the catalog of the Iceberg tables (`iceberg/catalog-app.ts`)
@@ -42,6 +43,8 @@ export interface HttpSources {
   getImpairments(): readonly string[];
   /** What operators should know although clients are served well. */
   getWarnings(): readonly string[];
+  /** Why topics of `create.topics` do not exist. These are among the warnings too. */
+  getMissingTopics?(): readonly string[];
   /** With a view, only a tenant's part. */
   renderMetrics(view?: TenantView): Promise<string | ReadableStream<Uint8Array>>;
   readonly metricsContentType: string;
@@ -63,8 +66,10 @@ function answerProblems(problems: readonly string[], warnings: readonly string[]
 }
 
 async function answerReadiness({ authenticator, ...sources }: HttpSources, caller: HttpCaller, { url }: Request): Promise<Response> {
-  const [reasons, impairments] = [sources.getReadinessProblems(), sources.getImpairments()];
-  const isStrict = new URL(url, "http://localhost").searchParams.has("strict");
+  const options = new URL(url, "http://localhost").searchParams;
+  const missing = options.has("topics") ? (sources.getMissingTopics?.() ?? []) : [];
+  const [reasons, impairments] = [[...sources.getReadinessProblems(), ...missing], sources.getImpairments()];
+  const isStrict = options.has("strict");
   // An impairment is often the cause of a reason, as an outage is for the end of the lease.
   const problems = isStrict || reasons.length > 0 ? [...reasons, ...impairments] : [];
   const warnings = [...impairments, ...sources.getWarnings()];

@@ -521,6 +521,8 @@ export const EVENTS = {
   "producer.id-unavailable": "No producer id could be allocated. The client received a retriable error.",
   "topic.auto-create-failed": "A topic could not be created automatically.",
   "topic.create-failed": "A topic could not be created.",
+  "topic.first-created": "The start has created a topic of `create.topics`.",
+  "topic.first-differs": "A topic of `create.topics` exists with another number of partitions, and was not changed.",
   "topic.fork-failed":
     "A topic could not be forked, because the log of its source could not be read or uploaded. The client receives an error.",
   "topic.delete-failed": "A topic could not be deleted.",

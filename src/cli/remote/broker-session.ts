@@ -18,12 +18,14 @@ import type { HttpRegistry } from "../../client/registry/over-http.ts";
 import { type ClientSettings, readClientSettings } from "../../client/settings/client-settings.ts";
 import type { RegistryRequest } from "../../client/settings/registry-settings.ts";
 import { SYSTEM_FILES } from "../../config/sources/config-files.ts";
+import { findStatusPath, readStatuses } from "../../machine/status-socket.ts";
 import { BunTransport } from "../../server/bun-transport.ts";
 import { type OutputForm, parseOutput } from "../output.ts";
 import { showWait } from "../progress.ts";
 import { readPropertiesFile } from "../properties-file.ts";
 import { printAll } from "../stdout.ts";
 import { endWithBug, warn } from "../terminal.ts";
+import { withContainerRoute } from "./container-route.ts";
 import { type ReadReports, watchStoreWaits } from "./store-waits.ts";
 
 export { printAll };
@@ -116,9 +118,11 @@ export function makeClient({
 }: ClientSettings & Pick<KafkaClientOptions, "namePrefix" | "usesShortNames">): KafkaClient {
   // A pause between two tries must not be taken for the end of the program.
   const clock = new SystemClock({ holdsProcess: true });
+  const transport = new BunTransport(endWithBug);
+  const statusPath = findStatusPath(readProcessEnvironment());
   const options: KafkaClientOptions = {
     ...settings,
-    transport: new BunTransport(endWithBug),
+    transport: statusPath === undefined ? transport : withContainerRoute(transport, settings, () => readStatuses(statusPath, clock)),
     clock,
     random: new SystemRandom(),
     softwareVersion: VERSION,

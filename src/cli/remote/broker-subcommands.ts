@@ -68,6 +68,7 @@ export function addTopicSubcommands(program: Command, run: Run): void {
     .option("--config <key=value>", "a setting of the topic; can be repeated", collect, [])
     .addOption(new Option("--topic-config <key=value>", "the same").argParser(collect).default([]).hideHelp())
     .option("--if-not-exists", "do not fail if the topic exists", false)
+    .option("--wait <duration>", "wait this long for a broker that is still starting, such as 60s", parseDuration("--wait", 0))
     .action((name: string, flags: CreateFlags) =>
       run(flags, async (session) =>
         (await load()).createTopic(session, { ...flags, name, configs: [...flags.config, ...flags.topicConfig] }),

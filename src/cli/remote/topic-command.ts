@@ -1,7 +1,8 @@
 /** `weir topic list|create|describe|delete|add-partitions`. */
 
 import { showElapsed } from "../../base/text/elapsed.ts";
-import { codeOf, ignoreTrouble, invalidValue, Trouble, unlessTrouble } from "../../base/trouble.ts";
+import { codeOf, ignoreTrouble, invalidValue, keepTrouble, Trouble, unlessTrouble } from "../../base/trouble.ts";
+import { withDeadline } from "../../base/waits/deadline.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
 import { findUndo, type Undo } from "../../client/admin/deleted-topics.ts";
 import { readKnownFindings } from "../../client/admin/findings/known-findings.ts";
@@ -15,10 +16,12 @@ import { findZoneWarning } from "../../client/admin/topic-zones.ts";
 import { listRestoring } from "../../client/admin/topics/topic-restore.ts";
 import { sumTopics } from "../../client/admin/topics/topic-summaries.ts";
 import { EARLIEST, LATEST } from "../../client/consumer.ts";
+import type { KafkaClient } from "../../client/kafka-client.ts";
 import { findKeptSubjects } from "../../client/registry/topic-subjects.ts";
 import { startListing } from "../../client/start-listing.ts";
 import { describeRestoring } from "../../metadata/topics/restoring-topics.ts";
 import { joinParts, renderFields, renderJson, renderTable } from "../output.ts";
+import { showWait } from "../progress.ts";
 import { writeLine } from "../terminal.ts";
 import type { BrokerSession } from "./broker-session.ts";
 import { readWriters, renderWriters } from "./clients/client-notes.ts";
@@ -56,11 +59,14 @@ export interface CreateTopicArguments {
   /** "KEY=VALUE" each. */
   readonly configs: readonly string[];
   readonly ifNotExists: boolean;
+  /** For a broker that is still starting, in milliseconds. */
+  readonly wait?: number;
 }
 
 export async function createTopic({ client, output, print, warn }: BrokerSession, args: CreateTopicArguments): Promise<void> {
   const configs = args.configs.map(parseTopicConfig);
   for (const doubt of configs.flatMap(([key, value]) => findUnitDoubt(key, value) ?? [])) warn(doubt);
+  if (args.wait !== undefined) await awaitBroker(client, args.wait);
   const creating = client.retrying(() => changes.createTopic(client, { ...args, settings: configs }));
   const result = await (args.ifNotExists ? unlessTrouble(creating, "topic-already-exists") : creating);
   const partitions = result?.partitions ?? null;
@@ -75,6 +81,22 @@ export async function createTopic({ client, output, print, warn }: BrokerSession
   await print(output === "json" ? renderJson(fields) : line);
   const warning = result && (await findZoneWarning(client, configs));
   if (warning !== undefined) writeLine(2, `warning: ${warning}`);
+}
+
+const ASK_EVERY_MS = 200;
+
+/** Returns when a broker responds, or after `waitMs`. The request that follows reports what is wrong then. */
+async function awaitBroker(client: KafkaClient, waitMs: number): Promise<void> {
+  const { clock } = client.options;
+  const endMs = clock.monotonicMs() + waitMs;
+  using _ = showWait(clock, "waiting for a broker");
+  while (clock.monotonicMs() < endMs) {
+    const outcome = await withDeadline(clock, endMs - clock.monotonicMs(), client.controller().catch(keepTrouble));
+    if (!(outcome instanceof Trouble)) return;
+    // A wrong password stays wrong.
+    if (!outcome.retryable) throw outcome;
+    await clock.sleep(ASK_EVERY_MS);
+  }
 }
 
 export function parseTopicConfig(text: string): readonly [string, string] {

@@ -67,6 +67,9 @@ export function parseBootstrap(text: string, name = "--bootstrap-server"): reado
   });
 }
 
+/** `bootstrap` is this very list if the user has named no broker. */
+export const DEFAULT_PLACES = parseBootstrap(DEFAULT_BOOTSTRAP);
+
 /** The takeover of a lost machine takes up to 5 s. */
 const TAKEOVER_WAIT_MS = 6_000;
 /** Kafka's tools wait as long for a coordinator that loads millions of offsets (`default.api.timeout.ms`). */
@@ -136,10 +139,9 @@ function takeSettings(take: Take, input: ClientSettingsInput): Omit<ClientSettin
   };
   const [named, retries] = [take("bootstrap.servers"), take("retries")];
   if (defaults !== undefined && !named) throw usage("bootstrap.servers is not set", "write bootstrap.servers=HOST:PORT[,HOST:PORT]");
+  const servers = bootstrapServer ?? named;
   const bootstrap =
-    bootstrapServer === undefined && named !== undefined
-      ? parseBootstrap(named, "bootstrap.servers")
-      : parseBootstrap(bootstrapServer ?? DEFAULT_BOOTSTRAP);
+    servers === undefined ? DEFAULT_PLACES : parseBootstrap(servers, bootstrapServer === undefined ? "bootstrap.servers" : undefined);
   const context = { askWeb, clock: new SystemClock(), ...tokenWorld, readFile, bootstrap, environment: input.world?.environment ?? {} };
   const security: ClientSecurity = request?.ownsFile === true ? {} : readClientSecurity(take, context);
   const registry = request && readRegistrySettings(take, request, security.login, readFile);

@@ -65,6 +65,8 @@ function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigPr
   if (setting.name === "brokers") return true;
   // KAFKA_CLOUD=aws or KAFKA_CLOUD=true tells an application which Kafka it uses.
   if (setting.name === "cloud") return true;
+  // KAFKA_CREATE_TOPICS=true tells an application to create its own topics.
+  if (setting.name === "create.topics") return /^(true|false|yes|no|on|off|0|1)$/i.test(value.trim());
   // Scripts use KAFKA_ADVERTISED_HOST to build KAFKA_ADVERTISED_LISTENERS. It is often an address that other brokers cannot reach.
   if (setting.name === "advertised.host") return !/^(route|hostname)$/i.test(value.trim());
   if (providers.hasPlaceholder(value)) return false;

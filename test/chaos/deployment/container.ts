@@ -47,6 +47,7 @@ export function createContainer(machine: Pick<Machine, "diskPath">, image: Image
     "mkdir -p root/{proc,sys,dev} && mount -t proc proc root/proc && mount --rbind /sys root/sys && mount -t tmpfs tmpfs root/dev",
     "mount --bind {,root}/proc/sys/kernel/random/boot_id",
     "cp -a /dev/{null,zero,random,urandom,fd,stdin,stdout,stderr} root/dev",
+    "mkdir -m 1777 root/dev/shm",
     "touch root/etc/hosts && mount --bind /etc/hosts root/etc/hosts",
     ...(options.executable === undefined ? [] : [`mount --bind ${quote(options.executable)} root/weir`]),
     ...volumes.map(

@@ -16,6 +16,7 @@ export interface Setup {
   /** Content by path. */
   readonly files?: Readonly<Record<string, string | Uint8Array>>;
   readonly opensNoListener?: boolean;
+  readonly isPublished?: boolean;
   /** The default is true. `--memory` changes the defaults of some timers. */
   readonly inMemory?: boolean;
 }
@@ -38,9 +39,10 @@ export function load({
   files = {},
   opensNoListener = false,
   inMemory = true,
+  isPublished = false,
 }: Setup): LoadedConfig {
   const file = { path: "server.properties", text: lines.join("\n") };
-  const machine = { inMemory, memoryLimitBytes: 1024 ** 3, hostName: "here" };
+  const machine = { inMemory, isPublished, memoryLimitBytes: 1024 ** 3, hostName: "here" };
   return loadConfig({ ...machine, file, environment, overrides, files: makeFiles(files), opensNoListener });
 }
 

@@ -57,7 +57,7 @@ describe("defaults", () => {
     expect(config.advertisedListeners).toEqual(config.listeners);
     expect(config.nodeId).toBe(1);
     expect(config.rack).toBeUndefined();
-    expect(config.wal).toEqual({ kind: "file", path: "./weir-data/wal", sizeBytes: 4 * GIBIBYTE });
+    expect(config.wal).toEqual({ kind: "file", path: "./weir-data/wal", sizeBytes: 416 * 1024 ** 2 });
     expect(config.objectStore).toMatchObject({ name: "file:./weir-data/objects", logDir: "./weir-data/objects", keptIn: "directory" });
     expect(config.httpListener).toEqual({ host: "127.0.0.1", port: 8080 });
     expect(config.peerListener).toEqual({ host: "127.0.0.1", port: 0 });

@@ -1,0 +1,27 @@
+/** The defaults of `weir local --all-interfaces`, for a container whose ports are published only on its host's loopback. */
+import type { GivenValue } from "./sources/sources.ts";
+import { splitList } from "./values.ts";
+
+const SOURCE = "weir local";
+const USUAL_NAME = /^PLAINTEXT:/i;
+
+/**
+ * `given`: the user's variables and overrides, the strongest last. They win. A properties file does not.
+ * `resolve` replaces the placeholders in a value.
+ */
+export function listLocalDefaults(given: readonly GivenValue[], resolve: (set: GivenValue) => string): readonly GivenValue[] {
+  const readList = (key: string): readonly string[] | undefined => {
+    const set = given.findLast((each) => each.key === key);
+    return set && splitList(resolve(set));
+  };
+  const [listeners, advertised = []] = [readList("listeners"), readList("advertised.listeners")];
+  // One advertised listener may name any published port, as with `-p 19092:9092`. Several are opened on the ports that they name.
+  const isUsual = advertised.length <= 1 && advertised.every((entry) => USUAL_NAME.test(entry));
+  const defaults = {
+    listeners: isUsual ? "PLAINTEXT://:9092" : advertised.map((entry) => entry.replace(/:\/\/.*:/, "://:")).join(","),
+    ...(listeners?.some((entry) => USUAL_NAME.test(entry)) !== false && { "advertised.listeners": "PLAINTEXT://127.0.0.1:9092" }),
+    "http.listener": ":8080",
+    "console.access": "open",
+  };
+  return Object.entries(defaults).map(([key, value]) => ({ key, shownKey: key, value, source: SOURCE }));
+}

@@ -1,0 +1,50 @@
+/**
+ * Parses `create.topics`, in the syntax that other Kafka images give KAFKA_CREATE_TOPICS: `orders:6:1,prices:1:1:compact`.
+ * A wrong entry does not stop the start, because a compose file may have had it for years without an effect.
+ */
+
+export interface FirstTopic {
+  readonly name: string;
+  /** -1: the broker's default. */
+  readonly partitionCount: number;
+  /** -1: the broker's default. */
+  readonly replicationFactor: number;
+  readonly configs: readonly { readonly name: string; readonly value: string }[];
+}
+
+export interface FirstTopics {
+  readonly topics: readonly FirstTopic[];
+  /** A sentence for each wrong entry. */
+  readonly mistakes: readonly string[];
+}
+
+const ENTRY = /^([^:\s]+)(?::(\d{0,9}|-1)(?::(\d{0,4}|-1)(?::([a-z,]*))?)?)?((?:\s+--config[= ][^\s=]+=\S*)*)$/;
+/** How compose files write a line break for a shell. */
+const SHELL_NEWLINE = /^\$+'\\n'$|^\\n$/;
+
+/** `separator`: each of its characters ends an entry, like a comma and a line break. If it is blank, spaces do. */
+export function parseFirstTopics(text: string, separator: string): FirstTopics {
+  const topics = new Map<string, FirstTopic>();
+  const mistakes: string[] = [];
+  for (const entry of splitEntries(text, separator)) {
+    const [, name, partitions, replicas, policy, options = ""] = ENTRY.exec(entry) ?? [];
+    if (name === undefined) {
+      mistakes.push(`${JSON.stringify(entry)} is not NAME:PARTITIONS:REPLICAS[:CLEANUP-POLICY]`);
+      continue;
+    }
+    const configs = [...options.matchAll(/--config[= ]([^\s=]+)=(\S*)/g)].map(([, key = "", value = ""]) => ({ name: key, value }));
+    if (policy) configs.unshift({ name: "cleanup.policy", value: policy });
+    const topic = { name, partitionCount: Number(partitions || -1), replicationFactor: Number(replicas || -1), configs };
+    const first = topics.getOrInsert(name, topic);
+    if (JSON.stringify(first) !== JSON.stringify(topic)) mistakes.push(`topic ${name} is listed twice, with different values`);
+  }
+  return { topics: [...topics.values()], mistakes };
+}
+
+function splitEntries(text: string, separator: string): readonly string[] {
+  const others = SHELL_NEWLINE.test(separator) ? [] : [...(separator || " \t")].filter((character) => character !== ",");
+  // The comma of `prices:1:1:compact,delete` belongs to the policy.
+  const lines = others.reduce((rest, character) => rest.replaceAll(character, "\n"), text);
+  const entries = lines.split(/\n|(?<![:=](?:compact|delete)),|,(?!(?:compact|delete)(?:[,\s]|$))/);
+  return entries.map((entry) => entry.trim()).filter((entry) => entry !== "");
+}

@@ -1,0 +1,93 @@
+/**
+ * The Unix socket on which `weir start` tells the commands of its own container whether it serves, and where. It needs no port, no
+ * certificate and no login, so `weir health` works with any listeners. Only the broker's user and root can connect.
+ *
+ * It exists only if WEIR_STATUS_DIRECTORY is set, as in the container image. A connection receives one JSON document, and is closed.
+ */
+import { chmodSync, rmSync, statSync } from "node:fs";
+import { join } from "node:path";
+import type { Clock } from "../base/clock.ts";
+import type { Environment } from "../base/system/process-environment.ts";
+import { codeOf, messageOf } from "../base/trouble.ts";
+import { withDeadline } from "../base/waits/deadline.ts";
+import type { HostAndPort } from "../config/config.ts";
+
+export interface LocalListener {
+  readonly name: string;
+  readonly securityProtocol: string;
+  /** With its real port. */
+  readonly opened: HostAndPort;
+  readonly advertised: HostAndPort;
+}
+
+export interface LocalStatus {
+  /** Why it does not serve. Empty: it serves. */
+  readonly problems: readonly string[];
+  /** What fails although it serves. */
+  readonly warnings?: readonly string[];
+  readonly listeners?: readonly LocalListener[];
+  /** Its cluster may have brokers in other containers. */
+  readonly isShared?: boolean;
+  /** The brokers of a supervisor. Each has a socket of its own. */
+  readonly brokers?: readonly { readonly nodeId: number; readonly processId: number }[];
+}
+
+const ANSWER_WITHIN_MS = 10_000;
+
+/** Undefined: there is no such socket here. */
+export function findStatusPath({ WEIR_STATUS_DIRECTORY: directory }: Environment): string | undefined {
+  if (directory === undefined || directory === "") return undefined;
+  // The containers of a pod share /dev/shm, and so do those with `--ipc host`. Each has a namespace of process ids.
+  return join(directory, `weir-${statSync("/proc/self/ns/pid", { throwIfNoEntry: false })?.ino ?? 0}`);
+}
+
+/** The socket of one of several brokers. */
+export const toBrokerPath = (path: string, processId: number): string => `${path}-${processId}`;
+
+/** Rejects if the socket cannot be opened, or if another process answers there. */
+export async function serveStatus(path: string, getStatus: () => LocalStatus): Promise<void> {
+  const other = await Bun.connect({ unix: path, socket: { data() {}, error() {} } }).catch(() => undefined);
+  other?.terminate();
+  if (other !== undefined) throw new Error("another `weir start` uses it");
+  rmSync(path, { force: true });
+  const sendRest = (socket: Bun.Socket<Uint8Array>): void => {
+    socket.data = socket.data.subarray(Math.max(0, socket.write(socket.data)));
+    if (socket.data.length === 0) socket.end();
+  };
+  const open = (socket: Bun.Socket<Uint8Array>): void => {
+    socket.data = Buffer.from(JSON.stringify(getStatus()));
+    sendRest(socket);
+  };
+  Bun.listen<Uint8Array>({ unix: path, socket: { open, drain: sendRest, data() {}, error() {} } }).unref();
+  chmodSync(path, 0o600);
+  process.once("exit", () => rmSync(path, { force: true }));
+}
+
+/** The status of each broker behind `path`. What does not answer has a problem. */
+export async function readStatuses(path: string, clock: Clock): Promise<readonly LocalStatus[]> {
+  const first = await readStatus(path, clock);
+  const others = (first.brokers ?? []).map(async ({ nodeId, processId }) => {
+    const status = await readStatus(toBrokerPath(path, processId), clock);
+    const name = (text: string): string => `broker ${nodeId}: ${text}`;
+    return { ...status, problems: status.problems.map(name), warnings: (status.warnings ?? []).map(name) };
+  });
+  return [first, ...(await Promise.all(others))];
+}
+
+async function readStatus(path: string, clock: Clock): Promise<LocalStatus> {
+  const chunks: Uint8Array[] = [];
+  const ended = Promise.withResolvers<true>();
+  const socket = {
+    data: (_: unknown, chunk: Uint8Array) => void chunks.push(Buffer.from(chunk)),
+    close: () => ended.resolve(true),
+    error() {},
+  };
+  try {
+    const connection = await Bun.connect({ unix: path, socket });
+    if (await withDeadline(clock, ANSWER_WITHIN_MS, ended.promise)) return JSON.parse(Buffer.concat(chunks).toString());
+    connection.terminate();
+    return { problems: [`the process has not responded for ${ANSWER_WITHIN_MS / 1000} s`] };
+  } catch (error) {
+    return { problems: [`no broker responds at ${path} (${codeOf(error) ?? messageOf(error)})`] };
+  }
+}
