@@ -3,7 +3,6 @@
  * leave the old certificate in use, with a metric and one error line for each content.
  */
 
-import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import type { Clock } from "../base/clock.ts";
@@ -12,11 +11,11 @@ import type { TlsSettings, TransportListener } from "../base/transport.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 import type { TlsConfig } from "../config/security/listener-security.ts";
 import { listStoreFiles } from "../config/security/store-settings.ts";
+import { type ChainDates, findChainDates } from "../security/certificate-dates.ts";
 import { loadTls } from "../security/certificates.ts";
 import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 
 const LOOK_MS = 5_000;
-const DAY_MS = 86_400_000;
 type Files = ReadonlyMap<string, Uint8Array | Error>;
 
 /** What a listener opens with, and what its files held then. */
@@ -26,9 +25,6 @@ export interface LoadedTls {
   readonly content: string;
 }
 
-/** An expiry nearer than this is a warning whenever the certificate is loaded. */
-const NEAR_DAYS = 14;
-
 type Renewable = Pick<TransportListener, "renewTls">;
 
 interface Watched {
@@ -37,7 +33,7 @@ interface Watched {
   readonly listener: Renewable;
   /** The files at the last check, valid or not. */
   content: string;
-  expiresMs: number;
+  dates: ChainDates;
   hasFailed: boolean;
 }
 
@@ -69,7 +65,13 @@ export class CertificateWatch {
       "weir_certificate_expiry_seconds",
       "Seconds until the certificate of a TLS listener, or one that signed it, expires. Negative when it has.",
       ["listener"],
-      series(({ expiresMs }) => (expiresMs - clock.wallMs()) / 1000),
+      series(({ dates }) => (dates.expiresMs - clock.wallMs()) / 1000),
+    );
+    metrics.observedSeries(
+      "weir_certificate_renewal_due_seconds",
+      "Seconds until a certificate in the chain of a TLS listener has less than 14 days and less than a quarter of its lifetime left. Negative from then on.",
+      ["listener"],
+      series(({ dates }) => (dates.dueMs - clock.wallMs()) / 1000),
     );
     metrics.observedSeries(
       "weir_certificate_renewal_failed",
@@ -97,7 +99,7 @@ export class CertificateWatch {
   }
 
   watch(listenerName: string, { config, tls, content }: LoadedTls, listener: Renewable): void {
-    const one = { listenerName, config, listener, content, expiresMs: findExpiry(tls.cert), hasFailed: false };
+    const one = { listenerName, config, listener, content, dates: findChainDates(tls.cert), hasFailed: false };
     this.watched.push(one);
     this.warnOfExpiry(one);
     this.#checks.wake();
@@ -105,8 +107,10 @@ export class CertificateWatch {
 
   /** For /readyz. Brokers mostly share a certificate, and some clients do not check it, so they stay ready. */
   listWarnings(): readonly string[] {
-    const expired = this.watched.filter(({ expiresMs }) => expiresMs <= this.options.clock.wallMs());
-    return expired.map(({ listenerName, expiresMs }) => `the certificate of listener ${listenerName} has expired at ${dateOf(expiresMs)}`);
+    const expired = this.watched.filter(({ dates }) => dates.expiresMs <= this.options.clock.wallMs());
+    return expired.map(
+      ({ listenerName, dates }) => `the certificate of listener ${listenerName} has expired at ${dateOf(dates.expiresMs)}`,
+    );
   }
 
   close(): void {
@@ -136,25 +140,32 @@ export class CertificateWatch {
       const tls = loadTls(config, getFile, this.options.clock.wallMs());
       one.hasFailed = false;
       one.listener.renewTls?.(tls);
-      one.expiresMs = findExpiry(tls.cert);
+      one.dates = findChainDates(tls.cert);
       logger.info("certificate.renewed", "the listener's TLS certificate was reloaded, and new connections use it", {
         listener,
-        expires: dateOf(one.expiresMs),
+        expires: dateOf(one.dates.expiresMs),
       });
       this.warnOfExpiry(one);
     } catch (error) {
       one.hasFailed = true;
       const remedy = error instanceof Trouble ? error.remedy : undefined;
       const message = "the listener's new TLS certificate cannot be used; the old one stays in use";
-      logger.error("certificate.renewal-failed", message, { listener, error: messageOf(error), remedy, expires: dateOf(one.expiresMs) });
+      logger.error("certificate.renewal-failed", message, {
+        listener,
+        error: messageOf(error),
+        remedy,
+        expires: dateOf(one.dates.expiresMs),
+      });
     }
   }
 
-  private warnOfExpiry({ listenerName: listener, expiresMs }: Watched): void {
-    const leftMs = expiresMs - this.options.clock.wallMs();
-    if (leftMs > NEAR_DAYS * DAY_MS) return;
+  private warnOfExpiry({ listenerName: listener, dates: { dueMs, expiresMs } }: Watched): void {
+    const nowMs = this.options.clock.wallMs();
+    if (nowMs < dueMs) return;
     const message =
-      leftMs <= 0 ? "the listener's TLS certificate has expired, and clients reject it" : "the listener's TLS certificate expires soon";
+      expiresMs <= nowMs
+        ? "the listener's TLS certificate has expired, and clients reject it"
+        : "the listener's TLS certificate expires soon";
     this.options.logger.warn("certificate.expires", message, { listener, expires: dateOf(expiresMs) });
   }
 }
@@ -168,12 +179,6 @@ async function readAll(paths: readonly string[]): Promise<Files> {
   const files = new Map<string, Uint8Array | Error>();
   for (const path of paths) files.set(path, await readFile(path).catch((error: Error) => error));
   return files;
-}
-
-/** The earliest end of the chain. */
-function findExpiry(chain: string): number {
-  const certificates = chain.match(/-----BEGIN [\s\S]*?-----END [A-Z ]+-----/g) ?? [];
-  return Math.min(...certificates.map((certificate) => Date.parse(new X509Certificate(certificate).validTo)));
 }
 
 const dateOf = (ms: number): string => new Date(ms).toISOString();

@@ -11,6 +11,8 @@ export interface Identity {
 export interface IssueOptions {
   /** From now on; negative: it expired so long ago. */
   readonly days?: number;
+  /** For how long it has been valid. Negative: it is not valid yet. */
+  readonly ageDays?: number;
   readonly organization?: string;
 }
 
@@ -22,15 +24,15 @@ export class TestAuthority {
   private readonly subject: forge.pki.CertificateField[];
   private serial = 1;
 
-  constructor(name = "Test Authority") {
+  constructor(name = "Test Authority", days = 30) {
     this.subject = [{ name: "commonName", value: name }];
     const pair = makeKeyPair();
     this.key = forge.pki.privateKeyFromPem(pair.privateKey);
-    this.cert = this.sign(pair.publicKey, this.subject, 30, [{ name: "basicConstraints", cA: true }]);
+    this.cert = this.sign(pair.publicKey, this.subject, { days }, [{ name: "basicConstraints", cA: true }]);
   }
 
   /** For localhost and 127.0.0.1. */
-  issue(commonName: string, { days = 30, organization }: IssueOptions = {}): Identity {
+  issue(commonName: string, { organization, ...validity }: IssueOptions = {}): Identity {
     const subject = [{ name: "commonName", value: commonName }];
     if (organization !== undefined) subject.unshift({ name: "organizationName", value: organization });
     const names = [
@@ -38,14 +40,19 @@ export class TestAuthority {
       { type: 7, ip: "127.0.0.1" },
     ];
     const pair = makeKeyPair();
-    return { cert: this.sign(pair.publicKey, subject, days, [{ name: "subjectAltName", altNames: names }]), key: pair.privateKey };
+    return { cert: this.sign(pair.publicKey, subject, validity, [{ name: "subjectAltName", altNames: names }]), key: pair.privateKey };
   }
 
-  private sign(publicKey: string, subject: forge.pki.CertificateField[], days: number, extensions: object[]): string {
+  private sign(
+    publicKey: string,
+    subject: forge.pki.CertificateField[],
+    { days = 30, ageDays = 365 }: IssueOptions,
+    extensions: object[],
+  ): string {
     const certificate = forge.pki.createCertificate();
     certificate.publicKey = forge.pki.publicKeyFromPem(publicKey);
     certificate.serialNumber = (this.serial++).toString(16).padStart(2, "0");
-    certificate.validity.notBefore = new Date(Date.now() - 365 * DAY_MS);
+    certificate.validity.notBefore = new Date(Date.now() - ageDays * DAY_MS);
     certificate.validity.notAfter = new Date(Date.now() + days * DAY_MS);
     certificate.setSubject(subject);
     certificate.setIssuer(this.subject);

@@ -6,11 +6,12 @@ import { isLoopbackHost, splitList } from "../../config/values.ts";
 import { type Acl, EVERY_USER, WILDCARD } from "../../security/acl.ts";
 import { describe } from "../../security/acl-text.ts";
 import { AclResource } from "../../security/authorizer.ts";
+import { RENEWAL_DAYS } from "../../security/certificate-dates.ts";
 import { type Check, failed } from "../doctor/doctor-rows.ts";
+import { counted } from "../output.ts";
 import { ANONYMOUS, type BrokerFacts, type ClusterFacts, findSamples, pickSettings, type Read, tryParse, Unread } from "./facts.ts";
 import { type BrokerRule, type Fault, findWorst, ifRead, judgeEachBroker, unread } from "./rows.ts";
 
-export const LEAST_CERTIFICATE_DAYS = 14;
 const DAY_SECONDS = 86_400;
 const HTTP_SETTINGS = Object.values(HTTP_LISTENER_SETTINGS);
 
@@ -21,7 +22,7 @@ export function checkSecurity(facts: ClusterFacts): readonly Check[] {
 
 const PEER_PORT: BrokerRule = {
   check: "peer port",
-  passed: "brokers reach each other with TLS, on a fixed port",
+  passed: "each broker has a fixed port for other brokers, which always has TLS",
   remedy: "set peer.listener=:9192, and open that port only to the other brokers",
   findFault: (broker) =>
     ifRead(pickSettings(broker, "peer.listener"), ([text]) =>
@@ -32,24 +33,19 @@ const PEER_PORT: BrokerRule = {
     ),
 };
 
+function findListeners(broker: BrokerFacts): Read<readonly ListenerConfig[]> {
+  const values = pickSettings(broker, "listeners", "listener.security.protocol.map", "controller.listener.names");
+  if (values instanceof Unread) return values;
+  const [listeners, protocolMap, controllers] = values;
+  // The parser rejects 0.0.0.0 as an advertised address. Only loopback matters here, so every interface is written as an empty host.
+  const opened = listeners.replace(/:\/\/(?:0\.0\.0\.0|\[?::\]?)(?=:\d+\s*(?:,|$))/g, "://");
+  const input = { listeners: opened, advertised: null, protocolMap, controllerNames: splitList(controllers), sourceOf: () => "the broker" };
+  return tryParse("listeners", () => parseListeners(input).listeners);
+}
+
 /** Judges each Kafka listener that other machines can reach. */
 function judgeListeners(broker: BrokerFacts, findFault: (listener: ListenerConfig) => Fault): Fault {
-  return ifRead(pickSettings(broker, "listeners", "listener.security.protocol.map", "controller.listener.names"), (values) => {
-    const [listeners, protocolMap, controllers] = values;
-    // The parser rejects 0.0.0.0 as an advertised address. Only loopback matters here, so every interface is written as an empty host.
-    const opened = listeners.replace(/:\/\/(?:0\.0\.0\.0|\[?::\]?)(?=:\d+\s*(?:,|$))/g, "://");
-    const input = {
-      listeners: opened,
-      advertised: null,
-      protocolMap,
-      controllerNames: splitList(controllers),
-      sourceOf: () => "the broker",
-    };
-    return ifRead(
-      tryParse("listeners", () => parseListeners(input).listeners),
-      (all) => findWorst(all.filter(({ host }) => !isLoopbackHost(host)).map(findFault)),
-    );
-  });
+  return ifRead(findListeners(broker), (all) => findWorst(all.filter(({ host }) => !isLoopbackHost(host)).map(findFault)));
 }
 
 const CLIENT_TLS: BrokerRule = {
@@ -110,20 +106,33 @@ const HTTP_LOGIN: BrokerRule = {
 
 const CERTIFICATES: BrokerRule = {
   check: "certificates",
-  passed: `no certificate expires within ${LEAST_CERTIFICATE_DAYS} days`,
+  passed: "no certificate expires soon",
   remedy: "replace the file at ssl.keystore.location; the broker needs no restart",
-  findFault: (broker) =>
-    findWorst([
-      ifRead(findSamples(broker, "weir_certificate_expiry_seconds"), (seconds) => {
-        const days = Math.min(...seconds) / DAY_SECONDS;
-        if (days >= LEAST_CERTIFICATE_DAYS) return undefined;
-        return days <= 0 ? "a certificate has expired" : `a certificate expires within ${Math.ceil(days)} days`;
-      }),
-      ifRead(findSamples(broker, "weir_certificate_renewal_failed"), (failures) =>
-        failures.includes(1) ? "the new files of a certificate cannot be used" : undefined,
-      ),
-    ]),
+  findFault: (broker) => (hasNoCertificate(broker) ? undefined : findWorst([findExpiryFault(broker), findRenewalFault(broker)])),
 };
+
+/** Such a broker has no metrics about certificates. The rows about TLS judge its listeners. */
+function hasNoCertificate(broker: BrokerFacts): boolean {
+  const [kafka, http] = [findListeners(broker), pickSettings(broker, ...HTTP_SETTINGS)];
+  if (kafka instanceof Unread || http instanceof Unread) return false;
+  return !kafka.some(({ securityProtocol }) => securityProtocol.endsWith("SSL")) && !http.some((text) => /^https:/i.test(text));
+}
+
+/** As the alert WeirCertificateExpires. Releases up to 0.4.0 do not report when a renewal is due, so only the days count there. */
+function findExpiryFault(broker: BrokerFacts): Fault {
+  return ifRead(findSamples(broker, "weir_certificate_expiry_seconds"), (seconds) => {
+    const days = Math.min(...seconds) / DAY_SECONDS;
+    const due = findSamples(broker, "weir_certificate_renewal_due_seconds");
+    if (due instanceof Unread ? days >= RENEWAL_DAYS : Math.min(...due) > 0) return undefined;
+    return days <= 0 ? "a certificate has expired" : `a certificate expires within ${counted(Math.ceil(days), "day")}`;
+  });
+}
+
+function findRenewalFault(broker: BrokerFacts): Fault {
+  return ifRead(findSamples(broker, "weir_certificate_renewal_failed"), (failures) =>
+    failures.includes(1) ? "the new files of a certificate cannot be used" : undefined,
+  );
+}
 
 const AUTHORIZER: BrokerRule = {
   check: "acls",

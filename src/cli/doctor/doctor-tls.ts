@@ -7,11 +7,10 @@ import { formatPlace } from "../../client/client-connection.ts";
 import type { Config, ListenerConfig } from "../../config/config.ts";
 import { listHttpListeners } from "../../config/security/http-listeners.ts";
 import type { TlsConfig } from "../../config/security/listener-security.ts";
+import { findChainDates } from "../../security/certificate-dates.ts";
 import { loadTls } from "../../security/certificates.ts";
 import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 
-const DAY_MS = 86_400_000;
-const NEAR_DAYS = 14;
 const REPLACE = "replace the certificate; the broker takes it without a restart";
 
 /** Two rows for each TLS listener, and one for each HTTPS listener. */
@@ -37,21 +36,25 @@ interface Advertised extends Partial<Omit<ListenerConfig, "host">> {
 
 export function checkCertificate({ name: listener, host }: Advertised, tls: TlsConfig, nowMs: number): Check {
   const name = `certificate ${listener}`;
-  let certificate: X509Certificate;
+  let chain: string;
   try {
-    certificate = new X509Certificate(loadTls(tls, undefined, nowMs).cert);
+    chain = loadTls(tls, undefined, nowMs).cert;
   } catch (error) {
     return failedBy(name, error, "replace the files");
   }
+  const certificate = new X509Certificate(chain);
   const names = certificate.subjectAltName ?? "no name at all";
   if (host !== undefined && (/^[\d.]+$|:/.test(host) ? certificate.checkIP(host) : certificate.checkHost(host)) === undefined) {
     const remedy = "clients reject it; use a certificate whose subjectAltName has every advertised name, or advertise a name that it has";
     return failed(name, `advertised.listeners has ${host}, and the certificate is for ${names}`, remedy);
   }
-  const expires = `it expires on ${new Date(certificate.validTo).toISOString().slice(0, 10)}`;
-  const leftMs = Date.parse(certificate.validTo) - nowMs;
-  if (leftMs <= 0) return failed(name, expires.replace("expires", "expired"), REPLACE);
-  if (leftMs < NEAR_DAYS * DAY_MS) return warning(name, expires, REPLACE);
+  const { startsMs, dueMs, expiresMs } = findChainDates(chain);
+  const subject = expiresMs === Date.parse(certificate.validTo) ? "it" : "a certificate that signed it";
+  const expires = `${subject} expires on ${new Date(expiresMs).toISOString().slice(0, 10)}`;
+  if (expiresMs <= nowMs) return failed(name, expires.replace("expires", "expired"), REPLACE);
+  if (nowMs < startsMs)
+    return warning(name, `clients reject it before ${new Date(startsMs).toISOString()}`, "check the clocks of this machine and of the CA");
+  if (dueMs <= nowMs) return warning(name, expires, REPLACE);
   return ok(name, `names ${host ?? names}; ${expires}`);
 }
 

@@ -314,6 +314,13 @@ describe("a new certificate in the file", () => {
     expect(server.certificates.listWarnings()).toEqual([]);
   });
 
+  test("is not due yet if it is fresh and lasts seven days", async () => {
+    const location = write("short-own.pem", keystore(stranger.issue("localhost", { days: 7, ageDays: 0 })));
+    using server = serve("short", { "ssl.keystore.location": location });
+    const due = /weir_certificate_renewal_due_seconds\{listener="SSL"\} (\S+)/.exec(await server.metrics.render())?.[1];
+    expect(Math.round(Number(due) / 3_600)).toBe(7 * 24 - 42);
+  });
+
   test("is a warning of /readyz when it has expired", () => {
     const location = write("expired-own.pem", keystore(stranger.issue("localhost", { days: -1 })));
     using server = serve("expired", { "ssl.keystore.location": location });

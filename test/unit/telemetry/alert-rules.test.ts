@@ -34,6 +34,10 @@ const table = (lagSeconds: number | string, intervalSeconds = 60, stopped: numbe
   weir_table_interval_seconds: intervalSeconds,
   weir_table_stopped: stopped,
 });
+const certificate = (days: number, dueDays?: number): Broker => ({
+  'weir_certificate_expiry_seconds{listener="SSL"}': days * 86_400,
+  'weir_certificate_renewal_due_seconds{listener="SSL"}': dueDays && dueDays * 86_400,
+});
 const infinite = (samples: number): string => Array(samples).fill("+Inf").join(" ");
 const backfill = (recordsLeft: string): Broker => ({ [link("lag_seconds")]: infinite(MINUTES + 1), [link("lag_records")]: recordsLeft });
 const HEALTHY: Broker = {
@@ -137,6 +141,9 @@ const cases: Readonly<Record<string, readonly [readonly Broker[], ...string[]]>>
   "requests that time out": [first({ [errors("broker")]: `0+1x${MINUTES}` }), "WeirRequestsFail a"],
   "requests that timed out during a takeover": [first({ [errors("broker")]: "0+0x148 900+0x1" })],
   "partitions that move all the time": [all({ [errors("routine")]: `0+1000x${MINUTES}` })],
+  "a fresh certificate for seven days": [first(certificate(7, 5.25))],
+  "a certificate for seven days on its last day": [first(certificate(1, -0.75)), "WeirCertificateExpires a"],
+  "a certificate with seven days left on release 0.4.0": [first(certificate(7)), "WeirCertificateExpires a"],
   "nothing is relayed": [all({ [relayed("parcel")]: 0 })],
 };
 

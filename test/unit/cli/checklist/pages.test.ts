@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { OLDEST_POINT_MS } from "../../../../src/cli/checklist/backup-checks.ts";
 import { LEAST_OPEN_FILES } from "../../../../src/cli/checklist/broker-checks.ts";
 import { judgeChecklist } from "../../../../src/cli/checklist/checklist-command.ts";
-import { LEAST_CERTIFICATE_DAYS } from "../../../../src/cli/checklist/security-checks.ts";
+import { RENEWAL_DAYS } from "../../../../src/security/certificate-dates.ts";
 import { readPage } from "../../../support/manual.ts";
 import { repositoryRoot } from "../../../support/tools.ts";
 import { makeBackup, makeCluster } from "./ready-cluster.ts";
@@ -19,7 +19,7 @@ test("the checklist has the rows of the command, in their order and with their l
   const section = findSection(checklist, "The cluster");
   expect(listFirstCells(section)).toEqual(judgeChecklist(makeCluster(), makeBackup()).map(({ check }) => check));
   expect(section).toContain(`at least ${LEAST_OPEN_FILES.toLocaleString("en-US")} files`);
-  expect(section).toContain(`within ${LEAST_CERTIFICATE_DAYS} days`);
+  expect(section).toContain(`within ${RENEWAL_DAYS} days`);
   expect(section).toContain(`the last ${OLDEST_POINT_MS / 3_600_000} hours`);
 });
 

@@ -17,8 +17,10 @@ export interface BrokerChange extends Partial<Omit<BrokerFacts, "report">> {
   readonly report?: Partial<BrokerReportFields>;
 }
 
-export function makeMetrics({ files = 1_048_576, days = 300, hasRenewalFailed = false } = {}): string[] {
+/** Without `dueDays`, they are those of release 0.4.0. */
+export function makeMetrics({ files = 1_048_576, days = 300, dueDays = Number.NaN, hasRenewalFailed = false } = {}): string[] {
   return [
+    ...(Number.isNaN(dueDays) ? [] : [`weir_certificate_renewal_due_seconds{listener="SASL_SSL"} ${dueDays * 86_400}`]),
     `process_max_fds ${files}`,
     'weir_certificate_expiry_seconds{listener="http"} 31536000',
     `weir_certificate_expiry_seconds{listener="SASL_SSL"} ${days * 86_400}`,

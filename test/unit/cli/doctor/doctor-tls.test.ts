@@ -11,10 +11,10 @@ const folder = new TemporaryFolder("doctor-tls");
 afterAll(() => folder[Symbol.dispose]());
 const authority = new TestAuthority();
 
-function check(host: string, days: number) {
+function check(host: string, days: number, ageDays = 365, signer = authority) {
   const location = join(folder.path, "store.pem");
-  const { cert, key } = authority.issue("localhost", { days });
-  writeFileSync(location, cert + key);
+  const { cert, key } = signer.issue("localhost", { days, ageDays });
+  writeFileSync(location, cert + key + (signer === authority ? "" : signer.cert));
   const nothing = { location: undefined, password: undefined };
   const tls: TlsConfig = {
     keystore: { ...nothing, location, key: undefined, certificateChain: undefined, keyPassword: undefined },
@@ -38,4 +38,16 @@ test.each([
   const row = check(host, days);
   expect(row.verdict).toBe(verdict as typeof row.verdict);
   expect(row.detail).toContain(detail);
+});
+
+test("a certificate for seven days is due in its last quarter, and one from the future is not ok", () => {
+  expect([check("localhost", 7, 0), check("localhost", 2, 5)]).toMatchObject([{ verdict: "ok" }, { verdict: "ok" }]);
+  expect(check("localhost", 1.5, 5.5).verdict).toBe("warning");
+  expect(check("localhost", 30, -1)).toMatchObject({ verdict: "warning", detail: expect.stringContaining("clients reject it before") });
+});
+
+test("the signer's certificate counts too, also if it outlasts a fresh short one", () => {
+  const expired = { verdict: "failed", detail: expect.stringContaining("a certificate that signed it expired") };
+  expect(check("localhost", 30, 0, new TestAuthority("Old", -1))).toMatchObject(expired);
+  expect(check("localhost", 7, 0, new TestAuthority("Aging", 10)).verdict).toBe("warning");
 });

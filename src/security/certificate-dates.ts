@@ -1,0 +1,31 @@
+/** When a chain of certificates is valid, and when it must be renewed. The broker, the doctor and the checklist share this rule. */
+import { X509Certificate } from "node:crypto";
+
+/** No certificate is due earlier than this before its end. */
+export const RENEWAL_DAYS = 14;
+const DAY_MS = 86_400_000;
+/** Tools that renew certificates usually do so when a third of the lifetime is left. */
+const RENEWAL_SHARE = 1 / 4;
+
+/** Wall times. */
+export interface ChainDates {
+  /** The latest start of a certificate. */
+  readonly startsMs: number;
+  /** From then on, one of the certificates expires soon. One for a year is due 14 days before its end, and one for 7 days 42 hours before. */
+  readonly dueMs: number;
+  /** The earliest end of a certificate. */
+  readonly expiresMs: number;
+}
+
+/** `chain` is PEM. */
+export function findChainDates(chain: string): ChainDates {
+  const spans = (chain.match(/-----BEGIN [\s\S]*?-----END [A-Z ]+-----/g) ?? []).map((text) => {
+    const { validFrom, validTo } = new X509Certificate(text);
+    return { fromMs: Date.parse(validFrom), toMs: Date.parse(validTo) };
+  });
+  return {
+    startsMs: Math.max(...spans.map(({ fromMs }) => fromMs)),
+    dueMs: Math.min(...spans.map(({ fromMs, toMs }) => toMs - Math.min(RENEWAL_DAYS * DAY_MS, RENEWAL_SHARE * (toMs - fromMs)))),
+    expiresMs: Math.min(...spans.map(({ toMs }) => toMs)),
+  };
+}
