@@ -23,6 +23,7 @@ import { Bandwidth } from "../flow/network/bandwidth.ts";
 import type { ConfinedProcess, ProcessListener, StreamingProcess } from "../machine/confined-process.ts";
 import { describeMachine } from "../machine/describe-machine.ts";
 import { EvacuatorProcesses } from "../machine/evacuator-process.ts";
+import { findMemoryStorage } from "../machine/memory-storage.ts";
 import { SystemNeighbours } from "../machine/neighbours.ts";
 import { findNetworkFileSystem } from "../machine/network-file-system.ts";
 import { listRunningProgram } from "../machine/own-program.ts";
@@ -141,6 +142,7 @@ export function makeSystemWorld(
     startChecker: (listener) => startChild(CHECKER_SUBCOMMAND, listener),
     startTableWorker: (listener) => startChild(WORKER_SUBCOMMAND, listener),
     findNetworkFileSystem,
+    findMemoryStorage,
     makePeerTransport,
     restoreCommand,
     openPeers: async (config, meter) =>

@@ -118,6 +118,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     readBusyShare,
     stance: readAuthorizerMode(config),
     explainSide: () => mirror?.explain(),
+    inMemory: world.findMemoryStorage?.(config),
     describeBalance: async (question, deadlineMs) => balance?.planner.describe(question, deadlineMs),
     uploadTopics: (topicIds, deadlineMs) => uploads.upload(topicIds, deadlineMs),
   });

@@ -16,6 +16,7 @@ import type { HttpSources } from "../console/http-server.ts";
 import type { Bandwidth } from "../flow/network/bandwidth.ts";
 import type { ConfinedProcess, ProcessListener, StreamingProcess } from "../machine/confined-process.ts";
 import type { Evacuators } from "../machine/evacuator-process.ts";
+import type { MemoryStorage } from "../machine/memory-storage.ts";
 import type { Neighbours } from "../machine/neighbours.ts";
 import type { ProcessPlace } from "../machine/process-place.ts";
 import type { Processor } from "../machine/processor.ts";
@@ -103,6 +104,8 @@ export interface World {
   startTableWorker(listener: ProcessListener): StreamingProcess;
   /** The kind of the network file system that holds the file, for example "NFS". undefined: it is a local one, or there is no such path. */
   findNetworkFileSystem(path: string): Promise<string | undefined>;
+  /** Absent: this world has no real files. */
+  readonly findMemoryStorage?: (config: Config) => MemoryStorage;
   /** For a process that has to find out whether a broker lives, and is no peer of it. */
   makePeerTransport(): Pick<PeerTransport, "connect">;
   /** What an operator types here to continue without the machines that the cluster had. */

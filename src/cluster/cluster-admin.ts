@@ -1,6 +1,7 @@
 /** The interface through which request handlers administer the whole cluster. `peer-cluster-admin.ts` implements it. */
 
 import type { WalRemoteConfig } from "../config/config.ts";
+import type { MemoryStorage } from "../machine/memory-storage.ts";
 import type { SupportedFeature } from "../metadata/features.ts";
 import type { BalanceReport, BalanceRequest } from "../protocol/balance-report.ts";
 import type { BuildReport, WalReport } from "../protocol/broker-report.ts";
@@ -54,6 +55,8 @@ export interface BrokerReport {
   readonly busyShare?: number | undefined;
   /** What it does about the WALs of failed brokers. Undefined when it does not answer, or runs an earlier release. */
   readonly waits?: readonly KnownWait[] | undefined;
+  /** Which of its paths are kept in memory. Undefined when it does not answer, or runs an earlier release. */
+  readonly inMemory?: MemoryStorage | undefined;
 }
 
 export interface ClusterAdmin {

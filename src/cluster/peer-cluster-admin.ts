@@ -9,6 +9,7 @@ import { withDeadline } from "../base/waits/deadline.ts";
 import type { Config, WalRemoteConfig } from "../config/config.ts";
 import { usesZoneBuckets } from "../config/wal-kinds.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { MemoryStorage } from "../machine/memory-storage.ts";
 import { FAULT_MARKS, hasMark, isLeaving, isOutOfReach } from "../metadata/balance/marks.ts";
 import { isRunning, listServing, statusOf } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
@@ -53,6 +54,7 @@ export interface ClusterAdminOptions extends Pick<ClusterAdmin, "describeBalance
   readonly stance: AuthorizerMode;
   /** As `SideManager.reason`. */
   readonly explainSide?: () => Pick<SideManager, "reason" | "obstacle"> | undefined;
+  readonly inMemory?: MemoryStorage | undefined;
   readonly config: Pick<Config, "objectStore" | "walRemote" | "zoneBuckets">;
 }
 
@@ -78,6 +80,8 @@ interface Status {
   readonly busyShare?: number | undefined;
   /** Missing before version 0.4.0. */
   readonly waits?: readonly KnownWait[];
+  /** Missing before version 0.5.0. */
+  readonly inMemory?: MemoryStorage | undefined;
 }
 
 /** "elsewhere": the partition has another owner by now. */
@@ -174,12 +178,12 @@ export class PeerClusterAdmin implements ClusterAdmin {
       const status = statuses.get(nodeId);
       const walPlace = nameWal(image, broker, this.#options.config.objectStore.vendor, status?.isExpress);
       const condition = conditionOf(broker, status);
-      const { startedAtMs, slot, features, busyShare, waits, sideObstacle } = status ?? {};
+      const { startedAtMs, slot, features, busyShare, waits, sideObstacle, inMemory } = status ?? {};
       const [walRemote, sideReason] = [status && readWalRemote(status), status?.auto?.reason];
       const formatLevel = image.getMember(nodeId)?.formatLevel;
       const build = status && (status.build ?? { version: tryFindEarlyVersion(formatLevel) ?? SOME_EARLY_VERSION, commit: null });
       const ofWal = { walId, walPlace, walRemote, sideReason, sideObstacle, waits };
-      return { nodeId, condition, ...ofWal, formatLevel, startedAtMs, slot, features, build, busyShare };
+      return { nodeId, condition, ...ofWal, formatLevel, startedAtMs, slot, features, build, busyShare, inMemory };
     });
   }
 
@@ -238,6 +242,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
       waits: this.#options.listWaits(),
       sideObstacle: this.#options.explainSide?.()?.obstacle,
       stance: this.#options.stance,
+      inMemory: this.#options.inMemory,
       ...this.#describeWalRemote(),
       build: this.#options.build,
     };

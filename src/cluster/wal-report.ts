@@ -61,7 +61,7 @@ function reportWal(evidence: Evidence, report: BrokerReport): Omit<WalReport, "w
   const device: readonly SideReport[] = hasNoDevice ? [] : [{ kind: "device", place: report.walPlace }];
   if (remoteWal === undefined) {
     const caveat = tryWalKindAt(report.walPlace)?.canMove ? MOVABLE_DISK : null;
-    return { sides: device, survives: hasNoDevice ? "nothing" : "process", caveat, degraded: null, takeover };
+    return { sides: device, survives: hasNoDevice ? "nothing" : "process", caveat, degraded: null, ...judgeMemory(report), takeover };
   }
   const { side } = remoteWal;
   const protection =
@@ -71,7 +71,16 @@ function reportWal(evidence: Evidence, report: BrokerReport): Omit<WalReport, "w
   const reason = report.sideReason === undefined ? {} : { reason: report.sideReason };
   const obstacle = report.sideObstacle === undefined ? {} : { obstacle: report.sideObstacle };
   const fallback = side.place.kind === "bucket" && protection.degraded !== null ? { degradation: "fallback" as const } : {};
-  return { sides: [...device, describeRemote(evidence, side)], ...protection, ...fallback, ...reason, ...obstacle, takeover };
+  const sides = [...device, describeRemote(evidence, side)];
+  return { sides, ...protection, ...judgeMemory(report, side.place), ...fallback, ...reason, ...obstacle, takeover };
+}
+
+/** A replica in a bucket makes up for a device in memory. One on a peer does not, because that peer's device may be in memory too. */
+function judgeMemory({ inMemory = {} }: BrokerReport, remote?: SideListing["place"]): Partial<WalReport> {
+  const describe = (what: string, name: string) =>
+    ({ caveat: `${what} is in memory (${name}), so a reboot or a power cut empties it`, needsMemory: true }) as const;
+  if (inMemory.store !== undefined) return { ...describe("object.store", inMemory.store), ...(remote && { survives: "process" }) };
+  return inMemory.wal === undefined || remote?.kind === "bucket" ? {} : describe("the WAL's device", inMemory.wal);
 }
 
 function describeRemote({ image, objectStore }: Evidence, { number, place }: SideListing): SideReport {

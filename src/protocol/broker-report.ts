@@ -35,6 +35,8 @@ export interface WalReport {
   readonly survives: Survival | null;
   /** A limit of `survives` that follows from the configuration. */
   readonly caveat: string | null;
+  /** Acknowledged records depend on a file or a device in memory, such as on tmpfs. `caveat` names it. Missing before version 0.5.0. */
+  readonly needsMemory?: true;
   /** Why the WAL is not as its broker is configured. */
   readonly degraded: string | null;
   /** The kind of `degraded`. Missing before version 0.4.0. */

@@ -66,6 +66,8 @@ export interface WalBenchWorld extends Omit<WalCommandWorld, "openDevice" | "log
   ): WalDevice;
   /** Undefined for a file, and where the kernel does not tell. */
   readQueue(path: string): DeviceQueue | undefined;
+  /** As `findMemoryAt`. */
+  findMemory(path: string): string | undefined;
   /** Page-aligned memory, as the broker's ring is. */
   allocateRing(bytes: number): Uint8Array;
   /** Takes a file's name away; what is open stays. */
@@ -104,7 +106,7 @@ export async function runWalBench(args: WalBenchArguments, world: WalBenchWorld,
     const device = await open(args, plan, world, say);
     try {
       const rows = await measureAll(args, plan, device, world, say);
-      return { exitCode: 0, stdout: render(args, device, world.readQueue(args.device), rows), stderr: "" };
+      return { exitCode: 0, stdout: render(args, device, world, rows), stderr: "" };
     } finally {
       await device.close();
     }
@@ -220,7 +222,7 @@ async function measureAll(
   const rows: WalBenchRow[] = [];
   const cases = plan.sizes.flatMap((sizeBytes) => plan.depths.map((depth) => ({ sizeBytes, depth })));
   for (const [index, { sizeBytes, depth }] of cases.entries()) {
-    const what = `${showBytes(sizeBytes)} ${args.readOnly ? "reads" : "durable writes"}, ${depth} in flight`;
+    const what = `${showBytes(sizeBytes)} ${nameOperations(args, world)}, ${depth} in flight`;
     say(`${what}: ${plan.seconds} s (${index + 1} of ${cases.length})`);
     const operate = args.readOnly
       ? async (offset: number): Promise<void> => void (await device.read(offset, sizeBytes))
@@ -274,8 +276,14 @@ async function measure(
 
 const round = (value: number): number => Math.round(value * 1000) / 1000;
 
-function render(args: WalBenchArguments, device: WalDevice, queue: DeviceQueue | undefined, rows: readonly WalBenchRow[]): string {
-  const what = args.readOnly ? "reads" : "durable writes";
+function nameOperations({ readOnly, device }: WalBenchArguments, world: WalBenchWorld): string {
+  if (readOnly) return "reads";
+  const memory = world.findMemory(device);
+  return memory === undefined ? "durable writes" : `writes to memory (${memory})`;
+}
+
+function render(args: WalBenchArguments, device: WalDevice, world: WalBenchWorld, rows: readonly WalBenchRow[]): string {
+  const [what, queue] = [nameOperations(args, world), world.readQueue(args.device)];
   if (args.output === "json") {
     const cache = queue === undefined ? null : { writeCache: queue.writeCache, fua: queue.hasFua };
     return renderJson({ device: args.device, description: device.description, cache, what, rows });

@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import { SystemClock } from "../../base/system/system-clock.ts";
 import { SystemRandom } from "../../base/system/system-random.ts";
 import { WAL_WRITE_DEPTH } from "../../broker/system-world.ts";
+import { findMemoryAt } from "../../machine/memory-storage.ts";
 import { loadAddon } from "../../native/load-addon.ts";
 import { readDeviceQueue } from "../../storage/wal/device-queue.ts";
 import { HangWatch } from "../../storage/wal/hang-watch.ts";
@@ -35,6 +36,7 @@ export function makeWalBenchWorld(): WalBenchWorld {
     ...makeWalCommandWorld(),
     openDevice: (path, options) => openNativeWalDevice(addon, { path, writeDepth: WAL_WRITE_DEPTH, ...options }),
     readQueue: readDeviceQueue,
+    findMemory: findMemoryAt,
     allocateRing: (bytes) => addon.mapRing(bytes),
     unlink: unlinkSync,
     hasFolder: (path) => statSync(dirname(path), { throwIfNoEntry: false })?.isDirectory() === true,

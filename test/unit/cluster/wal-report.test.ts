@@ -8,7 +8,9 @@ import type { RemoteWal } from "../../../src/metadata/takeovers/takeover-state.t
 import { AMAZON } from "../../../src/objectstore/kinds/vendors.ts";
 import type { SidePlace } from "../../../src/storage/wal/sides/wal-side.ts";
 
-interface Spec extends Partial<Pick<BrokerReport, "condition" | "walRemote">>, Partial<Pick<RemoteWal, "attempt" | "retiredSlot">> {
+interface Spec
+  extends Partial<Pick<BrokerReport, "condition" | "walRemote" | "inMemory">>,
+    Partial<Pick<RemoteWal, "attempt" | "retiredSlot">> {
   readonly place?: string;
   readonly side?: SidePlace;
   readonly rack?: string;
@@ -41,11 +43,12 @@ function show(specs: readonly Spec[], store = "s3://bucket/weir?region=us-east-1
     countPartitionsOf: (walId: string) => partitions.filter(({ ownerWalId }) => ownerWalId === walId).length,
   } as unknown as ReportedImage;
   const reports = brokers.map((broker) => {
-    const { condition = "serving", walRemote } = at(broker.nodeId);
+    const { condition = "serving", walRemote, inMemory } = at(broker.nodeId);
     return {
       ...broker,
       condition,
       walRemote,
+      inMemory,
       walPlace: nameWal(image, broker as unknown as BrokerState, AMAZON),
     } as unknown as BrokerReport;
   });
@@ -59,6 +62,15 @@ test("a device survives its process, and memory nothing", () => {
   expect(show([{ place: "file:/wal" }])).toEqual(["file:/wal", "device", "process", ""]);
   expect(show([{}])).toEqual(["block:/dev/wal", "device", "process", expect.stringContaining("a regional disk its zone")]);
   expect(show([{ place: "memory:" }])).toEqual(["memory:", "", "nothing", ""]);
+});
+
+test("a device or a folder in memory is named, unless a bucket has the records", () => {
+  const [inMemory, note] = [{ wal: "zram" }, expect.stringContaining("the WAL's device is in memory (zram)")];
+  expect(show([{ inMemory }]).slice(2)).toEqual(["process", note]);
+  expect(show([{ inMemory, side: ON_TWO, rack: "a" }, { rack: "b" }]).slice(2)).toEqual(["zone", note]);
+  expect(show([{ inMemory, side: IN_CLUSTER_BUCKET }]).slice(2)).toEqual(["all machines", ""]);
+  const ofFolder = ["process", expect.stringContaining("object.store is in memory (tmpfs)")];
+  expect(show([{ inMemory: { store: "tmpfs" }, side: IN_CLUSTER_BUCKET }], "file:/data").slice(2)).toEqual(ofFolder);
 });
 
 test("wal=s3: survives all machines, and is never called memory", () => {

@@ -295,6 +295,7 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     build: { version: "0.2.0", commit: "0123abcd" },
     busyShare: 0.5,
     waits: [{ walId: "wal-3", wait: { cause: "second-side", by: 2, missing: "device", isTorn: false, leftMs: 30_000 } }],
+    inMemory: { wal: "zram", store: "tmpfs" },
   }),
   told(TAKEOVER, { nodeId: 3 }),
   asked(RELAY, { kind: "sign-off", nodeId: 3, brokerEpoch: 9, isWalEmpty: true }, { kind: "signed-off", slot: 9, copy }),

@@ -49,6 +49,7 @@ beforeEach(() => {
       };
     },
     readQueue: () => undefined,
+    findMemory: () => undefined,
     allocateRing: (bytes) => new Uint8Array(bytes),
     unlink: (path) => void events.push(`unlink ${path}`),
     hasFolder: () => true,
@@ -161,6 +162,12 @@ describe("figures", () => {
     expect(rows[0]).toMatchObject({ count: 200, p50Ms: 0.5, p99Ms: 0.5, maxMs: 0.5, operationsPerSecond: 2000, megabytesPerSecond: 8.192 });
     expect(said).toHaveLength(4);
     expect((await run({ output: "table" })).stdout).toMatch(/^SIZE +IN FLIGHT +P50 MS .*\n4 KiB +1 +0\.500 /m);
+  });
+
+  test("does not call writes to memory durable", async () => {
+    expect(JSON.parse((await run()).stdout).what).toBe("durable writes");
+    world = { ...world, findMemory: () => "tmpfs" };
+    expect(JSON.parse((await run()).stdout).what).toBe("writes to memory (tmpfs)");
   });
 
   test("shows the device's cache, and how often it was flushed for each write", async () => {
