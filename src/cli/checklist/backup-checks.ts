@@ -1,8 +1,8 @@
 /** The rows of the checklist about the backup. No broker knows of a backup, so the command gets its URL. */
 import { showElapsed } from "../../base/text/elapsed.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
-import { type Check, failed, ok, unknown } from "../doctor/doctor-rows.ts";
-import { type BackupFacts, type ClusterFacts, findStore, type Read, Unread } from "./facts.ts";
+import { type Check, failed, ok, unknown, warning } from "../doctor/doctor-rows.ts";
+import { type BackupFacts, type ClusterFacts, findClusterStore, type NewestPoint, type Read, Unread } from "./facts.ts";
 import { unread } from "./rows.ts";
 
 /** The same as in the alert WeirBackupOld. */
@@ -10,30 +10,29 @@ export const OLDEST_POINT_MS = 2 * 3_600_000;
 const [PLACE, AGE] = ["backup place", "backup age"];
 const OTHER_BUCKET = "keep the backup in a bucket of its own";
 const CREATE = "run `weir backup create` on a schedule (docs/production.md#7-back-up)";
+const REPAIR = "stop whatever deletes or changes its objects, and run `weir backup create --repair`";
 
 /** `backup` is undefined without `--backup`. */
 export function checkBackup(facts: ClusterFacts, backup: BackupFacts | undefined): readonly Check[] {
   if (backup === undefined) return [PLACE, AGE].map((check) => unknown(check, "no backup was named", "add --backup URL"));
   const store = findClusterStore(facts);
-  return [checkPlace(backup.place, store), checkAge(backup, facts.clusterId, store)];
-}
-
-/** All brokers of a cluster have the same, so one that tells is enough. */
-function findClusterStore({ brokers }: ClusterFacts): Read<StorePlace> {
-  if (brokers instanceof Unread) return brokers;
-  const stores = brokers.map(findStore);
-  const [known] = stores.flatMap((store) => (store instanceof Unread ? [] : [store]));
-  return known ?? new Unread(`the cluster's object.store is not known: ${stores.find((store) => store instanceof Unread)?.reason}`);
+  return [checkPlace(backup, store), checkAge(backup, facts.clusterId, store)];
 }
 
 /** "s3://vault/weir" is in the bucket "s3://vault". */
-const nameBucket = ({ server, uri }: StorePlace): string => `${server ?? ""} ${uri.split("/", 3).join("/")}`;
+const nameBucket = ({ uri }: StorePlace): string => uri.split("/", 3).join("/");
 
-function checkPlace(place: StorePlace, store: Read<StorePlace>): Check {
+/** One bucket can have several host names, and an access point gives it another name. So names can prove only that it is the same. */
+function checkPlace({ place, hasCluster }: BackupFacts, store: Read<StorePlace>): Check {
   if (place.keptIn !== "region") return failed(PLACE, `${place.name} is not a bucket`, OTHER_BUCKET);
   if (store instanceof Unread) return unread(PLACE, store);
-  if (nameBucket(place) === nameBucket(store)) return failed(PLACE, `${place.name} is in the cluster's bucket`, OTHER_BUCKET);
-  return ok(PLACE, `${place.name} is not in the cluster's bucket`);
+  const isNamedAlike = nameBucket(place) === nameBucket(store);
+  if (isNamedAlike && place.server === store.server) return failed(PLACE, `${place.name} is in the cluster's bucket`, OTHER_BUCKET);
+  if (hasCluster === false) return ok(PLACE, `${place.name} is not in the cluster's bucket`);
+  if (hasCluster === true) return failed(PLACE, `${place.name} is in the cluster's bucket, or in a copy of it`, OTHER_BUCKET);
+  const detail = `the cluster's objects cannot be looked for in the bucket of ${place.name}: ${hasCluster.reason}`;
+  const remedy = `allow ${place.permissions.list} on that whole bucket, or make sure that it is not the cluster's`;
+  return isNamedAlike ? unknown(PLACE, detail, remedy) : warning(PLACE, detail, remedy);
 }
 
 function checkAge({ place, newest }: BackupFacts, clusterId: Read<string>, store: Read<StorePlace>): Check {
@@ -46,9 +45,17 @@ function checkAge({ place, newest }: BackupFacts, clusterId: Read<string>, store
   if (ageMs < -OLDEST_POINT_MS) return failed(AGE, `point ${number} is ${showElapsed(-ageMs)} ahead of the clock`, "run an NTP client");
   const detail = `point ${number} is ${showElapsed(Math.max(0, ageMs))} old`;
   if (ageMs > OLDEST_POINT_MS) return failed(AGE, detail, CREATE);
-  if (bucketNames === undefined) return ok(AGE, detail);
+  if (newest.hasDamagedSuccessor) return failed(AGE, "the manifest of the newest point is damaged", REPAIR);
+  if (bucketNames === undefined) return checkObjects(newest, detail);
   // A copy of the bucket has the same cluster id. A folder has other names on other machines, so it is not compared.
   if (store instanceof Unread) return unread(AGE, store);
-  if (store.keptIn === "directory" || bucketNames.includes(store.name)) return ok(AGE, detail);
+  if (store.keptIn === "directory" || bucketNames.includes(store.name)) return checkObjects(newest, detail);
   return failed(AGE, `point ${number} is of ${bucketNames[0]}, and object.store is ${store.name}`, ownUrl);
+}
+
+function checkObjects({ number, objects, sample }: NewestPoint, age: string): Check {
+  if (sample instanceof Unread) return unknown(AGE, `${age}, and its objects were not checked: ${sample.reason}`, null);
+  if (sample.fault !== undefined) return failed(AGE, `point ${number} cannot be restored: ${sample.fault}`, REPAIR);
+  if (sample.objects >= objects) return ok(AGE, `${age}, and no object of it is missing`);
+  return ok(AGE, `${age}, and a sample of ${sample.objects} of its ${objects} objects is there`);
 }

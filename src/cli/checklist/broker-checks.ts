@@ -1,7 +1,7 @@
 /** The rows of the checklist about the brokers themselves: their number, zones, health, releases, storage and limits. */
 import { formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { BrokerReportFields } from "../../protocol/broker-report.ts";
-import { type Check, failed, ok, unknown } from "../doctor/doctor-rows.ts";
+import { type Check, failed, ok, unknown, warning } from "../doctor/doctor-rows.ts";
 import { counted } from "../output.ts";
 import { type ClusterFacts, findHealthGap, findSamples, findStore, pickSettings, Unread } from "./facts.ts";
 import { type BrokerRule, describeByBroker, type Fault, ifRead, judgeEachBroker, unread } from "./rows.ts";
@@ -46,13 +46,19 @@ function checkZones(check: string, reports: readonly BrokerReportFields[]): Chec
   return zones.length >= LEAST_BROKERS ? ok(check, detail) : failed(check, detail, `run brokers in ${LEAST_BROKERS} zones`);
 }
 
+/** A cluster with many applications always has a finding about one of them, so that is only a warning. */
 function checkHealth(check: string, { health: judgement }: ClusterFacts): Check {
   if (judgement instanceof Unread) return unread(check, judgement);
-  const { status, headline, reasons } = judgement.health;
-  if (status === "unknown") return unknown(check, "it needs DESCRIBE on the cluster", null);
-  if (status !== "healthy") return failed(check, `${headline}. ${reasons[0] ?? ""}`.trim(), "follow the remedies of `weir cluster`");
+  const { health, attention, findings } = judgement;
+  if (health.status === "unknown") return unknown(check, "it needs DESCRIBE on the cluster", null);
+  const problems = attention.filter(({ severity }) => severity !== "info");
+  const [own, remedy] = [problems.find((each) => !findings.includes(each)), "follow the remedies of `weir cluster`"];
+  if (own !== undefined) return failed(check, `${health.headline}. ${own.message}`, remedy);
   const gap = findHealthGap(judgement);
-  return gap === undefined ? ok(check, "the cluster is healthy") : unknown(check, gap, "repeat the command");
+  if (gap !== undefined) return unknown(check, gap, "repeat the command");
+  return problems[0] === undefined
+    ? ok(check, "the cluster is healthy")
+    : warning(check, `${health.headline}. ${problems[0].message}`, remedy);
 }
 
 function checkRelease(check: string, reports: readonly BrokerReportFields[]): Check {
@@ -73,14 +79,15 @@ function checkFormat(check: string, { format }: ClusterFacts): Check {
 const WAL: BrokerRule = {
   check: "wal",
   passed: "each WAL survives the loss of a zone",
-  remedy: "use a WAL with auto: or s3: (docs/cluster.md#choose-a-wal); `weir cluster` has the remedy for a degraded one",
+  remedy: "use a WAL with auto: on a disk, or with s3: (docs/cluster.md#choose-a-wal); `weir cluster` has the remedy for a degraded one",
   findFault: ({ report }) => findWalFault(report),
 };
 
-function findWalFault({ survives, caveat, degraded }: BrokerReportFields): Fault {
+function findWalFault({ survives, caveat, degraded, needsMemory }: BrokerReportFields): Fault {
   if (survives === undefined || survives === null) return new Unread("it does not report what its WAL survives");
   if (degraded) return `the WAL is degraded, because ${degraded}`;
   if (survives === "nothing") return "the WAL is in memory";
+  if (needsMemory && caveat) return caveat;
   // For example, no broker can tell a regional disk from a local one.
   if (caveat) return new Unread(`its WAL survives "${survives.replace("-", " ")}", with a caveat: ${caveat}`);
   if (survives === "zone" || survives === "all-machines") return undefined;
@@ -97,7 +104,7 @@ const BUCKET: BrokerRule = {
     ),
 };
 
-const BUCKET_SETTINGS = ["object.store", "wal", "zone.buckets"] as const;
+const BUCKET_SETTINGS = ["object.store", "wal", "zone.buckets", "table.store"] as const;
 
 const BUCKET_TLS: BrokerRule = {
   check: "bucket tls",

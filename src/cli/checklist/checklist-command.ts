@@ -3,6 +3,7 @@
  * rules, because a cluster for tests or for a laptop rightly breaks them.
  */
 import type { Check } from "../doctor/doctor-rows.ts";
+import { withBackup } from "../offline/backup-session.ts";
 import { renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "../remote/broker-session.ts";
 import { checkBackup } from "./backup-checks.ts";
@@ -33,8 +34,14 @@ export function summarize(rows: readonly Check[]): { readonly line: string; read
 /** Resolves with the exit code. Rejects with a Trouble if no broker accepts the connection and the login. */
 export async function runChecklist({ client, output, print }: BrokerSession, options: ChecklistOptions): Promise<number> {
   const { backup: url, profile, timeout } = options;
-  const backup = url === undefined ? undefined : await readBackupFacts({ url, profile, bufferBytes: undefined, output }, timeout);
-  const rows = judgeChecklist(await readClusterFacts(client, timeout), backup);
+  // A URL that cannot name a backup is rejected before any broker is asked.
+  const rows =
+    url === undefined
+      ? judgeChecklist(await readClusterFacts(client, timeout), undefined)
+      : await withBackup({ url, profile, bufferBytes: undefined, output }, async (session) => {
+          const cluster = await readClusterFacts(client, timeout);
+          return judgeChecklist(cluster, await readBackupFacts({ url, profile }, session, cluster, timeout));
+        });
   const { line, exitCode } = summarize(rows);
   const table = renderTable(
     ["check", "verdict", "detail", "remedy"],

@@ -1,6 +1,8 @@
 /** What `weir cluster checklist` judges. Each fact is a value or an `Unread`, so that no row can take a missing fact for a good one. */
+import type { Sample } from "../../backup/sample-point.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { Judgement } from "../../client/admin/attention.ts";
+import type { ClusterState } from "../../client/admin/read-attention.ts";
 import { parseObjectStore } from "../../config/storage-urls.ts";
 import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 import type { BrokerReportFields, FormatReport } from "../../protocol/broker-report.ts";
@@ -32,6 +34,8 @@ export interface BrokerFacts {
 
 export interface BackupFacts {
   readonly place: StorePlace;
+  /** Whether the backup's bucket lists the cluster's own objects. */
+  readonly hasCluster: Read<boolean>;
   /** Null: the place holds no backup, or no point. */
   readonly newest: Read<NewestPoint | null>;
 }
@@ -43,13 +47,18 @@ export interface NewestPoint {
   readonly clusterId: string;
   /** The names of the bucket that it was made from. Undefined: a release before 0.4.0 has made it. */
   readonly bucketNames: readonly string[] | undefined;
+  /** How many objects it needs. */
+  readonly objects: number;
+  readonly sample: Read<Sample>;
+  /** A newer point exists, and its manifest is damaged. */
+  readonly hasDamagedSuccessor: boolean;
 }
 
 export interface ClusterFacts {
   readonly clusterId: Read<string>;
   /** At least one, and none that has left. */
   readonly brokers: Read<readonly BrokerFacts[]>;
-  readonly health: Read<Judgement>;
+  readonly health: Read<Judgement & Pick<ClusterState, "findings">>;
   readonly format: Read<FormatReport>;
   /** The entries that allow something to `User:ANONYMOUS` or `User:*`. */
   readonly publicAcls: Read<readonly Acl[]>;
@@ -78,6 +87,14 @@ export function pickSettings<const Names extends readonly string[]>(
 export function findStore(broker: BrokerFacts): Read<StorePlace> {
   const values = pickSettings(broker, "object.store");
   return values instanceof Unread ? values : tryParse("object.store", () => parseObjectStore(values[0], "the broker"));
+}
+
+/** All brokers of a cluster have the same, so one that tells is enough. */
+export function findClusterStore({ brokers }: Pick<ClusterFacts, "brokers">): Read<StorePlace> {
+  if (brokers instanceof Unread) return brokers;
+  const stores = brokers.map(findStore);
+  const [known] = stores.flatMap((store) => (store instanceof Unread ? [] : [store]));
+  return known ?? new Unread(`the cluster's object.store is not known: ${stores.find((store) => store instanceof Unread)?.reason}`);
 }
 
 /** A broker of a later release may have a value that this one rejects. The reason does not quote the value. */

@@ -3,8 +3,9 @@
  * or unsupported becomes an `Unread` with the cause, and the other parts are still read.
  */
 import { Backup } from "../../backup/backup.ts";
+import { samplePoint } from "../../backup/sample-point.ts";
 import { readBackupTime } from "../../backup/save-point.ts";
-import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { keepTrouble, unlessTrouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { findAcls } from "../../client/admin/acl-requests.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
@@ -18,19 +19,20 @@ import { expectSuccess } from "../../client/client-troubles.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
 import { askBroker } from "../../client/own-calls.ts";
 import { HIDDEN } from "../../config/sources/harmless-values.ts";
+import { parseObjectStore } from "../../config/storage-urls.ts";
 import { FORMAT_CALL } from "../../protocol/broker-report.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
 import { EVERY_USER, PatternType, Permission } from "../../security/acl.ts";
 import { AclResource, Operation } from "../../security/authorizer.ts";
-import { type BackupPlace, withBackup } from "../offline/backup-session.ts";
+import type { BackupPlace, BackupSession } from "../offline/backup-session.ts";
 import {
   ANONYMOUS,
   type BackupFacts,
   type BrokerFacts,
   type ClusterFacts,
+  findClusterStore,
   findHealthGap,
-  type NewestPoint,
   type Read,
   type Settings,
   Unread,
@@ -79,8 +81,8 @@ async function describeCluster(client: KafkaClient) {
 /** A broker has 1.5 s for its stats. On a busy machine the handshake and the login can take that long, so a later try uses the open connection. */
 async function readHealth(client: KafkaClient) {
   for (let attempt = 1; ; attempt++) {
-    const { judgement } = await readAttention(client, await askBrokersById(client, { isSurveyed: true }));
-    if (findHealthGap(judgement) === undefined || attempt === HEALTH_ATTEMPTS) return judgement;
+    const { judgement, findings } = await readAttention(client, await askBrokersById(client, { isSurveyed: true }));
+    if (findHealthGap(judgement) === undefined || attempt === HEALTH_ATTEMPTS) return { ...judgement, findings };
   }
 }
 
@@ -131,19 +133,44 @@ async function readSettings(connection: ClientConnection, id: number): Promise<S
   return new Map(answer!.configs.map(({ name, value, isSensitive }) => [name, isSensitive ? null : (value ?? "")]));
 }
 
-/** Throws a Trouble with exit code 2 for a URL that cannot name a backup. */
-export function readBackupFacts(where: BackupPlace, timeoutMs: number): Promise<BackupFacts> {
-  return withBackup(where, async ({ world, place, openBackup, blame }) => {
-    const readNewest = async (): Promise<NewestPoint | null> => {
-      const backup = await Backup.open(await openBackup(true), world);
-      const point = await backup.readNewest(await backup.listNumbers());
-      if (point === undefined) return null;
-      const ageMs = readBackupTime(backup, world) - point.timeMs;
-      return { number: point.number, ageMs, clusterId: backup.clusterId, bucketNames: point.source.bucket?.names };
-    };
-    const late = (): Unread => new Unread(`${place.name} was not read within ${timeoutMs / 1_000} s`);
-    const newest = await withDeadline(world.clock, timeoutMs, readNewest(), late).catch(keepTrouble);
-    if (!(newest instanceof Trouble)) return { place, newest };
-    return { place, newest: newest.code === "backup-missing" ? null : new Unread(blame(newest).message) };
-  });
+/** `url` is the backup's, and `session` is open on it. */
+export async function readBackupFacts(
+  { url, profile }: Pick<BackupPlace, "url" | "profile">,
+  { world, place, openBackup, open, blame }: BackupSession,
+  cluster: ClusterFacts,
+  timeoutMs: number,
+): Promise<BackupFacts> {
+  const endMs = world.clock.monotonicMs() + timeoutMs;
+  const late = (): Unread => new Unread(`${place.name} was not read within the --timeout of ${timeoutMs / 1_000} s`);
+  const inTime = <Value>(work: Promise<Value>): Promise<Read<Value>> =>
+    withDeadline(world.clock, Math.max(0, endMs - world.clock.monotonicMs()), work, late).catch(
+      (error: unknown) => new Unread(blame(keepTrouble(error)).message.replace(/^object\.store /, "")),
+    );
+  const findPoint = async () => {
+    const backup = await unlessTrouble(Backup.open(await openBackup(true), world), "backup-missing");
+    const numbers = (await backup?.listNumbers()) ?? [];
+    const point = await backup?.readNewest(numbers);
+    return backup && point && { backup, point, hasDamagedSuccessor: point.number !== numbers.at(-1) };
+  };
+  const readNewest = async (): Promise<BackupFacts["newest"]> => {
+    const found = await inTime(findPoint());
+    if (found === undefined || found instanceof Unread) return found ?? null;
+    const { backup, point, hasDamagedSuccessor } = found;
+    const ageMs = readBackupTime(backup, world) - point.timeMs;
+    const facts = { number: point.number, ageMs, clusterId: backup.clusterId, bucketNames: point.source.bucket?.names };
+    return { ...facts, objects: point.objects, hasDamagedSuccessor, sample: await inTime(samplePoint(backup, point, world)) };
+  };
+  // A listing shows the cluster's id in the keys, and the backup's user may not read outside its prefix.
+  const lookForCluster = async (): Promise<Read<boolean>> => {
+    const [{ clusterId }, store] = [cluster, findClusterStore(cluster)];
+    if (store instanceof Unread) return store;
+    if (place.keptIn !== "region" || store.keptIn === "directory" || store.keptIn === "memory") return false;
+    if (clusterId instanceof Unread) return clusterId;
+    const prefix = store.name.split("/").slice(3).join("/");
+    const beside = url.trim().replace(/^([^/]*\/\/[^/?]+)[^?]*/, (_, bucket) => `${bucket}/${prefix}`);
+    const bucket = await open(parseObjectStore(beside, "the command line", "URL"), { isReadOnly: true, s3Access: { profile } });
+    return (await bucket.list(`${clusterId}/meta/`)).objects.length > 0;
+  };
+  const [newest, hasCluster] = await Promise.all([readNewest(), inTime(lookForCluster())]);
+  return { place, hasCluster, newest };
 }

@@ -252,7 +252,7 @@ function addChecklist(cluster: Command, run: Run): void {
   addRemote(cluster, "checklist", "check whether the cluster is ready for production: zones, WALs, TLS, logins, ACLs and backup")
     .option("--backup <url>", "the cluster's backup; without it, the checks of the backup are unknown")
     .option("--profile <name>", "the AWS profile for the backup's bucket")
-    .option("--timeout <duration>", "how long to wait for the backup, and then for the brokers", parseDuration("--timeout", 1_000), 30_000)
+    .option("--timeout <duration>", "how long to wait for the brokers, and then for the backup", parseDuration("--timeout", 1_000), 30_000)
     .addHelpText("after", CHECKLIST_NOTES)
     .action((flags: BrokerFlags & ChecklistOptions) => {
       if (flags.profile !== undefined && flags.backup === undefined) throw usage("--profile needs a backup", "name it with --backup");

@@ -2,7 +2,7 @@
 import type { EventsReport } from "../../protocol/broker-report.ts";
 import type { KafkaClient } from "../kafka-client.ts";
 import type { BrokerAnswers } from "./ask-brokers.ts";
-import { type Judgement, judgeCluster } from "./attention.ts";
+import { type Attention, type Judgement, judgeCluster } from "./attention.ts";
 import { describeBrokers } from "./brokers.ts";
 import { addFailures, isMissed, type ListedBroker, listRemoved, readClusterEvents } from "./cluster-events.ts";
 import { readFindings } from "./findings/read-findings.ts";
@@ -12,6 +12,8 @@ import { readTableAttention } from "./table-attention.ts";
 /** `members` and `history` are undefined without DESCRIBE on the cluster. */
 export interface ClusterState {
   readonly judgement: Judgement;
+  /** The entries of `judgement.attention` that are about applications and tables. */
+  readonly findings: readonly Attention[];
   /** The brokers that the cluster should have. */
   readonly members: readonly ListedBroker[] | undefined;
   readonly history: EventsReport | undefined;
@@ -37,6 +39,7 @@ export async function readAttention(kafka: KafkaClient, { home, reports, missing
   const cluster = members && { brokers: members, vitals, failures, oldFormat: home.vitals?.oldFormat };
   return {
     judgement: judgeCluster({ offlinePartitions: home.survey?.offlinePartitions ?? 0, missing, findings, cluster }),
+    findings,
     members,
     history,
   };

@@ -3,7 +3,9 @@ import { expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Check } from "../../../../src/cli/doctor/doctor-rows.ts";
+import { waitUntil } from "../../../chaos/cluster/stage.ts";
 import { TestAuthority } from "../../../support/certificates.ts";
+import { FakeS3, refusal } from "../../../support/fake-s3.ts";
 import { getFreePortRun } from "../../../support/ports.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 import { mustRunTool, runTool, testIf } from "../../../support/tools.ts";
@@ -58,6 +60,53 @@ testIf(hasWeir, weirMissing)(
     expect((await run("checklist", "--backup", "nonsense")).exitCode).toBe(2);
     expect((await run("checklist", "--profile", "vault")).exitCode).toBe(2);
     expect(await run()).toMatchObject({ exitCode: 0, stdout: expect.stringContaining("The cluster is healthy.") });
+  },
+  180_000,
+);
+
+testIf(hasWeir, weirMissing)(
+  "a backup fails in the cluster's bucket under a second host name, and without its objects; an application's mistake fails nothing",
+  async () => {
+    using temporary = new TemporaryFolder("checklist");
+    await using own = new FakeS3();
+    await using other = new FakeS3();
+    const environment = { AWS_ACCESS_KEY_ID: "key", AWS_SECRET_ACCESS_KEY: "secret", AWS_EC2_METADATA_DISABLED: "true" };
+    const urlAt = (endpoint: string, prefix: string): string =>
+      `s3://company/${prefix}?region=us-east-1&endpoint=${endpoint}&pathStyle=true`;
+    const store = urlAt(own.endpoint, "weir");
+    await using weir = await WeirProcess.start({
+      folder: temporary.path,
+      environment,
+      settings: { "object.store": store, "upload.interval.ms": "50" },
+    });
+    const server = ["--bootstrap-server", weir.bootstrap];
+    const run = (words: string[], stdin = "") => runTool([weirExecutable, ...words], { environment, stdin });
+    const readRows = async (backup: string): Promise<Record<string, string>> => {
+      const { stdout, stderr } = await run(["cluster", "checklist", "--backup", backup, "--output", "json", ...server]);
+      expect(stderr).toBe("");
+      return Object.fromEntries((JSON.parse(stdout) as Check[]).map(({ check, verdict, detail }) => [check, `${verdict}: ${detail}`]));
+    };
+    await run(["topic", "create", "orders", ...server]);
+    const inSeconds = JSON.stringify({ value: "x", timestamp: Math.floor(Date.now() / 1_000) });
+    expect((await run(["produce", "orders", "--format", "json", ...server], `${inSeconds}\n`)).exitCode).toBe(0);
+    await waitUntil("an upload", async () => ((await weir.readMetric("weir_upload_objects_total")) ?? 0) > 0);
+    const [beside, apart] = [urlAt(own.endpoint.replace("127.0.0.1", "localhost"), "backup"), urlAt(other.endpoint, "backup")];
+    for (const url of [beside, apart])
+      expect((await run(["backup", "create", url, "--override", `object.store=${store}`])).exitCode).toBe(0);
+
+    expect((await readRows(beside))["backup place"]).toStartWith("failed: s3://company/backup is in the cluster's bucket");
+    expect(await readRows(apart)).toMatchObject({
+      certificates: expect.stringMatching(/^ok/),
+      "backup place": expect.stringMatching(/^ok/),
+      "backup age": expect.stringMatching(/^ok: .* no object of it is missing$/),
+    });
+    for (const key of [...other.objects.keys()]) if (key.includes("backup/data/")) other.objects.delete(key);
+    other.intercept = ({ query }) => (query.get("prefix")?.startsWith("weir/") ? refusal(403, "AccessDenied") : undefined);
+    expect(await readRows(apart)).toMatchObject({
+      health: expect.stringMatching(/^warning: The brokers are healthy, but an application/),
+      "backup place": expect.stringMatching(/^unknown: .*AccessDenied/),
+      "backup age": expect.stringMatching(/^failed: point 1 cannot be restored: data\/\S+ is missing$/),
+    });
   },
   180_000,
 );

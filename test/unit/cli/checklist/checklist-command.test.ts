@@ -1,6 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { judgeChecklist, summarize } from "../../../../src/cli/checklist/checklist-command.ts";
 import { type BackupFacts, type ClusterFacts, Unread } from "../../../../src/cli/checklist/facts.ts";
+import { judgeCluster } from "../../../../src/client/admin/attention.ts";
 import { type Acl, PatternType, Permission } from "../../../../src/security/acl.ts";
 import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { type BrokerChange, makeBackup, makeBroker, makeCluster, makeMetrics } from "./ready-cluster.ts";
@@ -14,6 +15,7 @@ function judge(cluster: ClusterFacts, backup: BackupFacts = makeBackup()): Verdi
 }
 
 const DENIED = new Unread("it needs ALTER on the cluster");
+const ELSEWHERE = "s3://data/backup?endpoint=https://store";
 const OWN_AUTH = "listener.name.ssl.ssl.client.auth";
 const failed = (...checks: string[]): Verdicts => Object.fromEntries(checks.map((check) => [check, "failed"]));
 const unknown = (...checks: string[]): Verdicts => Object.fromEntries(checks.map((check) => [check, "unknown"]));
@@ -35,6 +37,8 @@ describe("one broker of three decides a row", () => {
     [{ report: { survives: "nothing", caveat: "object.store is in memory" } }, failed("wal")],
     [{ report: { survives: "all-machines", degraded: "its replica is in the cluster's bucket" } }, failed("wal")],
     [{ report: { survives: "all-machines", caveat: "not the loss of the bucket's zone" } }, unknown("wal")],
+    [{ report: { caveat: "the WAL's device is in memory (tmpfs)", needsMemory: true } }, failed("wal")],
+    [{ set: { "table.store": "s3://lake/weir?endpoint=http://store" } }, { "bucket tls": "warning" }],
     [{ report: { survives: null } }, unknown("wal")],
     [{ set: { "object.store": "file:/data" } }, failed("bucket")],
     [{ set: { "object.store": "memory:" } }, failed("bucket")],
@@ -115,7 +119,8 @@ test("an old format and an unhealthy cluster fail, and health without a broker's
     ...ready,
     health: {
       health: { status, headline: "", reasons: [] },
-      attention: [{ severity: "info", code, message: "", remedy: null, broker: 3 }],
+      attention: [{ severity: status === "degraded" ? "warning" : "info", code, message: "", remedy: null, broker: 3 }],
+      findings: [],
     },
   });
   expect(judge(withHealth("degraded", "broker-lost"))).toEqual(failed("health"));
@@ -123,6 +128,16 @@ test("an old format and an unhealthy cluster fail, and health without a broker's
   for (const code of ["figures-partial", "findings-partial", "tables-unchecked"])
     expect(judge(withHealth("healthy", code))).toEqual(unknown("health"));
   expect(judge(withHealth("unknown", "group-stuck"))).toEqual(unknown("health"));
+});
+
+test("a finding about an application is a warning, and does not hide a problem of the cluster", () => {
+  const findings = [{ severity: "warning", code: "group-stuck", message: "A group is stuck.", remedy: null, broker: null }] as const;
+  const judgeWith = (offlinePartitions: number) => {
+    const judgement = judgeCluster({ offlinePartitions, missing: [], findings, cluster: { brokers: [], vitals: new Map() } });
+    return judgeChecklist({ ...makeCluster(), health: { ...judgement, findings } }, makeBackup()).filter(({ verdict }) => verdict !== "ok");
+  };
+  expect(judgeWith(0)).toMatchObject([{ check: "health", verdict: "warning", detail: expect.stringContaining("A group is stuck.") }]);
+  expect(judgeWith(2)).toMatchObject([{ check: "health", verdict: "failed", detail: expect.stringContaining("no leader") }]);
 });
 
 test("all users may share a topic, but not the cluster or all topics, and anonymous clients get nothing", () => {
@@ -142,6 +157,13 @@ test.each<[string, BackupFacts, Verdicts]>([
   ["of an earlier release", makeBackup({ bucketNames: undefined }), {}],
   ["in a bucket whose name begins like the cluster's", makeBackup({}, "s3://data-backup/weir"), {}],
   ["in the cluster's bucket", makeBackup({}, "s3://data/backup"), failed("backup place")],
+  ["under a second name of that bucket", { ...makeBackup(), hasCluster: true }, failed("backup place")],
+  ["in a bucket of the same name at another store", makeBackup({}, ELSEWHERE), {}],
+  ["there, if it cannot be listed", { ...makeBackup({}, ELSEWHERE), hasCluster: DENIED }, unknown("backup place")],
+  ["in a bucket of another name that cannot be listed", { ...makeBackup(), hasCluster: DENIED }, { "backup place": "warning" }],
+  ["that lacks an object", makeBackup({ sample: { objects: 1, fault: "data/1 is missing" } }), failed("backup age")],
+  ["whose objects cannot be read", makeBackup({ sample: DENIED }), unknown("backup age")],
+  ["whose newest manifest is damaged", makeBackup({ hasDamagedSuccessor: true }), failed("backup age")],
   ["in a folder", makeBackup({}, "file:/backup"), failed("backup place")],
   ["without a point", { ...makeBackup(), newest: null }, failed("backup age")],
   ["three hours old", makeBackup({ ageMs: 3 * 3_600_000 }), failed("backup age")],

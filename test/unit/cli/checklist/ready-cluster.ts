@@ -46,13 +46,14 @@ export function makeCluster(third: BrokerChange = {}): ClusterFacts {
   return {
     clusterId: "ours",
     brokers: [makeBroker(1), makeBroker(2), makeBroker(3, third)],
-    health: { health: { status: "healthy", headline: "The cluster is healthy", reasons: [] }, attention: [] },
+    health: { health: { status: "healthy", headline: "The cluster is healthy", reasons: [] }, attention: [], findings: [] },
     format: { name: "weir.format", level: 17, minVersion: 1, maxVersion: 17 },
     publicAcls: [],
   };
 }
 
 export function makeBackup(point: Partial<NewestPoint> = {}, url = "s3://vault/backup"): BackupFacts {
-  const newest = { number: 7, ageMs: 60_000, clusterId: "ours", bucketNames: ["s3://data/weir"], ...point };
-  return { place: parseObjectStore(url, "the test"), newest };
+  const whole = { objects: 9, sample: { objects: 9, fault: undefined }, hasDamagedSuccessor: false };
+  const newest = { number: 7, ageMs: 60_000, clusterId: "ours", bucketNames: ["s3://data/weir"], ...whole, ...point };
+  return { place: parseObjectStore(url, "the test"), hasCluster: false, newest };
 }

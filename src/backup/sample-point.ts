@@ -1,0 +1,78 @@
+/**
+ * Looks for the objects of a point within seconds, for `weir cluster checklist`. It reads one byte of each, so it notices objects that are
+ * missing, cut off or archived. `verify-point.ts` reads all bytes.
+ */
+import { forEachAtOnce } from "../base/collections/lists.ts";
+import { codeOf, unlessTrouble } from "../base/trouble.ts";
+import { PAGE_DAMAGED, readPage } from "../metadata/pages/page-reader.ts";
+import type { SegmentObject } from "../metadata/range-run.ts";
+import type { Backup } from "./backup.ts";
+import type { BackupWorld } from "./backup-world.ts";
+import { listReferenced } from "./object-copier.ts";
+import type { Point } from "./point-format.ts";
+
+export interface Sample {
+  /** Counts the objects that were looked for, with pages. */
+  readonly objects: number;
+  /** The first one that a restore would meet, such as "KEY is missing". */
+  readonly fault: string | undefined;
+}
+
+/** An object, and how many of the samples belong to it and to what is below it. */
+type Share = readonly [SegmentObject, number];
+
+const MOST_SAMPLES = 2_000;
+const REQUESTS_AT_ONCE = 32;
+
+/**
+ * Of a point with more than `mostSamples` objects, that many are chosen evenly by age. The oldest is among them, because a lifecycle rule
+ * takes it first. Rejects with Trouble "backup-point-pruned", or the store's.
+ */
+export async function samplePoint(backup: Backup, point: Point, { crc32c }: BackupWorld, mostSamples = MOST_SAMPLES): Promise<Sample> {
+  const { store } = backup;
+  let [objects, fault]: [number, string | undefined] = [0, undefined];
+  let level: Share[];
+  try {
+    level = spread([...listReferenced(await backup.loadImage(point))], point.objects > mostSamples ? mostSamples : Infinity);
+  } catch (error) {
+    if (codeOf(error) !== "backup-damaged") throw error;
+    return { objects, fault: "its metadata is missing or damaged" };
+  }
+  const lookFor = async ([{ key, sizeBytes, page }, samples]: Share): Promise<string | undefined> => {
+    objects += 1;
+    if (page === undefined) {
+      const tail = await store.getTail(key, 1, { objectBytes: sizeBytes });
+      if (tail === undefined) return `${key} is missing`;
+      return tail.sizeBytes === sizeBytes ? undefined : `${key} has ${tail.sizeBytes} bytes instead of ${sizeBytes}`;
+    }
+    const members = await unlessTrouble(readPage(store, crc32c, key, page.hash), PAGE_DAMAGED);
+    if (members === undefined) return `${key} is missing or damaged`;
+    const below = members.map(({ object }) => object);
+    level.push(...spread(below, samples));
+    return undefined;
+  };
+  while (level.length > 0) {
+    await forEachAtOnce(level.splice(0), REQUESTS_AT_ONCE, async (share) => {
+      const found = fault ?? (await lookFor(share));
+      fault ??= found;
+    });
+  }
+  if (fault !== undefined) await backup.refusePruned(point);
+  return { objects, fault };
+}
+
+/** A page weighs as much as all its objects. Objects without a sample are left out. */
+function spread(objects: readonly SegmentObject[], samples: number): Share[] {
+  if (samples === Infinity) return objects.map((object) => [object, samples]);
+  const weigh = ({ page }: SegmentObject): number => 1 + (page?.objectCount ?? 0);
+  const total = objects.reduce((sum, object) => sum + weigh(object), 0);
+  let passed = 0;
+  const countUpTo = (weight: number): number => Math.ceil((weight * samples) / total);
+  return objects
+    .toSorted((left, right) => left.number - right.number)
+    .flatMap((object): Share[] => {
+      const before = countUpTo(passed);
+      passed += weigh(object);
+      return countUpTo(passed) > before ? [[object, countUpTo(passed) - before]] : [];
+    });
+}
