@@ -1,5 +1,5 @@
 # Prometheus alert rules for Weir: states that need an operator. Each names the section of docs/alerts.md that says what to do.
-# The scrape job is expected to be called "weir". Every metric is described in docs/metrics.md.
+# Only in a scrape job called "weir" is a broker missed that has never been scraped. Every metric is described in docs/metrics.md.
 groups:
   - name: weir
     rules:
@@ -65,15 +65,26 @@ groups:
           summary: "{{ $labels.instance }}: {{ $value }} batches of a WAL are missing from their partitions, and were saved in the bucket"
           runbook: docs/alerts.md#records-rescued
 
+      # The second part finds the brokers of a job with another name, for a day after their last scrape.
       - alert: WeirFenced
         expr: >-
           up{job="weir"} == 0
+          or (up == 0 and on (job, instance) max_over_time(weir_build_info[1d]))
           or (changes(process_start_time_seconds[10m]) > 2 and on (job, instance) weir_build_info)
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: the broker is down or restarts repeatedly (fenced, or its device fails)"
+          summary: "{{ $labels.instance }}: the broker is down, cannot be scraped, or restarts repeatedly"
           runbook: docs/alerts.md#fenced
+
+      # With service discovery, a broker that is gone has no series `up` any more.
+      - alert: WeirNoBrokers
+        expr: count by (job) (max_over_time(weir_build_info[1d])) unless on (job) up
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }}: Prometheus finds no broker any more"
+          runbook: docs/alerts.md#no-brokers
 
       - alert: WeirBrokerSilent
         expr: weir_peer_connected == 0 or weir_peer_silent_seconds > 10

@@ -197,6 +197,28 @@ describe("Prometheus", () => {
     await expectAccepted("test", { rule_files: [RULES], evaluation_interval: "5m", tests });
   });
 
+  testWithPromtool("notices a broker that is down in a job of any name, and a job that has lost all its brokers", async () => {
+    const [always, until] = ["1+0x60", "1+0x29 stale"];
+    const series = Object.entries({
+      well: { up: always, weir_build_info: always },
+      down: { up: "1+0x29 0+0x30", weir_build_info: until },
+      gone: { up: until, weir_build_info: until },
+      postgres: { up: "0+0x60" },
+    }).flatMap(([job, metrics]) =>
+      Object.entries(metrics).map(([name, values]) => ({ series: `${name}{job="${job}",instance="a"}`, values })),
+    );
+    const firing = {
+      expr: 'count by (alertname, job) (ALERTS{alertstate="firing"})',
+      eval_time: "60m",
+      exp_samples: ['{alertname="WeirFenced",job="down"}', '{alertname="WeirNoBrokers",job="gone"}'].map((labels) => ({
+        labels,
+        value: 1,
+      })),
+    };
+    const tests = [{ interval: "1m", input_series: series, promql_expr_test: [firing] }];
+    await expectAccepted("test", { rule_files: [RULES], evaluation_interval: "5m", tests });
+  });
+
   testWithPromtool("parses every query of the dashboard", async () => {
     const dashboard = readFileSync(join(repositoryRoot, "packaging/grafana/weir.json"), "utf8").replaceAll("$__rate_interval", "1m");
     const { panels } = JSON.parse(dashboard) as { readonly panels: readonly { readonly targets?: readonly { readonly expr: string }[] }[] };
