@@ -179,7 +179,8 @@ export const EVENTS = {
     "The TLS handshake with a client has failed. The line says why: no TLS at all, an invalid certificate, an old TLS version. One line a minute for each address and reason.",
   "certificate.renewed": "The files of a TLS listener have changed. New connections see the new certificate, and open ones are unaffected.",
   "certificate.renewal-failed": "The files of a TLS listener have changed and cannot be used. The old certificate stays in use.",
-  "certificate.expires": "The certificate of a TLS listener has expired, or has less than 14 days and less than a quarter of its lifetime left.",
+  "certificate.expires":
+    "The certificate of a TLS listener has expired, or has less than 14 days and less than a quarter of its lifetime left.",
   "connection.bans-unfiltered":
     "The kernel cannot filter out addresses that fail to authenticate too often. Their connections are accepted and closed instead, which costs more CPU. Logged once.",
   "connection.ignored":

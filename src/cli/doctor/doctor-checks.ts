@@ -1,17 +1,20 @@
 /**
- * The basic checks of `weir doctor`: WAL device, bucket, clock and advertised addresses. Each returns rows and never rejects. Probe objects
+ * The basic checks of `weir doctor`: WAL device, bucket and clock. Each returns rows and never rejects. Probe objects
  * and the scratch file are deleted (a directory store keeps empty folders). On a formatted device only block 3 is written, which is
  * reserved for probes (`storage/wal/wal-format.ts`).
  */
 
-import { messageOf, Trouble } from "../../base/trouble.ts";
+import { statfs } from "node:fs/promises";
+import { dirname } from "node:path";
+import { renderBytes } from "../../base/text/render-bytes.ts";
+import { mistake, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import { WAL_WRITE_DEPTH } from "../../broker/system-world.ts";
 import type { World } from "../../broker/world.ts";
-import { ClientConnection, formatPlace } from "../../client/client-connection.ts";
 import type { Config } from "../../config/config.ts";
 import { readVolumeLimits } from "../../config/volume-settings.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
+import { findMemoryAt, isOnHiddenLayer } from "../../machine/memory-storage.ts";
 import { findClusterId, remainsTrouble } from "../../metadata/log/cluster-id.ts";
 import { listClusterRemains } from "../../metadata/log/cluster-remains.ts";
 import type { Addon } from "../../native/addon.ts";
@@ -20,7 +23,6 @@ import { deleteAll, type ObjectStore } from "../../objectstore/object-store.ts";
 import { probeConditionalWrites } from "../../objectstore/probe-store.ts";
 import { RACERS, raceCreates } from "../../objectstore/race-probe.ts";
 import { ScopedStore } from "../../objectstore/scoped-store.ts";
-import { describeClusterApi, newDescribeClusterRequest } from "../../protocol/messages/describe-cluster.ts";
 import { readDeviceContent, refuseUnlessNewOrWal } from "../../storage/wal/content/device-content.ts";
 import { countFlushes, describeQueue, readDeviceQueue } from "../../storage/wal/device-queue.ts";
 import { readHeader } from "../../storage/wal/header-store.ts";
@@ -28,7 +30,7 @@ import { awaitWalDevice, openNativeWalDevice } from "../../storage/wal/native-wa
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
 import { checkChecksum } from "./doctor-checksum.ts";
 import { checkBucketKey } from "./doctor-encryption.ts";
-import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
+import { type Check, failed, failedBy, ok, unknown, warning } from "./doctor-rows.ts";
 import { openScratchFile } from "./doctor-scratch.ts";
 import { measureVolume } from "./doctor-volume.ts";
 
@@ -45,13 +47,13 @@ const MAX_SKEW_MS = 60_000;
 const WARN_SKEW_MS = 2_000;
 const STORE_DEADLINE = { deadlineMs: 10_000 } as const;
 const AFTER_WRITE = { ...STORE_DEADLINE, waitsForKey: true } as const;
-const CONNECT_TIMEOUT_MS = 3000;
 
-/** `isRunning`: a process holds the device, so nothing is measured on it. */
+/** `isRunning`: a process holds the device, so nothing is measured on it. `clusterId` is the bucket's, if that can be read. */
 export async function checkDevice(
   config: Config,
   world: World,
   addon: Addon,
+  clusterId: string | undefined,
 ): Promise<{ readonly rows: readonly Check[]; readonly isRunning: boolean }> {
   const writing = { writeDepth: WAL_WRITE_DEPTH, writeMethod: config.walWriteMethod };
   const wal = getWalKind(config.wal);
@@ -69,36 +71,63 @@ export async function checkDevice(
     if (wal.filePath === undefined) {
       if (!found.exists) return unformatted("does not exist");
       const device = openNativeWalDevice(addon, { path: wal.path, kind: "block", ...writing });
-      const content = await judgeContent(place, device, "block", world);
+      const content = await judgeContent(place, device, "block", world, clusterId);
       if (content === "wal") return idle(...(await measureOpen(place, wal.path, device, config, world)));
       await device.close();
       return unformatted(content === "blank" ? "holds nothing" : "holds data");
     }
     if (found.exists) {
       const file = openNativeWalDevice(addon, { path: wal.path, kind: "file", writeDepth: 1 });
-      await judgeContent(place, file, "file", world);
+      await judgeContent(place, file, "file", world, clusterId);
       await file.close();
     }
     // A file's latency is that of its file system: a scratch file beside it tells it without touching the log.
     const scratch = openScratchFile(addon, world.random, wal.path, { createSizeBytes: 16 * WAL_BLOCK_BYTES, ...writing });
-    return idle(...(await measureOpen(place, wal.path, scratch, config, world)));
+    const rows = await measureOpen(place, wal.path, scratch, config, world);
+    if (!found.exists) await inTime(refuseFullDisk(place, wal.path, wal.createSizeBytes ?? 0), world, `looking at ${wal.path}`);
+    return idle(...rows);
   } catch (error) {
     if (error instanceof Trouble && error.code === "wal-device-busy") {
       const detail = `${place} is in use by a running broker; see weir_wal_write_seconds in /metrics for its latency`;
-      return { rows: [ok("device", detail)], isRunning: true };
+      return { rows: [judgeDevice(wal.path, detail)], isRunning: true };
     }
     return idle(failedBy("device", error, "check the path and the permissions of this user"));
   }
 }
 
+/** A start allocates the whole file at once. */
+async function refuseFullDisk(place: string, path: string, sizeBytes: number): Promise<void> {
+  const { blocks, bsize, bfree, bavail } = await statfs(dirname(path));
+  const freeBytes = bsize * (process.geteuid?.() === 0 ? bfree : bavail);
+  // Some file systems report no sizes.
+  if (blocks === 0 || freeBytes >= sizeBytes) return;
+  const message = `${place} needs ${renderBytes(sizeBytes)}, and its file system has ${renderBytes(freeBytes)} free`;
+  throw mistake("wal-device-unsuitable", message, "free some space, or lower the size in wal=file:PATH?size=SIZE");
+}
+
+function judgeDevice(path: string, detail: string): Check {
+  const memory = findMemoryAt(path);
+  if (memory === undefined) return ok("device", detail);
+  return warning("device", `${detail}; it is in memory (${memory}), so a reboot or a power cut empties it`, "put the WAL on a disk");
+}
+
+/** For the details of measurements. */
+export const nameWrites = (path: string, what: string): string =>
+  findMemoryAt(path) === undefined ? `durable ${what}` : `${what} to memory`;
+
 /** Rejects as a start would. Closes the device then, unless it hangs. */
-async function judgeContent(place: string, device: WalDevice, kind: "file" | "block", world: World): Promise<string> {
+async function judgeContent(place: string, device: WalDevice, kind: "file" | "block", world: World, clusterId?: string): Promise<string> {
   const { capacityBytes, description } = device;
   const read: WalDevice["read"] = (offset, length) => inTime(device.read(offset, length), world, "a read");
   const content = await readDeviceContent({ capacityBytes, read }, kind, world.crc32c);
   try {
     refuseUnlessNewOrWal(place, content, kind === "file");
-    if (content.kind === "wal") await readHeader({ description, read }, world.crc32c);
+    const stored = content.kind === "wal" ? await readHeader({ description, read }, world.crc32c) : undefined;
+    const owner = stored?.kind === "valid" ? stored.header.claimedBy : undefined;
+    if (owner !== undefined && clusterId !== undefined && owner.clusterId !== clusterId) {
+      const message = `${place} belongs to cluster ${owner.clusterId}, which object.store does not hold`;
+      throw mistake("wal-foreign-cluster", message, "correct wal or object.store; a broker does not start like this");
+    }
     return content.kind;
   } catch (error) {
     await inTime(device.close(), world, "closing");
@@ -111,8 +140,12 @@ export async function checkFileSystem({ wal }: Config, world: World): Promise<re
   const { filePath } = getWalKind(wal);
   if (filePath === undefined) return [];
   // A file system that hangs is reported by `checkDevice`.
-  const kind = await inTime(world.findNetworkFileSystem(filePath), world, `looking at ${filePath}`).catch(() => undefined);
-  if (kind === undefined) return [];
+  const kind = await inTime(world.findNetworkFileSystem(filePath), world, `looking at ${filePath}`).catch(() => null);
+  if (kind === null) return [];
+  if (kind === undefined) {
+    const detail = `wal=file:${filePath} is on an overlay, such as a container's own files, which may be in memory or be deleted with it`;
+    return isOnHiddenLayer(filePath) ? [unknown("file system", detail, "put the WAL on a volume")] : [];
+  }
   const detail = `wal=file:${filePath} is on ${kind}, where a free lock does not prove that a broker has ended; no other broker takes it over`;
   return [warning("file system", detail, "put the WAL on a local file system, or use wal=block:DEVICE")];
 }
@@ -121,7 +154,7 @@ export async function checkFileSystem({ wal }: Config, world: World): Promise<re
 async function measureOpen(place: string, path: string, device: WalDevice, config: Config, world: World): Promise<readonly Check[]> {
   const queue = readDeviceQueue(path);
   const cache = queue === undefined ? "" : `, ${describeQueue(queue)}`;
-  const rows = [ok("device", `${place}: ${device.description}${cache}`), await measureFlushes(path, device, world)];
+  const rows = [judgeDevice(path, `${place}: ${device.description}${cache}`), await measureFlushes(path, device, world)];
   const block = world.allocateRing(WAL_BLOCK_BYTES);
   const write = (): Promise<void> => inTime(device.write(block, SCRATCH_BLOCK * WAL_BLOCK_BYTES), world, "a write");
   rows.push(await measureVolume({ write, depth: WAL_WRITE_DEPTH, clock: world.clock, statedIops: readVolumeLimits(config)?.iops }));
@@ -152,7 +185,7 @@ async function measureFlushes(path: string, device: WalDevice, world: World): Pr
   took.sort((left, right) => left - right);
   const p50 = took[Math.floor(FLUSHES * 0.5)] ?? 0;
   const p99 = took[Math.floor(FLUSHES * 0.99)] ?? 0;
-  const detail = `durable 4 KiB writes: p50 ${p50.toFixed(2)} ms, p99 ${p99.toFixed(2)} ms of ${FLUSHES}${
+  const detail = `${nameWrites(path, "4 KiB writes")}: p50 ${p50.toFixed(2)} ms, p99 ${p99.toFixed(2)} ms of ${FLUSHES}${
     flushes === undefined ? "" : `, ${flushes.toFixed(2)} flushes of the device's cache for each`
   }`;
   if (p99 <= SLOW_FLUSH_MS) return ok("flush latency", detail);
@@ -193,6 +226,16 @@ export async function checkStore(
   return rows;
 }
 
+/** Makes a good row `bucket` a warning if the objects are in memory. */
+export function warnOfMemory(row: Check, { keptIn, logDir }: StorePlace): Check {
+  if (row.check !== "bucket" || row.verdict !== "ok") return row;
+  const remedy = "set object.store to a bucket, or to a folder on a disk";
+  if (keptIn === "memory") return warning(row.check, `${row.detail}; all topics and records are lost when the process ends`, remedy);
+  const memory = keptIn === "directory" ? findMemoryAt(logDir) : undefined;
+  if (memory === undefined) return row;
+  return warning(row.check, `${row.detail}; it is in memory (${memory}), so a reboot or a power cut empties it`, remedy);
+}
+
 export async function checkConditionalWrites(check: string, store: ObjectStore, random: World["random"]): Promise<Check> {
   try {
     await probeConditionalWrites(store, random, STORE_DEADLINE);
@@ -204,7 +247,9 @@ export async function checkConditionalWrites(check: string, store: ObjectStore, 
 }
 
 /** Exported for its thresholds: beyond two seconds a warning, beyond a minute a failure. */
-export function checkClock({ clockSkewMs }: ObjectStore): Check {
+export function checkClock({ clockSkewMs, serverUrl }: Pick<ObjectStore, "clockSkewMs" | "serverUrl">): Check {
+  if (clockSkewMs === undefined && serverUrl !== undefined)
+    return unknown("clock", "the store's responses have no Date", "check that this machine runs an NTP client");
   if (clockSkewMs === undefined) return ok("clock", "not checked, because this store has no clock");
   const detail = `the store's clock is ${Math.abs(Math.round(clockSkewMs))} ms ${clockSkewMs < 0 ? "behind" : "ahead"} (its Date has a resolution of 1 s)`;
   if (Math.abs(clockSkewMs) > MAX_SKEW_MS) return failed("clock", detail, "run an NTP client; signatures and retention depend on the time");
@@ -227,9 +272,24 @@ export async function checkPermissions(
       return failedBy(`permission ${name}`, error, `allow ${permissions[name]} on the bucket's prefix`);
     }
   };
+  const put = await attempt("put", () => store.put(key, bytes, STORE_DEADLINE));
+  let found: Uint8Array | undefined;
+  let get = await attempt("get", async () => {
+    found = await store.get(key, undefined, STORE_DEADLINE);
+  });
+  if (get.verdict === "ok" && !bytes.equals(found ?? new Uint8Array())) {
+    get =
+      put.verdict === "ok"
+        ? failed(
+            get.check,
+            "the store does not return the object that it has just accepted",
+            "look for a cache or a proxy before the store",
+          )
+        : unknown(get.check, "no object could be written to read it", null);
+  }
   return [
-    await attempt("put", () => store.put(key, bytes, STORE_DEADLINE)),
-    await attempt("get", () => store.get(key, undefined, STORE_DEADLINE)),
+    put,
+    get,
     await attempt("list", () => store.list("probe/", undefined, STORE_DEADLINE)),
     await attempt("delete", () => deleteAll(store, [key], AFTER_WRITE)),
   ];
@@ -268,35 +328,4 @@ async function checkManyKeys(store: ObjectStore, nonce: string, { permissions, v
     rows.push(failedBy("bulk delete", error, remedy));
   }
   return rows;
-}
-
-/** Connects to each listener without TLS, whose metadata must list our node id. No response is a failure only while a broker runs. */
-export async function checkAdvertised(config: Config, world: World, isRunning: boolean): Promise<readonly Check[]> {
-  const asked = config.advertisedListeners.filter(({ securityProtocol }) => !securityProtocol.endsWith("SSL"));
-  return Promise.all(
-    asked.map(async (listener) => {
-      const name = `advertised ${listener.name}`;
-      if (listener.port === 0) return ok(name, "port 0: the port is chosen when the broker starts");
-      const place = { host: listener.host, port: listener.port };
-      const options = {
-        ...world,
-        clientId: "weir-doctor",
-        softwareVersion: world.version,
-        connectTimeoutMs: CONNECT_TIMEOUT_MS,
-        requestTimeoutMs: CONNECT_TIMEOUT_MS,
-      };
-      try {
-        const connection = await ClientConnection.open(place, options);
-        const answer = await connection.request(describeClusterApi, newDescribeClusterRequest());
-        connection.close();
-        if (answer.brokers.some(({ brokerId }) => brokerId === config.nodeId))
-          return ok(name, `${formatPlace(place)} is a broker of cluster ${answer.clusterId}`);
-        return failed(name, `${formatPlace(place)} belongs to a cluster without node.id=${config.nodeId}`, "correct advertised.listeners");
-      } catch (error) {
-        const remedy = "check advertised.listeners, name resolution and firewalls, here and on a client's machine";
-        if (isRunning) return failedBy(name, error, remedy);
-        return warning(name, messageOf(error), "start the broker and run this again");
-      }
-    }),
-  );
 }

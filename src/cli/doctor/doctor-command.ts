@@ -24,7 +24,8 @@ import { buildConfig, listBrokers, readBrokerConfig, type StartOptions } from ".
 import { printAll } from "../remote/broker-session.ts";
 import { resolveRack } from "../resolve-rack.ts";
 import { endWithBug, writeLine } from "../terminal.ts";
-import { checkAdvertised, checkDevice, checkFileSystem, checkStore } from "./doctor-checks.ts";
+import { checkAdvertised } from "./doctor-advertised.ts";
+import { checkDevice, checkFileSystem, checkStore, warnOfMemory } from "./doctor-checks.ts";
 import { checkCloud } from "./doctor-cloud.ts";
 import { asksForRelaying, checkAskedId, checkBucketFormat, checkFormat, checkRack } from "./doctor-cluster.ts";
 import { checkConnect } from "./doctor-connect.ts";
@@ -82,7 +83,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
     others.push(...found.ofNetwork.map(ofBroker));
     if (found.nodeId !== undefined) ownNodeIds.add(found.nodeId);
   }
-  rows.push(...store.rows);
+  rows.push(...store.rows.map((row) => warnOfMemory(row, config.objectStore)));
   step = "buckets and zones";
   if (store.folder !== undefined) rows.push(...(await checkDirectRequests(config, world, store.folder)));
   if (store.clusterId !== undefined) rows.push(...(await checkSideBucket(config, world, store.clusterId)));
@@ -112,10 +113,10 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
 }
 
 /** `nodeId`: of its registration, if that is known. */
-async function checkBroker(config: BrokerConfig, { image, serverUrl }: StoreFindings, world: World, addon: Addon) {
+async function checkBroker(config: BrokerConfig, { image, serverUrl, folder }: StoreFindings, world: World, addon: Addon) {
   const reached = new LiveConfig(config);
   await chooseAdvertisedHost(reached, world.routes, serverUrl);
-  const device = await checkDevice(config, world, addon);
+  const device = await checkDevice(config, world, addon, folder);
   const runningNodeId = isShared(config) ? await findRunningNodeId(reached, image, world) : undefined;
   if (runningNodeId !== undefined) reached.assignNodeId(runningNodeId);
   const nodeId = runningNodeId ?? (config.isSet("node.id") || config.isSet("broker.id") ? config.nodeId : undefined);
@@ -130,10 +131,12 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl }: StoreFind
     ...(await checkFileSystem(config, world)),
   ];
   const isVolatile = !hasDevice && config.walRemote === undefined;
+  // This process has a store in memory of its own.
+  const clusterId = config.objectStore.keptIn === "memory" ? undefined : folder;
   const ofNetwork = [
     ...(isRunning || isVolatile ? [] : checkPorts(config, world.transport)),
-    ...(await checkAdvertised(reached, world, isRunning)),
-    ...(await checkTlsListeners(reached, world, isRunning)),
+    ...(await checkAdvertised(reached, { clusterId, isRunning }, world)),
+    ...checkTlsListeners(reached, world.clock.wallMs()),
     ...(await checkTokenKeys(config, world)),
     ...(await checkKerberos(reached, world)),
     ...checkConsole(config, httpListener?.port),

@@ -18,9 +18,9 @@ import { ScopedStore } from "../../objectstore/scoped-store.ts";
 import { openNativeWalDevice } from "../../storage/wal/native-wal-device.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 import { REGION_COUNT } from "../../storage/wal/wal-format.ts";
-import { checkConditionalWrites, inTime } from "./doctor-checks.ts";
+import { checkConditionalWrites, inTime, nameWrites } from "./doctor-checks.ts";
 import { checkBucketKey } from "./doctor-encryption.ts";
-import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
+import { type Check, failed, failedBy, ok, unknown, warning } from "./doctor-rows.ts";
 import { openScratchFile } from "./doctor-scratch.ts";
 
 const STORE_DEADLINE = { deadlineMs: 5_000 } as const;
@@ -187,7 +187,8 @@ export function judgeRegions(config: Config, capacityBytes: number): Check {
 async function checkThroughput(config: Config, world: World, addon: Addon, isRunning: boolean): Promise<Check> {
   const stated = readVolumeLimits(config)?.bytesPerSecond;
   if (stated !== undefined) return judgeThroughput(stated, "by wal.volume.bytes.per.second");
-  if (isRunning) return ok("device throughput", "not measured beside a running broker; the device needs twice the producers' traffic");
+  if (isRunning)
+    return unknown("device throughput", "not measured beside a running broker; the device needs twice the producers' traffic", null);
   const { path = "", filePath } = getWalKind(config.wal);
   if (filePath === undefined) {
     // Writing would destroy records. A volume has one limit for reads and writes.
@@ -204,7 +205,7 @@ async function checkThroughput(config: Config, world: World, addon: Addon, isRun
   const bytes = world.allocateRing(TRANSFER_BYTES);
   const rate = await measureRate((_, worker) => device.write(bytes, worker * TRANSFER_BYTES), world);
   await device.close();
-  return judgeThroughput(rate, "in durable writes");
+  return judgeThroughput(rate, `in ${nameWrites(filePath, "writes")}`);
 }
 
 /** Bytes a second. Each worker has one transfer in flight. */

@@ -1,9 +1,5 @@
-/** `weir doctor`: whether clients will accept the certificates of the TLS listeners, and whether a TLS handshake succeeds there. */
+/** `weir doctor`: whether clients will accept the certificates of the TLS listeners. */
 import { X509Certificate } from "node:crypto";
-import type { ConnectionEvents } from "../../base/transport.ts";
-import { messageOf } from "../../base/trouble.ts";
-import type { World } from "../../broker/world.ts";
-import { formatPlace } from "../../client/client-connection.ts";
 import type { Config, ListenerConfig } from "../../config/config.ts";
 import { listHttpListeners } from "../../config/security/http-listeners.ts";
 import type { TlsConfig } from "../../config/security/listener-security.ts";
@@ -13,17 +9,15 @@ import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 
 const REPLACE = "replace the certificate; the broker takes it without a restart";
 
-/** Two rows for each TLS listener, and one for each HTTPS listener. */
-export async function checkTlsListeners(config: Config, world: World, isRunning: boolean): Promise<readonly Check[]> {
+/** A row for each TLS listener and each HTTPS listener. */
+export function checkTlsListeners(config: Config, nowMs: number): readonly Check[] {
   const rows: Check[] = [];
   for (const advertised of config.advertisedListeners) {
     const tls = config.listeners.find(({ name }) => name === advertised.name)?.security?.tls;
-    if (tls === undefined) continue;
-    rows.push(checkCertificate(advertised, tls, world.clock.wallMs()));
-    if (advertised.port !== 0) rows.push(await checkReach(advertised, world, isRunning));
+    if (tls !== undefined) rows.push(checkCertificate(advertised, tls, nowMs));
   }
   for (const { name, tls } of listHttpListeners(config)) {
-    if (tls !== undefined) rows.push(checkCertificate({ name: name.toUpperCase(), host: undefined }, tls, world.clock.wallMs()));
+    if (tls !== undefined) rows.push(checkCertificate({ name: name.toUpperCase(), host: undefined }, tls, nowMs));
   }
   return rows;
 }
@@ -56,20 +50,4 @@ export function checkCertificate({ name: listener, host }: Advertised, tls: TlsC
     return warning(name, `clients reject it before ${new Date(startsMs).toISOString()}`, "check the clocks of this machine and of the CA");
   if (dueMs <= nowMs) return warning(name, expires, REPLACE);
   return ok(name, `names ${host ?? names}; ${expires}`);
-}
-
-/** Without a login, which only clients can try. Nothing there is a failure only while a broker runs. */
-async function checkReach({ name: listener, host, port }: ListenerConfig, { transport }: World, isRunning: boolean): Promise<Check> {
-  const name = `advertised ${listener}`;
-  const place = formatPlace({ host, port });
-  const events: ConnectionEvents = { data: () => {}, drained: () => {}, ended: () => {} };
-  try {
-    const connection = await transport.connect(host, port, events, { verify: "nothing" });
-    connection.terminate();
-    return ok(name, `${place} speaks TLS`);
-  } catch (error) {
-    const remedy = "check advertised.listeners, name resolution and firewalls, here and on a client's machine";
-    const detail = `${place}: ${messageOf(error)}`;
-    return isRunning ? failed(name, detail, remedy) : warning(name, detail, "start the broker and run this again");
-  }
 }

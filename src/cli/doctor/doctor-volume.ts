@@ -11,7 +11,7 @@ import { ThrottleDetector } from "../../flow/volume/throttle-detector.ts";
 import { USUAL_WRITES_PER_SECOND } from "../../flow/volume/volume-budget.ts";
 import { VOLUME_REMEDY } from "../../flow/volume/volume-report.ts";
 import { WAL_BLOCK_BYTES } from "../../storage/wal/wal-device.ts";
-import { type Check, ok, warning } from "./doctor-rows.ts";
+import { type Check, ok, unknown, warning } from "./doctor-rows.ts";
 
 const CHECK = "volume limits";
 /** Long enough for five periods of a throttle. */
@@ -56,9 +56,8 @@ export async function measureVolume({ write, depth, clock, statedIops }: VolumeP
 
 /** By the metrics of the broker that has the volume. */
 export async function askForVolume(listener: HttpListenerConfig | undefined, askWeb: AskWeb): Promise<Check> {
-  // A broker that keeps its metrics to itself is healthy all the same.
   const unchecked = (reason: string): Check =>
-    ok(CHECK, `not checked (${reason}); the broker logs wal.volume-limited if the volume limits it`);
+    unknown(CHECK, `not checked (${reason}); the broker logs wal.volume-limited if the volume limits it`, null);
   if (listener === undefined || listener.port === 0) return unchecked("the running broker has no http.listener with a fixed port");
   const host = ["", "0.0.0.0", "::"].includes(listener.host) ? "localhost" : listener.host;
   const url = `${listener.tls === undefined ? "http" : "https"}://${formatHostAndPort(host, listener.port)}/metrics`;

@@ -83,10 +83,11 @@ function judgeLogin(login: AzureLogin, nowMs: number): StoreFinding {
 }
 
 function judgeAccount(headers: Headers): StoreFinding {
-  const [check, sku] = ["storage account", headers.get("x-ms-sku-name") ?? "an unknown SKU"];
+  const [check, sku] = ["storage account", headers.get("x-ms-sku-name")];
   if (headers.get("x-ms-is-hns-enabled") === "true") {
     return { check, verdict: "failed", detail: "it has a hierarchical namespace", remedy: FLAT_REMEDY };
   }
+  if (sku === null) return unknown(check, "the response does not name its redundancy", "check that the account is zone-redundant");
   if (sku.endsWith("ZRS")) return ok(check, `${sku} survives the loss of a zone`);
   return warning(
     check,

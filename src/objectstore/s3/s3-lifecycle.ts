@@ -71,10 +71,10 @@ function findVersionDays({ Filter, NoncurrentVersionExpiration: expiration }: Li
 
 /**
  * Versions that are not current, markers of deletions and uploads that were given up are nothing that Weir reads, and objects with tags are
- * none of ours.
+ * none of ours. A GET reads objects of the class GLACIER_IR at once.
  */
 function doesHarm({ Filter, Expiration, Transitions = [] }: LifecycleRuleOutput): boolean {
   if (Filter?.Tag !== undefined || (Filter?.And?.Tags ?? []).length > 0) return false;
   const expires = Expiration?.Days !== undefined || Expiration?.Date !== undefined;
-  return expires || Transitions.some(({ StorageClass }) => /GLACIER|DEEP_ARCHIVE/.test(StorageClass ?? ""));
+  return expires || Transitions.some(({ StorageClass }) => /^(?:GLACIER|DEEP_ARCHIVE)$/.test(StorageClass ?? ""));
 }

@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, expect } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isOnHiddenLayer } from "../../../src/machine/memory-storage.ts";
 import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../../../src/protocol/messages/consumer-group-heartbeat.ts";
 import { joinGroupApi, newJoinGroupRequest, newJoinGroupRequestProtocol } from "../../../src/protocol/messages/join-group.ts";
 import { newSyncGroupRequest, newSyncGroupRequestAssignment, syncGroupApi } from "../../../src/protocol/messages/sync-group.ts";
@@ -302,7 +303,9 @@ describe("weir's verbs", () => {
       const well = await runAlone(["doctor", "--output", "json", ...overrides(settings)]);
       expect(well.exitCode).toBe(0);
       const rows: { check: string; verdict: string }[] = JSON.parse(well.stdout);
-      expect(rows.filter(({ verdict }) => verdict !== "ok")).toEqual([]);
+      // The temporary folder may be a container's own.
+      const doubted = isOnHiddenLayer(folder.path) ? [{ check: "file system" }] : [];
+      expect(rows.filter(({ verdict }) => verdict !== "ok")).toMatchObject(doubted);
       expect(rows.map(({ check }) => check)).toContain("conditional writes");
       expect(rows.map(({ check }) => check)).toContain("advertised PLAINTEXT");
       const ill = await runAlone(["doctor", ...overrides([...settings, `wal=block:${join(folder.path, "no-device")}`])]);

@@ -58,6 +58,7 @@ describe("weir doctor", () => {
     lifecycle = () =>
       rules(
         rule("elsewhere", "<Prefix>logs/</Prefix>", EXPIRES),
+        rule("instant", "<Prefix></Prefix>", "<Transition><Days>30</Days><StorageClass>GLACIER_IR</StorageClass></Transition>"),
         rule("tagged", "<Tag><Key>temporary</Key><Value>yes</Value></Tag>", EXPIRES),
         rule("markers", "<Prefix></Prefix>", "<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>"),
         rule(

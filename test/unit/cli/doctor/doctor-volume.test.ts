@@ -41,7 +41,7 @@ describe("a running broker", () => {
   test("that cannot be asked is not checked", async () => {
     const refused = await askForVolume(listener, () => Promise.reject(new Error("status 401")));
     expect(refused).toMatchObject({
-      verdict: "ok",
+      verdict: "unknown",
       detail: expect.stringContaining("not checked (cannot read http://[::1]:8080/metrics: status 401)"),
     });
     expect(await askForVolume(undefined, answering(0))).toMatchObject({ detail: expect.stringContaining("not checked") });

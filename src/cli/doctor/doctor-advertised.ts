@@ -1,0 +1,51 @@
+/** `weir doctor`: whether this very broker responds at the addresses that it advertises. The request needs no login. */
+import type { Transport } from "../../base/transport.ts";
+import { messageOf } from "../../base/trouble.ts";
+import { type Asker, askListeners } from "../../broker/start/peer-check.ts";
+import { formatPlace } from "../../client/client-connection.ts";
+import type { Config, ListenerConfig } from "../../config/config.ts";
+import { type Check, failed, ok, unknown, warning } from "./doctor-rows.ts";
+
+const WITHIN_MS = 3_000;
+const REACH_REMEDY = "check advertised.listeners, name resolution and firewalls, here and on a client's machine";
+
+interface Expected {
+  /** Undefined: the bucket does not tell. */
+  readonly clusterId: string | undefined;
+  /** No response is a failure only while the broker runs. */
+  readonly isRunning: boolean;
+}
+
+export function checkAdvertised(
+  { advertisedListeners, nodeId }: Pick<Config, "advertisedListeners" | "nodeId">,
+  { clusterId, isRunning }: Expected,
+  { transport, clock }: Asker,
+): Promise<readonly Check[]> {
+  const check = async (listener: ListenerConfig): Promise<Check> => {
+    const [name, place] = [`advertised ${listener.name}`, formatPlace(listener)];
+    if (listener.port === 0) return ok(name, "port 0: the port is chosen when the broker starts");
+    let cause: string | undefined;
+    const connect: Transport["connect"] = (...words) =>
+      transport.connect(...words).catch((error: unknown) => {
+        cause ??= messageOf(error);
+        throw error;
+      });
+    const identity = { clusterId: clusterId ?? "", nodeId, listeners: [listener] };
+    const state = (await askListeners(identity, { transport: { connect }, clock }, WITHIN_MS))[0]?.state;
+    if (state === "same-node") return ok(name, `${place} is a broker of cluster ${clusterId}, with node.id=${nodeId}`);
+    if (state === "tls-rejected") return ok(name, `${place} speaks TLS, and accepts no client without a certificate`);
+    if (state === "other-node") {
+      if (clusterId === undefined)
+        return unknown(name, `${place} is a broker, and object.store does not tell whether it is this one`, null);
+      return failed(
+        name,
+        `${place} responds as another broker, and not as node.id=${nodeId} of this cluster`,
+        "correct advertised.listeners",
+      );
+    }
+    const problem = state === "unidentified" ? "accepts connections, but does not respond as a broker" : "cannot be reached";
+    const detail = `${place} ${problem}${cause === undefined ? "" : `: ${cause}`}`;
+    return isRunning ? failed(name, detail, REACH_REMEDY) : warning(name, detail, "start the broker and run this again");
+  };
+  return Promise.all(advertisedListeners.map(check));
+}
