@@ -17,7 +17,7 @@ interface Expected {
 }
 
 export function checkAdvertised(
-  { advertisedListeners, nodeId }: Pick<Config, "advertisedListeners" | "nodeId">,
+  { listeners, advertisedListeners, nodeId }: Pick<Config, "listeners" | "advertisedListeners" | "nodeId">,
   { clusterId, isRunning }: Expected,
   { transport, clock }: Asker,
 ): Promise<readonly Check[]> {
@@ -33,7 +33,8 @@ export function checkAdvertised(
     const identity = { clusterId: clusterId ?? "", nodeId, listeners: [listener] };
     const state = (await askListeners(identity, { transport: { connect }, clock }, WITHIN_MS))[0]?.state;
     if (state === "same-node") return ok(name, `${place} is a broker of cluster ${clusterId}, with node.id=${nodeId}`);
-    if (state === "tls-rejected") return ok(name, `${place} speaks TLS, and accepts no client without a certificate`);
+    const needsCertificate = listeners.find((own) => own.name === listener.name)?.security?.tls?.clientAuth === "required";
+    if (state === "tls-rejected" && needsCertificate) return ok(name, `${place} speaks TLS, and rejects a client without a certificate`);
     if (state === "other-node") {
       if (clusterId === undefined)
         return unknown(name, `${place} is a broker, and object.store does not tell whether it is this one`, null);
@@ -43,7 +44,7 @@ export function checkAdvertised(
         "correct advertised.listeners",
       );
     }
-    const problem = state === "unidentified" ? "accepts connections, but does not respond as a broker" : "cannot be reached";
+    const problem = state === "unreachable" ? "cannot be reached" : "accepts connections, but does not respond as a broker";
     const detail = `${place} ${problem}${cause === undefined ? "" : `: ${cause}`}`;
     return isRunning ? failed(name, detail, REACH_REMEDY) : warning(name, detail, "start the broker and run this again");
   };

@@ -135,8 +135,8 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl, folder }: S
   const clusterId = config.objectStore.keptIn === "memory" ? undefined : folder;
   const ofNetwork = [
     ...(isRunning || isVolatile ? [] : checkPorts(config, world.transport)),
-    ...(await checkAdvertised(reached, { clusterId, isRunning }, world)),
     ...checkTlsListeners(reached, world.clock.wallMs()),
+    ...(await checkAdvertised(reached, { clusterId, isRunning }, world)),
     ...(await checkTokenKeys(config, world)),
     ...(await checkKerberos(reached, world)),
     ...checkConsole(config, httpListener?.port),

@@ -1,8 +1,9 @@
 /** `weir doctor` beside real brokers, and on real file systems. */
 import { expect } from "bun:test";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Check } from "../../../src/cli/doctor/doctor-rows.ts";
+import { TestAuthority } from "../../support/certificates.ts";
 import { getFreePortRun } from "../../support/ports.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { runTool, testIf } from "../../support/tools.ts";
@@ -44,14 +45,27 @@ test(
 );
 
 test(
-  "a broker is recognized at a listener with a login, and neither its address nor its WAL passes for another cluster",
+  "a broker is recognized at each kind of listener, and neither its address nor its WAL passes for another cluster",
   async () => {
     using folder = new TemporaryFolder("doctor");
-    const kafkaPort = getFreePortRun(2);
-    const listeners = `PLAINTEXT://127.0.0.1:${kafkaPort},SASL_PLAINTEXT://127.0.0.1:${kafkaPort + 1}`;
-    const settings = { ...storeIn(folder.path), listeners, "sasl.enabled.mechanisms": "SCRAM-SHA-256" };
+    const kafkaPort = getFreePortRun(4);
+    const names = ["PLAINTEXT", "SASL_PLAINTEXT", "SASL_SSL", "SSL"];
+    const authority = new TestAuthority();
+    const { key, cert } = authority.issue("localhost");
+    const settings = {
+      ...storeIn(folder.path),
+      listeners: names.map((name, index) => `${name}://127.0.0.1:${kafkaPort + index}`).join(),
+      "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+      "ssl.keystore.location": join(folder.path, "broker.pem"),
+      "ssl.truststore.location": join(folder.path, "ca.pem"),
+      "listener.name.ssl.ssl.client.auth": "required",
+    };
+    writeFileSync(settings["ssl.keystore.location"], key + cert);
+    writeFileSync(settings["ssl.truststore.location"], authority.cert);
     await using weir = await WeirProcess.start({ folder: folder.path, kafkaPort, settings });
-    expect((await examine(settings))["advertised SASL_PLAINTEXT"]).toStartWith("ok");
+    expect(await examine(settings)).toMatchObject(
+      Object.fromEntries(names.map((name) => [`advertised ${name}`, expect.stringMatching(/^ok/)])),
+    );
     const other = storeIn(join(folder.path, "other"));
     const beside = await examine({ ...other, "advertised.listeners": `PLAINTEXT://${weir.bootstrap}` });
     expect(beside["advertised PLAINTEXT"]).toMatch(/^failed: .* responds as another broker/);
