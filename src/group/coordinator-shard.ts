@@ -36,6 +36,7 @@ import type { GroupHost, GroupView, StoredGroup } from "./classic/group-host.ts"
 import { StoredGroups } from "./classic/stored-groups.ts";
 import { type GroupPresence, HELD_JOIN_MS } from "./group-gate.ts";
 import { type GroupKinds, serveKinds } from "./group-kinds.ts";
+import { REBALANCED } from "./group-metrics.ts";
 import {
   buildBatches,
   encodeGroup,
@@ -123,7 +124,10 @@ export class CoordinatorShard implements GroupHost, LogShard {
       offsetMetadataMaxBytes: options.settings.offsetMetadataMaxBytes,
       answers: this.#answers,
       findError: (request) => this.#findTransactionalError(request),
-      putPending: (producerId, groupId, at, committed) => this.#applyOffset(groupId, at, committed, producerId),
+      putPending: (producerId, groupId, at, committed) => {
+        this.#applyOffset(groupId, at, committed, producerId);
+        options.metrics.commits.add(1);
+      },
       endTransaction: (producerId, isCommit) => this.#endTransaction(producerId, isCommit),
     });
     const { offsets, pending } = this;
@@ -596,8 +600,7 @@ export class CoordinatorShard implements GroupHost, LogShard {
 
   onRebalanceCompleted({ groupId, generation, protocolName, roster }: GroupView): void {
     this.#options.metrics.completedRebalances.add(1);
-    const message = "the group has rebalanced, and all members have their assignments";
-    this.#options.logger.info("group.rebalanced", message, { group: groupId, generation, protocolName, members: roster.size });
+    this.#options.logger.info("group.rebalanced", REBALANCED, { group: groupId, generation, protocolName, members: roster.size });
   }
 
   onMembersExpired({ groupId, generation }: GroupView, memberIds: readonly string[], why: string): void {

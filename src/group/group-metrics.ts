@@ -30,6 +30,9 @@ export interface GroupCounts {
 /** The most series of a lag metric. Each costs a scrape some microseconds, and clients choose the labels, so their number needs a limit. */
 export const LAG_SERIES_MAX = 5_000;
 
+/** The message of the event `group.rebalanced`. */
+export const REBALANCED = "the group has rebalanced, and all members have their assignments";
+
 /** One gauge for each type of group. */
 const GROUP_GAUGES: readonly (readonly [type: GroupType, name: string, what: string, states: readonly string[]])[] = [
   ["classic", "weir_groups", "Classic groups", ["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"]],
@@ -58,10 +61,13 @@ export function declareGroupMetrics(metrics: Metrics, counts: GroupCounts, hasLa
   if (hasLags) declareLags(metrics, counts);
   return {
     unreadableRecords: countUnreadable(metrics, GROUPS_TOPIC),
-    commits: metrics.counter("weir_group_offset_commits_total", "Offsets committed by clients."),
+    commits: metrics.counter("weir_group_offset_commits_total", "Offsets committed by clients, also in transactions."),
     expiredOffsets: metrics.counter("weir_group_offsets_expired_total", "Committed offsets removed because their retention ended."),
-    rebalances: metrics.counter("weir_group_rebalances_total", "Rebalances started."),
-    completedRebalances: metrics.counter("weir_group_rebalances_completed_total", "Rebalances whose assignment was stored."),
+    rebalances: metrics.counter("weir_group_rebalances_total", "Rebalances started, in groups of all types."),
+    completedRebalances: metrics.counter(
+      "weir_group_rebalances_completed_total",
+      "Rebalances that ended with an assignment for each member, in groups of all types. Overlapping rebalances count once, and one that leaves its group empty does not count.",
+    ),
     zoneRebalances: metrics.counter(
       "weir_group_zone_rebalances_total",
       "Rebalances started only to give members the partitions of their zone.",

@@ -41,6 +41,8 @@ export abstract class MemberGroup<W extends GroupWords> implements HistoryGroup 
   readonly zones = new GroupZones();
   /** True if the topics may have changed since the hash was computed. */
   isMetadataStale = true;
+  /** True from the start of a rebalance at this coordinator until the group is settled. */
+  isRebalancing = false;
   readonly #blanks: Blanks<W>;
   readonly #members = new Map<string, Member<W>>();
   readonly #staticIds = new Map<string, string>();

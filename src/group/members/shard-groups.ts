@@ -13,7 +13,7 @@ import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import type { RebalanceCause } from "../../protocol/lag/group-history.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
-import type { GroupMetrics } from "../group-metrics.ts";
+import { type GroupMetrics, REBALANCED } from "../group-metrics.ts";
 import { encodeGroupTombstone } from "../group-records.ts";
 import type { GroupError, GroupRecord, GroupType, JoinOrigin } from "../group-types.ts";
 import type { GroupHistory } from "../history/group-history.ts";
@@ -196,6 +196,7 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   protected noteRebalance(group: G, reason: string): void {
     const { logger, metrics } = this.options;
     metrics.rebalances.add(1);
+    group.isRebalancing = true;
     const message = `the group is rebalancing: ${reason}`;
     logger.debug("group.rebalancing", message, { group: group.groupId, generation: group.epoch, members: group.size });
   }
@@ -271,10 +272,16 @@ export abstract class ShardGroups<W extends GroupWords, G extends MemberGroup<W>
   }
 
   #noteIfSettled(group: G): void {
-    const { history } = this.options;
-    if (!history.isRebalancing(group.groupId) || !group.isSettled) return;
+    const { history, logger, metrics } = this.options;
+    const { groupId, isRebalancing } = group;
+    if (!(isRebalancing || history.isRebalancing(groupId)) || !group.isSettled) return;
     const [member] = group.members();
     history.noteSettled(group, member && this.#describeMember(group, member));
+    group.isRebalancing = false;
+    // As in a classic group, nothing is completed when the last member leaves.
+    if (!isRebalancing || member === undefined) return;
+    metrics.completedRebalances.add(1);
+    logger.info("group.rebalanced", REBALANCED, { group: groupId, generation: group.epoch, members: group.size });
   }
 
   #describeMember(group: G, member: Member<W>): HistoryMember {
