@@ -21,7 +21,7 @@ import { compareTokenKeys } from "../cluster/token-keys.ts";
 import type { Config } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
 import { readVolumeLimits } from "../config/volume-settings.ts";
-import { isMirror } from "../config/wal-kinds.ts";
+import { isMirror, usesPeers } from "../config/wal-kinds.ts";
 import { StopGate } from "../console/access/stop-gate.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { GuardedStore } from "../objectstore/guarded-store.ts";
@@ -35,6 +35,8 @@ import * as compression from "../protocol/compression.ts";
 import type { FirstUser } from "../security/first-users.ts";
 import { tryOpenKerberos } from "../security/sasl/mechanisms.ts";
 import { HangWatch } from "../storage/wal/hang-watch.ts";
+import { WAL_BLOCK_BYTES } from "../storage/wal/wal-device.ts";
+import type { WalHeader } from "../storage/wal/wal-format.ts";
 import { LiveLogLevel } from "../telemetry/log-level.ts";
 import { ZoneTraffic } from "../zones/zone-traffic.ts";
 import { Broker, type BrokerParts } from "./broker.ts";
@@ -168,7 +170,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     // 5. The registration. Before it, nothing is written to a WAL that the log does not know.
     const { walId } = header;
     const wasKnown = cluster.image.getWal(walId) !== undefined;
-    const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { walId, wasKnown }, start);
+    const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { header, wasKnown }, start);
     const replicas = undo.add(await wireReplicas(parts, device, header));
     const membership = undo.add(wireMembership(parts, replicas.holder));
     followConfigs(parts);
@@ -253,10 +255,16 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
 }
 
 /** Step 5. `wasKnown`: the metadata log knows the WAL already. */
-async function register(found: FirstParts & StoreParts, cluster: OpenedCluster, wal: { walId: string; wasKnown: boolean }, start: Start) {
+async function register(
+  found: FirstParts & StoreParts,
+  cluster: OpenedCluster,
+  wal: { header: WalHeader; wasKnown: boolean },
+  start: Start,
+) {
   const { config, world, server, traffic, isShared } = found;
   const { undo, steps } = start;
-  const { walId, wasKnown } = wal;
+  const { header, wasKnown } = wal;
+  const { walId, regionBlocks } = header;
   const listeners = server.open(config.listeners);
   undo.push(() => server.abort());
   const advertised = withRealPorts(config, listeners);
@@ -267,7 +275,8 @@ async function register(found: FirstParts & StoreParts, cluster: OpenedCluster, 
   const member = { ...world.describeProcess(config), peerHost, peerPort, fingerprint };
   const side = chooseFirstSide(config);
   const predecessor = findPredecessor(cluster.image, advertised, peerHost);
-  const metadata = await cluster.register({ walId, rack: config.rack, listeners: advertised, member, peers, side });
+  const regionBytes = usesPeers(config) && regionBlocks ? regionBlocks * WAL_BLOCK_BYTES : undefined;
+  const metadata = await cluster.register({ walId, rack: config.rack, listeners: advertised, member, peers, side, regionBytes });
   steps.done("registerMs");
   traffic.follow(metadata);
   undo.push(() => metadata.close({ signOff: true, isWalEmpty: !wasKnown }));

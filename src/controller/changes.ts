@@ -70,6 +70,8 @@ export interface BrokerRegistration {
   readonly member: MemberInfo;
   /** If the broker registers with a new WAL, this says which other broker or which bucket will store the replica of that WAL. */
   readonly side?: SideListing | undefined;
+  /** The size of each region in which the broker stores WAL replicas. It is undefined if the broker stores none. */
+  readonly regionBytes?: number | undefined;
   /**
    * Set if the registering process is not a broker, but wants to recover a failed broker's WAL that has a remote replica. `expectedEpoch`
    * must then be set too.

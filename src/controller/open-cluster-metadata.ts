@@ -118,6 +118,7 @@ export interface RegisterOptions {
    */
   readonly expectedEpoch?: number | undefined;
   readonly side?: BrokerRegistration["side"];
+  readonly regionBytes?: BrokerRegistration["regionBytes"];
   readonly takeover?: BrokerRegistration["takeover"];
   readonly witness?: BrokerRegistration["witness"];
   /**
@@ -261,7 +262,7 @@ export class OpenedCluster {
     const clients = connectToController({ log, controller, peers, nodeId, clock });
     const channel = new BrokerChannel(
       relay === undefined ? clients.own : connectThroughRecoveringBroker(relay, log, clients.own),
-      registration,
+      { ...registration, regionBytes: options.regionBytes },
       reach,
     );
     signal?.throwIfAborted();

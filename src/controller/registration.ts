@@ -11,7 +11,7 @@ import { hasLeft, isRunning, RESTORE_WAL_ID } from "../metadata/broker-status.ts
 import { allows, allowsBucket, describeFormatNeed, FIRST_FORMAT, FORMAT_LEVELS } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
-import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES } from "../metadata/maps/broker-notes.ts";
+import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES, REGION_NOTES } from "../metadata/maps/broker-notes.ts";
 import { endedEpochNote } from "../metadata/maps/ended-epochs.ts";
 import { listRebootNotes } from "../metadata/maps/reboots.ts";
 import { settledCountRecord } from "../metadata/maps/settled-counts.ts";
@@ -31,7 +31,7 @@ export interface DraftEditor extends RecordEditor {
 
 export function register(evaluation: DraftEditor, { registration }: Extract<Request, { kind: "register" }>): Verdict {
   const { draft } = evaluation;
-  const { member, isNodeIdChosen: _, expectedEpoch, side, takeover, ...registered } = registration;
+  const { member, isNodeIdChosen: _, expectedEpoch, side, takeover, regionBytes, ...registered } = registration;
   const { nodeId, incarnation, walId } = registration;
   const current = draft.getBroker(nodeId);
   if (current?.incarnation === incarnation) return { kind: "registered", brokerEpoch: current.brokerEpoch };
@@ -72,6 +72,8 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   if (side !== undefined) evaluation.add({ type: "side-listed", walId, side });
   if (takeover !== undefined) evaluation.add({ type: "takeover-begun", walId, recoveringBroker: takeover.recoveringBroker });
   EMPTY_WAL_NOTES.remove(evaluation, nodeId);
+  if (regionBytes === undefined) REGION_NOTES.remove(evaluation, nodeId);
+  else evaluation.add(REGION_NOTES.record(nodeId, { brokerEpoch, regionBytes }));
   for (const record of markRemovals(draft, nodeId)) evaluation.add(record);
   if (readQuarantine(draft, registration) !== undefined) evaluation.add(markNote({ nodeId, brokerEpoch }, "unwritable", undefined));
   // If a broker registers with a new WAL, and had fully uploaded its old WAL before it stopped, its partitions switch to the new WAL.

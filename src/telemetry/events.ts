@@ -383,6 +383,8 @@ export const EVENTS = {
   "wal.missing": "Partitions are offline, because the WAL with their newest records is not attached.",
   "wal.full": "The WAL is full. Produce requests wait until uploads have freed space.",
   "wal.resumed": "The WAL has space again.",
+  "wal.size-limited":
+    "The WAL is smaller than its device allows, because no peer can store a larger replica. A restart uses the full size once a peer has a device as large.",
   "wal.side-slowed":
     "This broker cannot rule out that it was taken over, so it writes to its zone bucket only every 50 ms. A takeover could not overtake it otherwise.",
   "wal.side-resumed": "The doubt of `wal.side-slowed` has ended.",

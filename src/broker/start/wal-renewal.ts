@@ -10,6 +10,7 @@ import { longestPauseMs } from "../../base/backoff.ts";
 import { mistake, nonRetryable, Trouble } from "../../base/trouble.ts";
 import { saveReplicas } from "../../cluster/replicas/found-replicas.ts";
 import { judgeReplica } from "../../cluster/replicas/replica-status.ts";
+import { findLargestRegion } from "../../cluster/sides/possible-holders.ts";
 import { makeStartNoter } from "../../cluster/takeover/start-notes.ts";
 import type { Config } from "../../config/config.ts";
 import { getWalKind, isWalReachable, usesPeers } from "../../config/wal-kinds.ts";
@@ -161,7 +162,22 @@ export async function renewWal(step: RenewalStep, device: WalDevice, retry: Star
     if (regionBlocks !== header.regionBlocks) await saveReplicas(device, header, image, tools);
   });
   if (regionBlocks !== header.regionBlocks) await eraseReplicas(device, regionBlocks);
-  return formatWal(device, world.crc32c, world.random, regionBlocks === undefined ? { claimedBy } : { claimedBy, regionBlocks });
+  const layout = regionBlocks === undefined ? { claimedBy } : { claimedBy, regionBlocks, maxBytes: fitToPeers(step, regionBlocks) };
+  return formatWal(device, world.crc32c, world.random, layout);
+}
+
+/**
+ * A WAL that is larger than the regions of all peers would find no holder. So the new WAL, which is empty, takes only as many bytes as the
+ * largest of those. The device's own regions keep their size, and a later start uses the whole first one. Undefined: there is no limit.
+ */
+function fitToPeers({ config, world, cluster }: RenewalStep, regionBlocks: number): number | undefined {
+  if (!usesPeers(config) || config.isSet("wal.region.bytes")) return undefined;
+  const own = { nodeId: cluster.nodeId, rack: config.rack, machineId: world.describeProcess(config).machineId };
+  const [ownBytes, peerBytes] = [regionBlocks * WAL_BLOCK_BYTES, findLargestRegion(cluster.image, own)];
+  if (peerBytes === undefined || peerBytes >= ownBytes) return undefined;
+  const message = `the WAL takes ${peerBytes} of its ${ownBytes} bytes, because no peer can store a larger replica; to use all, restart this broker when a peer has a device of its size`;
+  world.logger.warn("wal.size-limited", message, { walBytes: peerBytes, regionBytes: ownBytes });
+  return peerBytes;
 }
 
 export function isDeviceNeeded(image: ClusterImage, { walId, claimedBy }: WalHeader): boolean {

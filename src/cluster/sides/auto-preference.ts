@@ -6,6 +6,7 @@
  * Only a surge moves it at once, and it may return as soon as the load after the surge is known. After a second surge it stays for an hour.
  */
 import type { Clock } from "../../base/clock.ts";
+import type { Trouble } from "../../base/trouble.ts";
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 import { type ReplicaChoice, type ReplicaKind, SLICES } from "./replica-choice.ts";
 import type { BetterPlace, Drawback, SidePreference } from "./side-preference.ts";
@@ -112,13 +113,18 @@ export class AutoPreference implements SidePreference {
     this.#at(place).noteLost(place);
   }
 
-  noteDeclined(place: SidePlace): void {
+  noteDeclined(place: SidePlace, trouble?: Trouble): void {
     if (place === this.#attempt?.place && this.#attempt.count < ATTEMPTS_OF_A_MOVE) {
       this.#declinedCount = this.#attempt.count;
       this.#nextMoveMs = this.#options.clock.monotonicMs();
       this.#nextSurgeMoveMs = this.#nextMoveMs;
     }
-    this.#at(place).noteDeclined(place);
+    this.#at(place).noteDeclined(place, trouble);
+  }
+
+  /** With zone buckets, the replica leaves the cluster's bucket without a peer too. */
+  findMisfit(): string | undefined {
+    return this.#options.hasZoneBuckets ? undefined : this.#options.preferences.peer.findMisfit?.();
   }
 
   close(): void {

@@ -5,6 +5,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
+import type { Trouble } from "../../base/trouble.ts";
 import { hasMark } from "../../metadata/balance/marks.ts";
 import { isServing, listServing } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
@@ -14,7 +15,9 @@ import { isAnswering, type PeerNetwork, SILENCE_MS } from "../../peer/peer-netwo
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 import { REGION_COUNT } from "../../storage/wal/wal-format.ts";
 import { SLOW_WRITE } from "../load/volume-watch.ts";
+import { REPLICA_FAILURES } from "../replicas/replicas.ts";
 import { FailureSeries } from "./failure-series.ts";
+import { areApart, locate } from "./possible-holders.ts";
 import type { Drawback, SidePreference } from "./side-preference.ts";
 
 export interface PeerPreferenceOptions {
@@ -35,10 +38,19 @@ const CORDONS = [
   ["slow", "is slow"],
 ] as const;
 
+/** Each of these has its remedy in its message. */
+const LASTING_REFUSALS: ReadonlySet<string> = new Set([
+  REPLICA_FAILURES.tooLarge,
+  REPLICA_FAILURES.noFreeRegion,
+  REPLICA_FAILURES.noHolder,
+]);
+
 interface Avoidance {
   /** The next process of that broker is not avoided. */
   readonly brokerEpoch: number;
   readonly failures: FailureSeries;
+  /** Its last failure, if that needs an operator. */
+  refusal?: Trouble | undefined;
 }
 
 export class PeerPreference implements SidePreference {
@@ -57,8 +69,7 @@ export class PeerPreference implements SidePreference {
   choose(isUrgent = false): SidePlace | string {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;
-    const own = image.getBroker(nodeId);
-    const elsewhere = listServing<BrokerState>(image).filter((other) => own !== undefined && areApart(image, own, other));
+    const elsewhere = this.#listElsewhere();
     if (elsewhere.length === 0) return "no broker serves on another machine and with another broker.rack";
     const ranked = elsewhere
       .filter((broker) => this.#isAvailable(broker, isUrgent))
@@ -79,9 +90,16 @@ export class PeerPreference implements SidePreference {
           // Each owner begins behind its own node id, so owners that choose at the same moment spread out.
           Number(left.broker.nodeId < nodeId) - Number(right.broker.nodeId < nodeId),
       );
-    if (ranked[0] === undefined)
-      return "each broker in another zone is unreachable, has no space for a WAL replica, or has failed or declined recently";
-    return { kind: "peer", nodeId: ranked[0].broker.nodeId };
+    if (ranked[0] !== undefined) return { kind: "peer", nodeId: ranked[0].broker.nodeId };
+    const refusal = elsewhere.map((broker) => this.#getRefusal(broker)).find((found) => found !== undefined);
+    const example = refusal === undefined ? "" : ` (${refusal.message})`;
+    return `each broker in another zone is unreachable, has no space for a WAL replica, or has failed or declined recently${example}`;
+  }
+
+  findMisfit(): string | undefined {
+    const refusals = this.#listElsewhere().map((broker) => this.#getRefusal(broker));
+    if (refusals.length === 0 || refusals.some((refusal) => refusal?.code !== REPLICA_FAILURES.tooLarge)) return undefined;
+    return `the WAL is too large for each broker in another zone (${refusals[0]!.message})`;
   }
 
   findFault(place: SidePlace, sinceAnswerMs: number): string | undefined {
@@ -111,11 +129,23 @@ export class PeerPreference implements SidePreference {
     this.#avoid(holderOf(place));
   }
 
-  noteDeclined(place: SidePlace): void {
-    this.#avoid(holderOf(place));
+  noteDeclined(place: SidePlace, trouble?: Trouble): void {
+    this.#avoid(holderOf(place), trouble !== undefined && LASTING_REFUSALS.has(trouble.code) ? trouble : undefined);
   }
 
   close(): void {}
+
+  #listElsewhere(): BrokerState[] {
+    const { metadata, nodeId } = this.#options;
+    const { image } = metadata;
+    const own = image.getBroker(nodeId);
+    return listServing<BrokerState>(image).filter((other) => own !== undefined && areApart(locate(image, own), locate(image, other)));
+  }
+
+  #getRefusal({ nodeId, brokerEpoch }: BrokerState): Trouble | undefined {
+    const avoidance = this.#avoided.get(nodeId);
+    return avoidance?.brokerEpoch === brokerEpoch ? avoidance.refusal : undefined;
+  }
 
   #findDrawback(holderId: number): Drawback | undefined {
     const { metadata, peers } = this.#options;
@@ -147,26 +177,19 @@ export class PeerPreference implements SidePreference {
     return state?.isConnected === true && state.isDraining !== true && state.silentMs < CANDIDATE_SILENCE_MS;
   }
 
-  #avoid(nodeId: number): void {
+  #avoid(nodeId: number, refusal?: Trouble): void {
     const { metadata, clock } = this.#options;
     for (const [id, { brokerEpoch }] of this.#avoided)
       if (metadata.image.getBroker(id)?.brokerEpoch !== brokerEpoch) this.#avoided.delete(id);
     const broker = metadata.image.getBroker(nodeId);
     if (broker === undefined) return;
-    const { failures } = this.#avoided.getOrInsert(nodeId, { brokerEpoch: broker.brokerEpoch, failures: new FailureSeries() });
-    failures.noteFailure(clock.monotonicMs());
+    const avoidance = this.#avoided.getOrInsert(nodeId, { brokerEpoch: broker.brokerEpoch, failures: new FailureSeries() });
+    avoidance.failures.noteFailure(clock.monotonicMs());
+    avoidance.refusal = refusal;
   }
 }
 
 function holderOf(place: SidePlace): number {
   assert(place.kind === "peer", "only a peer side has a holder");
   return place.nodeId;
-}
-
-/** The loss of one machine or one zone does not take both. */
-function areApart(image: ClusterImage, own: BrokerState, other: BrokerState): boolean {
-  const haveRacks = own.rack !== undefined && other.rack !== undefined;
-  if (own.nodeId === other.nodeId || (haveRacks && own.rack === other.rack)) return false;
-  const [ownMachine, otherMachine] = [own, other].map(({ nodeId }) => image.getMember(nodeId)?.machineId ?? "");
-  return ownMachine === "" || otherMachine === "" ? haveRacks : ownMachine !== otherMachine;
 }

@@ -95,7 +95,8 @@ export class SideManager {
   /** For /readyz. */
   get warning(): Condition | undefined {
     if (this.#isDegraded) {
-      const cause = this.#fault === undefined ? "side-fallback" : "side-stalled";
+      const fallback = this.#options.preference.findMisfit?.() === undefined ? "side-fallback" : "side-too-large";
+      const cause = this.#fault === undefined ? fallback : "side-stalled";
       return this.#hasWarned ? { text: this.#describeDegradation(), cause } : undefined;
     }
     if (this.#options.preference.isStuck !== true) return undefined;
@@ -280,7 +281,7 @@ export class SideManager {
       logger.info("wal.side-changed", `the WAL is now mirrored to ${side.description}`, { ...fields, tookMs });
     } else {
       if (isFallback(place)) this.#nextFallbackMs = clock.monotonicMs() + FALLBACK_PAUSE_MS;
-      else preference.noteDeclined(place);
+      else preference.noteDeclined(place, trouble);
       failures?.noteFailure(clock.monotonicMs());
       this.#changes.failed.add(1);
       logger.info("wal.side-declined", `the WAL's remote replica cannot be moved yet: ${trouble.message}`, {
@@ -307,9 +308,9 @@ export class SideManager {
   }
 
   #describeDegradation(): string {
-    const { sides } = this.#options;
+    const { sides, preference } = this.#options;
     if (this.#fault !== undefined) return `acknowledgements wait for ${sides.listed.side.description}: ${this.#fault}`;
-    const choice = this.#choose(false);
+    const choice = preference.findMisfit?.() ?? this.#choose(false);
     const reason = typeof choice === "string" ? choice : "the WAL replica in the configured place is catching up";
     return `the WAL is mirrored to the cluster's bucket, which is as durable but slower: ${reason}`;
   }

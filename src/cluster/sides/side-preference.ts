@@ -1,4 +1,5 @@
 /** The interface that says where `wal=` wants the WAL's remote replica: `peer-preference.ts`, `bucket-preference.ts`, or both in `auto-preference.ts`. */
+import type { Trouble } from "../../base/trouble.ts";
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 
 export interface BetterPlace {
@@ -31,7 +32,9 @@ export interface SidePreference {
   /** The listed side at a preferred place has failed or stalled. */
   noteLost(place: SidePlace): void;
   /** A change to a preferred place has not succeeded. */
-  noteDeclined(place: SidePlace): void;
+  noteDeclined(place: SidePlace, trouble?: Trouble): void;
+  /** Says so, with the sizes, if all peers have rejected the WAL as too large. */
+  findMisfit?(): string | undefined;
   /** Called at each look while the side works. With `mayMove`, a place to which it should move all the same, and why. The caller then tries that. */
   takeBetter?(place: SidePlace, mayMove: boolean): BetterPlace | undefined;
   /** Why the side is at this preferred place and at no other. */

@@ -34,6 +34,18 @@ export const EMPTY_WAL_NOTES = declareNote("empty-wal", NUMBER);
  */
 export const TOKEN_KEY_NOTES = declareNote("token-key", TEXT);
 
+/**
+ * The size of the regions in which a broker stores the WAL replicas of others, as "BROKER_EPOCH BYTES". The entry counts only under that
+ * epoch, because an earlier release neither writes nor removes it.
+ */
+export const REGION_NOTES = declareNote<{ readonly brokerEpoch: number; readonly regionBytes: number }>("region-bytes", {
+  format: ({ brokerEpoch, regionBytes }) => `${brokerEpoch} ${regionBytes}`,
+  parse(text) {
+    const match = /^(\d+) ([1-9]\d*)$/.exec(text);
+    return match === null ? undefined : { brokerEpoch: Number(match[1]), regionBytes: Number(match[2]) };
+  },
+});
+
 /** Returns whether the broker has stopped cleanly, so that its WAL holds no record that was not uploaded. */
 export function isEmptyWalNoted(source: ConfigSource, { nodeId, brokerEpoch }: BrokerState): boolean {
   return EMPTY_WAL_NOTES.getText(source, nodeId) === String(brokerEpoch);

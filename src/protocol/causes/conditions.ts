@@ -9,10 +9,11 @@
  * | `side-fallback` | That side is in the cluster's bucket, and will move back.          |
  * | `side-degraded` | The same at a broker of 0.3.0 or earlier, without that prediction. |
  * | `side-stuck`    | `auto:` cannot move that side to the better place.                 |
+ * | `side-too-large`| That side is in the cluster's bucket, because no peer can fit it.  |
  *
  * A later release may send other causes.
  */
-export type ConditionCause = "store" | "store-full" | "side-stalled" | "side-fallback" | "side-degraded" | "side-stuck";
+export type ConditionCause = "store" | "store-full" | "side-stalled" | "side-fallback" | "side-degraded" | "side-stuck" | "side-too-large";
 
 export interface Condition {
   readonly text: string;

@@ -47,14 +47,18 @@ export const BLANK_POSITION: WalPosition = { lsn: 0 as Lsn, predecessorChecksum:
  * Optional fields for the header of a new WAL. By default the WAL has a random id, no owner and no remote replica, and uses the whole
  * device.
  */
-export type WalLayout = Partial<Pick<WalHeader, "walId" | "claimedBy" | "regionBlocks">>;
+export type WalLayout = Partial<Pick<WalHeader, "walId" | "claimedBy" | "regionBlocks">> & {
+  /** The WAL takes no more of its region or device than this. */
+  readonly maxBytes?: number | undefined;
+};
 
 /**
  * Formats the device as a new, empty WAL by overwriting its header. Replicas of other brokers' WALs on the device are not touched. Rejects
  * with Trouble "wal-device-too-small" if a WAL does not fit.
  */
 export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Random, layout: WalLayout = {}): Promise<WalHeader> {
-  const capacityBlocks = capacityBlocksOf((layout.regionBlocks ?? 0) * WAL_BLOCK_BYTES || device.capacityBytes);
+  const { maxBytes = Number.POSITIVE_INFINITY, ...fields } = layout;
+  const capacityBlocks = capacityBlocksOf(Math.min(maxBytes, (layout.regionBlocks ?? 0) * WAL_BLOCK_BYTES || device.capacityBytes));
   if (capacityBlocks === 0) {
     const neededBytes = (MIN_CAPACITY_BLOCKS + DATA_START_BLOCK) * WAL_BLOCK_BYTES;
     const message = `WAL ${device.description} has ${device.capacityBytes} bytes; at least ${neededBytes} are needed`;
@@ -73,7 +77,7 @@ export async function formatWal(device: WalDevice, crc32c: Crc32c, random: Rando
     maxInFlightBytes: 0,
     maxCommitBlocks: 0,
     metadataSlot: undefined,
-    ...layout,
+    ...fields,
   });
 }
 

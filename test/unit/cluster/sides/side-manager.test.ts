@@ -1,8 +1,10 @@
 import { describe, expect, test } from "bun:test";
+import { REPLICA_FAILURES } from "../../../../src/cluster/replicas/replicas.ts";
 import { BucketPreference } from "../../../../src/cluster/sides/bucket-preference.ts";
 import { PeerPreference } from "../../../../src/cluster/sides/peer-preference.ts";
 import { SideManager } from "../../../../src/cluster/sides/side-manager.ts";
 import type { SidePreference } from "../../../../src/cluster/sides/side-preference.ts";
+import type { Condition } from "../../../../src/protocol/causes/conditions.ts";
 import type { SidePlace } from "../../../../src/storage/wal/sides/wal-side.ts";
 import { PrometheusMetrics } from "../../../../src/telemetry/prometheus-metrics.ts";
 import { BUCKET, FakeSide, MirrorStage, peer, troubleOf } from "../../storage/wal/sides/mirror-stage.ts";
@@ -67,6 +69,19 @@ describe("a mirror with peer:", () => {
     const text = await metrics.render();
     for (const line of ['weir_wal_side{kind="peer"} 1', "weir_wal_mirror_degraded 0", 'weir_wal_side_changes_total{result="succeeded"} 1'])
       expect(text).toContain(line);
+  });
+
+  test.each([
+    [REPLICA_FAILURES.tooLarge, "side-too-large"],
+    [REPLICA_FAILURES.noFreeRegion, "side-fallback"],
+  ])("the warning quotes a holder's refusal %s, and has the cause %s", async (code, cause) => {
+    const zones = new Zones("ab");
+    zones.silentMs.set(2, 750);
+    const { manager, world, pass } = await keep(({ clock }) => new PeerPreference({ metadata: zones, peers: zones, nodeId: 1, clock }));
+    world.prepare = (side) => side.fail(troubleOf(code));
+    zones.silentMs.clear();
+    expect(await pass(3_000)).toEqual(BUCKET);
+    expect(manager.warning).toEqual({ text: expect.stringContaining(troubleOf(code).message), cause } as Condition);
   });
 
   test("a holder that is silent for 1 s is replaced, by the bucket if there is no other, until it works again", async () => {

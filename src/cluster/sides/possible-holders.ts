@@ -1,0 +1,36 @@
+/** Says from the metadata log which brokers could store a broker's WAL replica, and how large that may be. */
+import { isRunning } from "../../metadata/broker-status.ts";
+import type { BrokerState } from "../../metadata/entities.ts";
+import type { ClusterImage } from "../../metadata/image.ts";
+import { REGION_NOTES } from "../../metadata/maps/broker-notes.ts";
+import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
+
+export interface Location {
+  readonly nodeId: number;
+  readonly rack: string | undefined;
+  /** Empty: it is not known. */
+  readonly machineId: string;
+}
+
+export function locate(image: ClusterImage, { nodeId, rack }: BrokerState): Location {
+  return { nodeId, rack, machineId: image.getMember(nodeId)?.machineId ?? "" };
+}
+
+/** The loss of one machine or one zone does not take both. */
+export function areApart(own: Location, other: Location): boolean {
+  const haveRacks = own.rack !== undefined && other.rack !== undefined;
+  if (own.nodeId === other.nodeId || (haveRacks && own.rack === other.rack)) return false;
+  return own.machineId === "" || other.machineId === "" ? haveRacks : own.machineId !== other.machineId;
+}
+
+/** In bytes, among the running brokers that could be the holder. Undefined: there is none, or one has not said its size. */
+export function findLargestRegion(image: ClusterImage, own: Location): number | undefined {
+  const sizes = image
+    .brokers()
+    .filter((other) => isRunning(other) && isInUse(image.getRemoteWal(other.walId)) && areApart(own, locate(image, other)))
+    .map(({ nodeId, brokerEpoch }) => {
+      const note = REGION_NOTES.get(image, nodeId);
+      return note?.brokerEpoch === brokerEpoch ? note.regionBytes : undefined;
+    });
+  return sizes.length > 0 && sizes.every((size) => size !== undefined) ? Math.max(...sizes) : undefined;
+}
