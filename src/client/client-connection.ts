@@ -15,7 +15,7 @@ import { withDeadline } from "../base/waits/deadline.ts";
 import { runSteps, type Steps, whenDone } from "../base/work/steps.ts";
 import type { ApiDefinition } from "../protocol/api-definition.ts";
 import { viewOf } from "../protocol/big-endian.ts";
-import { OWN_CLIENT_SOFTWARE } from "../protocol/causes/error-causes.ts";
+import { ERROR_CAUSE, OWN_CLIENT_SOFTWARE } from "../protocol/causes/error-causes.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { READ_IN_STEPS_FROM_BYTES } from "../protocol/lists/read-lists.ts";
 import { writeInSteps } from "../protocol/lists/write-lists.ts";
@@ -24,7 +24,7 @@ import { readResponseHeader, writeRequestHeader } from "../protocol/messages/hea
 import { STORED_NAMES } from "../protocol/tenants/name-prefix.ts";
 import { logIn } from "./client-login.ts";
 import type { ClientLogin } from "./client-mechanisms.ts";
-import { ClosedEarly, connectionTrouble, RequestTimeout, TlsFailure } from "./client-troubles.ts";
+import { ClosedEarly, CUT_OFF, CutOff, connectionTrouble, LateResponse, RequestTimeout, TlsFailure } from "./client-troubles.ts";
 import { openReader, openWriter, prefixResponse, shortenRequest } from "./prefixed-names.ts";
 
 export interface Place {
@@ -116,6 +116,8 @@ export class ClientConnection {
   #correlationId = 0;
   #answerCount = 0;
   #isClosed = false;
+  /** The broker has said so in ApiVersions. */
+  #isCutOff = false;
   /** By the monotonic clock. */
   #renewAtMs = Number.POSITIVE_INFINITY;
   /** In their order; undefined while no login is in progress. */
@@ -317,6 +319,7 @@ export class ClientConnection {
       const isUnsupported = frame.length >= 6 && ((frame[4] ?? 0) << 8) + (frame[5] ?? 0) === ErrorCodes.UNSUPPORTED_VERSION;
       if (isUnsupported && version !== 0) continue;
       const answer = await this.#decode(apiVersionsApi, version, frame, correlationId);
+      this.#isCutOff = ERROR_CAUSE.read(answer)?.kind === "cut-off";
       if (answer.errorCode === ErrorCodes.NONE) return answer;
       throw connectionTrouble(formatPlace(this.place), `the ApiVersions response has error code ${answer.errorCode}`);
     }
@@ -329,7 +332,7 @@ export class ClientConnection {
     if (this.#isClosed) throw connectionTrouble(formatPlace(this.place), "the connection is closed");
     const waitMs = requestTimeoutMs + extraWaitMs;
     const timer = clock.schedule(waitMs, () => {
-      this.#end(`no response within ${waitMs} ms`, new RequestTimeout());
+      this.#end(`no response within ${waitMs} ms`, this.#answerCount === 0 ? new RequestTimeout() : new LateResponse());
       this.#socket?.terminate();
     });
     const send = (): void => {
@@ -441,11 +444,15 @@ export class ClientConnection {
     this.#waiting.shift()?.resolve(frame);
   }
 
-  /** A listener with TLS or a login closes the connection of who asks for something else first. */
+  /** A listener with TLS closes a plain connection before any response. One with SASL responds only to ApiVersions before the login. */
   #endByBroker(): void {
+    if (this.#isCutOff) {
+      this.#end(`the broker closed the connection, because it ${CUT_OFF}`, new CutOff());
+      return;
+    }
     const { tls, login } = this.#options;
     const missing = [
-      ...(tls === undefined && this.#answerCount <= (login === undefined ? 1 : 0) ? ["TLS"] : []),
+      ...(tls === undefined && this.#answerCount === 0 ? ["TLS"] : []),
       ...(login === undefined && this.#answerCount <= 1 ? ["authentication"] : []),
     ].join(" or ");
     const hint = missing !== "" ? ` (if its listener needs ${missing}, set security.protocol in --command-config)` : "";

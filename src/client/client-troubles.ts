@@ -91,16 +91,31 @@ export function connectionTrouble(place: string, detail: string, cause?: Error):
   return new Trouble({
     code: "broker-unreachable",
     message: `${place}: ${detail}`,
-    remedy: isUntrustedCertificate(detail)
-      ? "set ssl.truststore.location in --command-config to a file with the authority that has signed the broker's certificate"
-      : "check --bootstrap-server, and that the broker is running and advertises an address that this machine can reach",
+    remedy: findConnectionRemedy(detail, cause),
     retryable: true,
     cause,
   });
 }
 
+function findConnectionRemedy(detail: string, cause: Error | undefined): string {
+  if (isUntrustedCertificate(detail))
+    return "set ssl.truststore.location in --command-config to a file with the authority that has signed the broker's certificate";
+  if (cause instanceof CutOff) return "check the object store and the broker's network; `weir cluster` shows the store's error";
+  if (cause instanceof LateResponse)
+    return "the broker may be waiting for the object store, or be overloaded: see `weir cluster`. A change can still take effect";
+  return "check --bootstrap-server, and that the broker is running and advertises an address that this machine can reach";
+}
+
 /** The cause of a "broker-unreachable" whose broker has taken the request, and has not answered in time. */
 export class RequestTimeout extends Error {}
+
+/** A RequestTimeout on a connection that has had responses. So the address and the security settings are right. */
+export class LateResponse extends RequestTimeout {}
+
+/** The cause of a "broker-unreachable" whose broker has closed the connection for the reason `CUT_OFF`. */
+export class CutOff extends Error {}
+
+export const CUT_OFF = "reaches neither the object store nor another broker";
 
 /** The cause of a "broker-unreachable" whose TLS handshake has failed. */
 export class TlsFailure extends Error {}

@@ -34,7 +34,7 @@ const TOO_LARGE = {
   text: "the records are larger than the topic allows",
   remedy: "raise max.message.bytes of the topic, up to the broker's limit, or send smaller records",
 };
-const NO_BROKER = { remedy: "try again; a broker may have stopped, and the cluster's health says what the others wait for" };
+const NO_BROKER = { remedy: "try again; the cluster's health says what is wrong" };
 const NOT_SERVED = { ...NO_BROKER, text: "no broker serves it now", commandRemedy: "try again; `weir cluster` shows what is wrong" };
 const HAS_MEMBERS = { text: "the group still has members", remedy: "stop the members of the group first" };
 const NO_TOPIC = { remedy: "check the name in the list of topics", commandRemedy: "`weir topic list` shows the existing topics" };
@@ -65,12 +65,16 @@ export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
   NOT_LEADER_OR_FOLLOWER: { ...NOT_SERVED, text: "the partition is not served now" },
   COORDINATOR_NOT_AVAILABLE: NOT_SERVED,
   NOT_COORDINATOR: NOT_SERVED,
-  COORDINATOR_LOAD_IN_PROGRESS: { text: "a broker is still loading it", remedy: "try again in a moment" },
+  COORDINATOR_LOAD_IN_PROGRESS: {
+    text: "a broker is still loading it, or waits for the object store",
+    remedy: "try again in a moment; if it lasts, the cluster's health has the cause",
+  },
   NOT_CONTROLLER: { ...NOT_SERVED, text: "the cluster has no active controller now" },
   REQUEST_TIMED_OUT: {
     text: "the cluster did not finish in time",
     remedy: "a change can still take effect, so look before you try again",
-    commandRemedy: "try again; `weir doctor` on the broker's machine measures its device and its object store",
+    commandRemedy:
+      "try again; `weir cluster` shows an outage, and `weir doctor` on the broker's machine measures its device and its object store",
   },
   SECURITY_DISABLED: { text: "this cluster has no ACLs", remedy: "set authorizer.class.name on every broker" },
   SASL_AUTHENTICATION_FAILED: { commandRemedy: "check the name and the password, or the token, in --command-config" },

@@ -16,6 +16,7 @@ import { type ApiHandler, factsOf, type SerialHandler } from "../handler.ts";
 import { encodeResponse } from "../listings/encoded-response.ts";
 import type { ApiServices, Fencing } from "../services.ts";
 import * as elsewhere from "./ask-elsewhere.ts";
+import { isAboutBrokers, isCutOff } from "./cut-off.ts";
 import { beginsAsRefusal, isSameAsRefusal } from "./same-as-refusal.ts";
 
 /** Makes the retriable answer that sends the client to look for the leader or coordinator again. */
@@ -28,7 +29,7 @@ type AnswerRule =
   | { readonly kind: "leased"; readonly refuse: Refuse }
   /** As "leased". Without the lease it is still handled before it is refused, so that sessions outlast an outage of the bucket. */
   | { readonly kind: "heartbeat"; readonly refuse: Refuse }
-  /** It tells clients where to go. A broker that is cut off from the bucket and from all others closes the connection instead. */
+  /** It tells clients where to go. A broker that is cut off from the bucket and from all others closes the connection instead (`cut-off.ts`). */
   | { readonly kind: "directions" }
   /** The handler applies the rules to each partition. */
   | { readonly kind: "own" }
@@ -148,11 +149,11 @@ export function fenceHandlers(
   });
 }
 
-function closeIfCutOff({ hasLease, reachesPeer }: Fencing, handler: SerialHandler<unknown, unknown>): ApiHandler {
+function closeIfCutOff(fencing: Fencing, handler: SerialHandler<unknown, unknown>): ApiHandler {
   return {
     ...factsOf(handler),
     handle(request, context) {
-      if (hasLease() || reachesPeer()) return handler.handle(request, context);
+      if (!isCutOff(fencing) || isAboutBrokers(handler.api.key, request, context)) return handler.handle(request, context);
       const message = `${NO_LEASE}; the connection is closed so that the client retries at another broker`;
       return Promise.reject(new Trouble({ code: "broker-cut-off", message, retryable: true }));
     },

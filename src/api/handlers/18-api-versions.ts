@@ -18,11 +18,12 @@ import {
   newApiVersionsResponse,
 } from "../../protocol/messages/api-versions.ts";
 import { STORED_NAMES } from "../../protocol/tenants/name-prefix.ts";
-import { findEndpoint } from "../answers.ts";
+import { causeFieldOf, findEndpoint } from "../answers.ts";
+import { isCutOff } from "../fencing/cut-off.ts";
 import { type ApiHandler, BaseHandler, type RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 
-type Services = Pick<ApiServices, "config" | "metadata">;
+type Services = Pick<ApiServices, "config" | "fencing" | "metadata">;
 
 /** Other processes of Weir ask under this name whether a certain broker is alive (`broker/start/peer-check.ts`). */
 export const IDENTITY_CHECK_CLIENT_ID = "weir-start";
@@ -71,7 +72,8 @@ export class ApiVersionsHandler extends BaseHandler<Services, ApiVersionsRequest
         if (!isServed) return newApiVersionsResponse({ errorCode: ErrorCodes.REBOOTSTRAP_REQUIRED });
       }
     }
-    return this.#list(apiVersion);
+    const response = this.#list(apiVersion);
+    return isCutOff(this.services.fencing) ? { ...response, ...causeFieldOf({ kind: "cut-off" }, this.api, context) } : response;
   }
 
   #isMeantForAnother(request: ApiVersionsRequest): boolean {

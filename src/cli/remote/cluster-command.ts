@@ -86,8 +86,11 @@ export async function listBrokers({ client, output, print }: BrokerSession, isWi
       newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields: BROKERS_CALL.request.write(null) });
     const answer = await connection.request(describeClusterApi, request);
     expectSuccess(answer, "the cluster cannot be described");
-    const history = BROKERS_CALL.answer.read(answer) && (await readClusterEvents(client, { limit: 0 }));
-    return { cluster: answer, topics: await client.owners(null), failures: history?.failures ?? [] };
+    const reported = BROKERS_CALL.answer.read(answer);
+    const history = reported && (await readClusterEvents(client, { limit: 0 }));
+    // A broker that is cut off names no leaders, so they are requested only if a report lacks its count.
+    const hasCounts = reported?.every(({ partitions }) => partitions !== undefined) === true;
+    return { cluster: answer, topics: hasCounts ? [] : await client.owners(null), failures: history?.failures ?? [] };
   });
   const leaders = topics.flatMap(({ partitions }) => partitions.map(({ leaderId }) => leaderId));
   const reported = BROKERS_CALL.answer.read(cluster);

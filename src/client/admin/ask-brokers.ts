@@ -10,7 +10,7 @@ import type { KafkaClient } from "../kafka-client.ts";
 import { startListing } from "../start-listing.ts";
 
 const ANSWER_WITHIN_MS = 1_500;
-const NO_ANSWER = "it does not respond, or runs an earlier release";
+const NO_ANSWER = "it does not respond";
 const NO_NODE = -1;
 const NO_STATS = "it runs an earlier release";
 

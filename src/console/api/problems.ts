@@ -4,7 +4,7 @@ import { HTTPException } from "hono/http-exception";
 import { nameAddressedBrokers } from "../../api/http-user-addresses.ts";
 import { AssertionFailure } from "../../base/assert.ts";
 import { stackOf, Trouble } from "../../base/trouble.ts";
-import { hasTimedOut, KafkaTrouble } from "../../client/client-troubles.ts";
+import { CUT_OFF, CutOff, hasCause, hasTimedOut, KafkaTrouble } from "../../client/client-troubles.ts";
 import { findMemberRemedy } from "../../client/member-remedies.ts";
 import type { User } from "../../security/authorizer.ts";
 import type { ConsoleServices } from "../console-services.ts";
@@ -78,9 +78,11 @@ function toUsualProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices,
   if (error instanceof Trouble && error.code === "broker-unreachable") {
     // The client's own words suspect the settings of a listener, which a user does not use.
     const who = /\bbroker \d+/.exec(nameAddressedBrokers(error.message))?.[0] ?? "a broker";
+    if (hasCause(error, CutOff))
+      return new ApiProblem(503, error.code, `${who} ${CUT_OFF}`, { remedy: "the cluster's health has the object store's error" });
     const remedy = hasTimedOut(error)
       ? "the broker may be waiting for the object store: see the cluster's health. A change can still take effect"
-      : "try again; the cluster's health says whether it has stopped. If it serves Kafka clients, it needs an upgrade to a release with the HTTP API";
+      : "try again; the cluster's health says whether it has stopped. If it serves Kafka clients, check that the other brokers reach its peer.listener";
     return new ApiProblem(503, error.code, `${who} does not respond`, { remedy });
   }
   if (error instanceof Trouble) {

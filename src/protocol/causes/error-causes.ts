@@ -9,6 +9,8 @@ export type ErrorCause =
   | { readonly kind: "tenant-connections" }
   /** A tenant's administrator has named a user or a resource outside the tenant. The message has the rule. */
   | { readonly kind: "tenant-rule" }
+  /** In ApiVersions, without an error: the broker will close the connection at a request for leaders or coordinators. */
+  | { readonly kind: "cut-off" }
   /** Share groups are not served because of the cluster format. The message has the remedy. */
   | { readonly kind: "format-too-old" }
   /** A record for a compacted topic has no key. */

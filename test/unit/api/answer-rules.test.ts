@@ -3,7 +3,10 @@ import { describe, expect, test } from "bun:test";
 import { ANSWER_RULES, fenceHandlers } from "../../../src/api/fencing/answer-rules.ts";
 import type { ApiHandler } from "../../../src/api/handler.ts";
 import type { Fencing } from "../../../src/api/services.ts";
+import { ERROR_CAUSE, OWN_CLIENT_SOFTWARE } from "../../../src/protocol/causes/error-causes.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
+import { apiVersionsApi, newApiVersionsRequest } from "../../../src/protocol/messages/api-versions.ts";
+import { describeClusterApi, newDescribeClusterRequest } from "../../../src/protocol/messages/describe-cluster.ts";
 import { fetchApi } from "../../../src/protocol/messages/fetch.ts";
 import { heartbeatApi, newHeartbeatRequest } from "../../../src/protocol/messages/heartbeat.ts";
 import { metadataApi, newMetadataRequest } from "../../../src/protocol/messages/metadata.ts";
@@ -186,6 +189,21 @@ test("Metadata is answered without the lease only while another broker answers",
   expect((await ask())?.brokers).toHaveLength(1);
   broker.reachesPeer = false;
   await expect(ask()).rejects.toMatchObject({ code: "broker-cut-off" });
+});
+
+test("a broker that is cut off tells Weir's own client why, and lists the brokers for it, but no leaders", async () => {
+  const { api, broker } = await setUp();
+  const greet = async (clientSoftwareName: string) =>
+    ERROR_CAUSE.read((await api.call(apiVersionsApi, 4, newApiVersionsRequest({ clientSoftwareName, clientSoftwareVersion: "1" })))!);
+  const describeCluster = () => api.call(describeClusterApi, 1, newDescribeClusterRequest());
+  expect(await greet(OWN_CLIENT_SOFTWARE)).toBeUndefined();
+  broker.hasLease = false;
+  expect(await greet("java")).toBeUndefined();
+  await expect(describeCluster()).rejects.toMatchObject({ code: "broker-cut-off" });
+  expect(await greet(OWN_CLIENT_SOFTWARE)).toEqual({ kind: "cut-off" });
+  expect((await describeCluster())?.brokers).toHaveLength(1);
+  expect((await api.call(metadataApi, 12, newMetadataRequest({ topics: [] })))?.brokers).toHaveLength(1);
+  await expect(api.call(metadataApi, 12, newMetadataRequest({ topics: null }))).rejects.toMatchObject({ code: "broker-cut-off" });
 });
 
 test("a broker that is not the coordinator says so without waiting for a confirmation", async () => {

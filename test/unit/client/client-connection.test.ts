@@ -4,6 +4,7 @@ import type { ConnectionEvents, Transport, TransportConnection } from "../../../
 import { ClientConnection, freeAnswer } from "../../../src/client/client-connection.ts";
 import { passwordLogin } from "../../../src/client/client-mechanisms.ts";
 import type { ApiDefinition } from "../../../src/protocol/api-definition.ts";
+import { ERROR_CAUSE } from "../../../src/protocol/causes/error-causes.ts";
 import { apiVersionsApi, newApiVersion, newApiVersionsResponse } from "../../../src/protocol/messages/api-versions.ts";
 import { metadataApi, newMetadataRequest, newMetadataResponse } from "../../../src/protocol/messages/metadata.ts";
 import {
@@ -26,6 +27,7 @@ class FakeBroker implements Transport {
   /** Answers wait. */
   isSilent = false;
   loginError = 0;
+  isCutOff = false;
   /** If set, it collects the answers for `sendHeld`. */
   held: Uint8Array[] | undefined;
   #events: ConnectionEvents | undefined;
@@ -42,6 +44,10 @@ class FakeBroker implements Transport {
 
   listen(): never {
     throw new Error("not here");
+  }
+
+  hangUp(): void {
+    this.#events?.ended();
   }
 
   goOn(): void {
@@ -79,6 +85,7 @@ class FakeBroker implements Transport {
     switch (key) {
       case apiVersionsApi.key:
         return newApiVersionsResponse({
+          unknownTaggedFields: this.isCutOff ? ERROR_CAUSE.write({ kind: "cut-off" }) : [],
           apiKeys: APIS.map((api) => newApiVersion({ apiKey: api.key, minVersion: api.minVersion, maxVersion: api.maxVersion })),
         });
       case saslHandshakeApi.key:
@@ -91,15 +98,15 @@ class FakeBroker implements Transport {
   }
 }
 
-async function open() {
-  const [broker, clock] = [new FakeBroker(), new ManualClock()];
+async function open({ hasLogin = true, isCutOff = false } = {}) {
+  const [broker, clock] = [Object.assign(new FakeBroker(), { isCutOff }), new ManualClock()];
   const connection = await ClientConnection.open(
     { host: "broker", port: 1 },
     {
       transport: broker,
       clock,
       random: new SeededRandom(1),
-      login: passwordLogin({ mechanism: "PLAIN", user: "alice", password: "secret" }),
+      login: hasLogin ? passwordLogin({ mechanism: "PLAIN", user: "alice", password: "secret" }) : undefined,
       clientId: "test",
       softwareVersion: "1",
       connectTimeoutMs: 1000,
@@ -162,4 +169,27 @@ test("the memory of an answer is used again only after it is freed", async () =>
   expect(freed.buffer).not.toBe(kept.buffer);
   freeAnswer(freed);
   expect((await askForBytes()).buffer).toBe(freed.buffer);
+});
+
+test.each([
+  [true, ", because it reaches neither the object store nor another broker"],
+  [false, " (if its listener needs authentication, set security.protocol in --command-config)"],
+])(
+  "a broker that has responded in plain text and then closes the connection is not said to need TLS (cut off: %p)",
+  async (isCutOff, why) => {
+    const { broker, ask } = await open({ hasLogin: false, isCutOff });
+    broker.isSilent = true;
+    const asked = ask();
+    await settle();
+    broker.hangUp();
+    await expect(asked).rejects.toMatchObject({ code: "broker-unreachable", message: `broker:1: the broker closed the connection${why}` });
+  },
+);
+
+test("a late response of a broker that was reached is not blamed on its address", async () => {
+  const { broker, clock, ask } = await open({ hasLogin: false });
+  broker.isSilent = true;
+  const failure = ask().catch((error: unknown) => error);
+  await clock.advance(60_000);
+  expect(await failure).toMatchObject({ remedy: expect.stringContaining("object store") });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { connectionTrouble, kafkaTrouble, peerTrouble, RequestTimeout } from "../../../../src/client/client-troubles.ts";
+import { CutOff, connectionTrouble, kafkaTrouble, peerTrouble, RequestTimeout } from "../../../../src/client/client-troubles.ts";
 import { toProblem } from "../../../../src/console/api/problems.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 
@@ -7,7 +7,16 @@ test("a broker that does not answer is named by its id, without advice for the c
   const trouble = connectionTrouble("broker-3:0", "the broker closed the connection (set security.protocol in --command-config)");
   const { status, message, remedy } = toProblem(trouble, {} as never);
   expect([status, message]).toEqual([503, "broker 3 does not respond"]);
-  expect(remedy).toContain("upgrade");
+  expect(remedy).toContain("peer.listener");
+});
+
+test("a broker that is cut off is said to lack the object store", () => {
+  const trouble = connectionTrouble("broker-1:0", "the broker closed the connection", new CutOff());
+  for (const each of [trouble, peerTrouble("broker 1", trouble)])
+    expect(toProblem(each, {} as never)).toMatchObject({
+      status: 503,
+      message: "broker 1 reaches neither the object store nor another broker",
+    });
 });
 
 test("a request that has timed out points to the object store, not to an upgrade", () => {
