@@ -71,6 +71,12 @@ export async function readRange({
 }: RangeOptions): Promise<number> {
   let at = fromOffset;
   let failures = 0;
+  const report = (message: string, error?: Trouble | DecodeError): void => {
+    const offset = Math.max(at, log.log.logStartOffset);
+    log.log.loadTrouble = error instanceof Trouble ? undefined : unloadable(message);
+    log.log.noteFailedRead(offset);
+    onProblem({ isMalformed: error instanceof DecodeError, message, offset: at, endOffset });
+  };
   while (at < endOffset && !isClosed()) {
     try {
       const { bytes, nextOffset } = await log.read(Math.max(at, log.log.logStartOffset), bufferBytes);
@@ -78,19 +84,29 @@ export async function readRange({
         await take(bytes, at);
         at = nextOffset;
         failures = 0;
+        log.log.loadTrouble = undefined;
         continue;
       }
-      onProblem({ isMalformed: false, message: "the log ends early; the read is retried", offset: at, endOffset });
+      report("the log ends early; the read is retried");
     } catch (error) {
       if (isClosed()) return endOffset;
       if (!(error instanceof Trouble || error instanceof DecodeError)) throw error;
       failures++;
-      if (error instanceof Trouble) log.log.noteFailedRead(Math.max(at, log.log.logStartOffset));
-      onProblem({ isMalformed: error instanceof DecodeError, message: error.message, offset: at, endOffset });
+      report(error.message, error);
     }
     await clock.sleep(longestPauseMs(RETRIES, Math.max(1, failures)));
   }
   return Math.max(at, endOffset);
+}
+
+function unloadable(detail: string): Trouble {
+  return new Trouble({
+    code: "log-not-loaded",
+    message: `its coordinator cannot load it: ${detail}`,
+    retryable: true,
+    remedy:
+      "Its groups, transactions or schemas are not served meanwhile. If this lasts, report a bug with the file of `weir cluster report`.",
+  });
 }
 
 interface Piece {

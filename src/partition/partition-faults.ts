@@ -1,23 +1,23 @@
 /**
- * Knows the partitions that have a leader here and still fail, because their log cannot be opened or their records cannot be read.
+ * Knows the partitions that have a leader here and still reject clients, because their log does not open, stays frozen or cannot be read.
  *
- * What has failed is tried again in the background. So one failed request is no fault, and a fault ends without a client. A partition that
- * nobody has tried to open is not known to fail.
+ * What has failed is tried again in the background, on the path that a client's request takes. So one failed request is no fault, any
+ * lasting cause is one, and a fault ends without a client. A partition that nobody has tried to use is not known to fail.
  */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
-import { keepTrouble, type Trouble } from "../base/trouble.ts";
+import { keepTrouble, Trouble } from "../base/trouble.ts";
 import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Metrics } from "../telemetry/telemetry.ts";
 import type { PartitionRegistry } from "./partition-registry.ts";
 
 export interface PartitionFault extends StreamId {
-  /** Undefined: the log cannot be opened, so it takes neither reads nor writes. */
+  /** Undefined: clients do not get to the log at all. */
   readonly offset: number | undefined;
   readonly trouble: Trouble;
 }
 
 export interface PartitionFaultsOptions extends PeriodicOptions {
-  readonly partitions: Pick<PartitionRegistry, "onFailure" | "onOpened" | "open" | "find">;
+  readonly partitions: Pick<PartitionRegistry, "onFailure" | "onOpened" | "openForClient" | "find" | "isFrozen">;
   readonly metrics: Metrics;
 }
 
@@ -51,7 +51,7 @@ export class PartitionFaults {
     partitions.onOpened((log) => this.#suspects.delete(streamKey(log)));
     metrics.observedGauge(
       "weir_failing_partitions",
-      "Partitions that this broker leads, and that it cannot open or cannot read. A partition counts once an attempt and a retry have failed.",
+      "Partitions that this broker leads, and that it cannot open or cannot read, or whose move does not end. A partition counts once an attempt and a retry have failed.",
       () => this.list().length,
     );
   }
@@ -82,8 +82,20 @@ export class PartitionFaults {
   }
 
   async #retry({ topicId, partition, offset }: Suspect): Promise<void> {
-    const log = await this.#partitions.open(topicId, partition);
-    if (typeof log === "string" || !log.isServing || offset === undefined || offset < log.logStartOffset) return;
+    const log = await this.#partitions.openForClient(topicId, partition);
+    if (log === "not-owner" && this.#partitions.isFrozen({ topicId, partition })) throw frozenTrouble();
+    if (typeof log === "string" || !log.isServing) return;
+    if (log.loadTrouble !== undefined) throw log.loadTrouble;
+    if (offset === undefined || offset < log.logStartOffset) return;
     (await log.stream.read(offset, { endOffset: log.highWatermark, maxBytes: READ_BYTES, atLeastOneBatch: true })).release();
   }
+}
+
+function frozenTrouble(): Trouble {
+  return new Trouble({
+    code: "partition-frozen",
+    message: "its move to another broker waits for an upload or for the controller",
+    retryable: true,
+    remedy: "Check the object store, and the connections between the brokers. The partition is served again when the move has ended.",
+  });
 }

@@ -14,6 +14,7 @@
 
 import { assert } from "../base/assert.ts";
 import type { Crc32c } from "../base/crc32c.ts";
+import type { Trouble } from "../base/trouble.ts";
 import { getInt64Number, viewOf } from "../protocol/big-endian.ts";
 import { BASE_TIMESTAMP_AT, CONTROL_BIT, TRANSACTIONAL_BIT } from "../protocol/record-batch.ts";
 import type { CheckpointSource, Readiness, ReadLimits, RecordsSlice, Reservation, Stream } from "../storage/types.ts";
@@ -70,6 +71,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   readonly flow: Flow;
   /** Whoever cannot read records for a client calls this (`partition-faults.ts`). */
   readonly noteFailedRead: (offset: number) => void;
+  /** Why the coordinator of this internal partition cannot load it now, although the read itself has not failed. */
+  loadTrouble: Trouble | undefined;
 
   readonly #crc32c: Crc32c;
   readonly #pace: CheckpointPace;

@@ -113,7 +113,7 @@ export class PartitionRegistry {
     this.#openedListeners.push(listener);
   }
 
-  /** `listener` runs when a read at `offset` has failed. Without an offset, a log could not be opened. */
+  /** `listener` runs when a read at `offset` has failed. Without an offset, a log could not be opened, or a request has given up on it. */
   onFailure(listener: (id: StreamId, offset: number | undefined) => void): void {
     this.#failureListeners.push(listener);
   }
@@ -213,12 +213,18 @@ export class PartitionRegistry {
     if (hold !== undefined) return this.#openAfter(hold, id, isForClient);
     const found = this.find(id.topicId, id.partition);
     if (found !== undefined) return Promise.resolve(found);
-    return isForClient ? this.#openings.joinForClient(id) : this.#openings.join(id);
+    if (!isForClient) return this.#openings.join(id);
+    const opening = this.#openings.joinForClient(id);
+    // An opening that is stuck may never fail.
+    opening.catch(() => this.#noteFailure(id));
+    return opening;
   }
 
   async #openAfter(hold: Hold, id: StreamId, isForClient: boolean): Promise<Lookup> {
     await hold.ended;
-    return this.#frozen.has(streamKey(id)) ? "not-owner" : this.#open(id, isForClient);
+    if (!this.#frozen.has(streamKey(id))) return this.#open(id, isForClient);
+    this.#noteFailure(id);
+    return "not-owner";
   }
 
   /** From this moment on nothing is appended to those of the partitions that are this broker's, which are answered. Readers go on until `markHandedOver`. */

@@ -61,6 +61,8 @@ export interface SurveyFields {
   readonly topics: number;
   readonly partitions: number;
   readonly offlinePartitions: number;
+  /** The names of the topics whose restore is not finished. Missing before version 0.5.0. */
+  readonly restoring?: readonly string[];
   readonly uploadedBytes: number;
 }
 
@@ -81,6 +83,8 @@ export interface FailingFields extends NamedPartition {
   readonly count: number;
   /** Null: the partition cannot be opened. */
   readonly offset: number | null;
+  /** That of the Trouble. Missing before version 0.5.0. */
+  readonly code?: string;
   readonly reason: string;
   readonly remedy: string | null;
 }

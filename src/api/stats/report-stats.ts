@@ -126,7 +126,8 @@ function reportFailing({ stats, findById }: Asked): VitalFields["failing"] {
   const topic = findById(topicId)?.name;
   // The message names the topic's id and its objects.
   const reason = topic === undefined ? trouble.code : trouble.message;
-  return { count: faults.length, topic: topic ?? HIDDEN_TOPICS, partition, offset, reason, remedy: trouble.remedy ?? null };
+  const { code, remedy = null } = trouble;
+  return { count: faults.length, topic: topic ?? HIDDEN_TOPICS, partition, offset, code, reason, remedy };
 }
 
 function findOldFormat({ services }: Asked): VitalFields["oldFormat"] {
@@ -135,11 +136,11 @@ function findOldFormat({ services }: Asked): VitalFields["oldFormat"] {
 }
 
 async function reportSurvey({ services: { metadata, admin }, survey }: Asked): Promise<SurveyFields> {
-  const { topicIds, partitions: byOwner, uploadedBytes } = await survey();
+  const { topicIds, partitions: byOwner, uploadedBytes, restoring } = await survey();
   const leaders = metadata.image.brokers().filter((broker) => isRunning(broker) && !admin.isDown(broker.nodeId));
   const partitions = [...byOwner.values()].reduce((sum, count) => sum + count, 0);
   const offlinePartitions = leaders.reduce((left, { nodeId }) => left - (byOwner.get(nodeId) ?? 0), partitions);
-  return { clusterId: metadata.image.clusterId, topics: topicIds.length, partitions, offlinePartitions, uploadedBytes };
+  return { clusterId: metadata.image.clusterId, topics: topicIds.length, partitions, offlinePartitions, restoring, uploadedBytes };
 }
 
 async function reportHistory(asked: Asked, name: string | null, span: HistorySpan | undefined): Promise<HistoryFields | undefined> {

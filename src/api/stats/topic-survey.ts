@@ -2,6 +2,7 @@
 
 import type { Turns } from "../../base/turns.ts";
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
+import { isRestoring } from "../../metadata/topics/restoring-topics.ts";
 import type { ApiServices } from "../services.ts";
 
 type Surveyed = Pick<ApiServices, "metadata" | "ranges">;
@@ -11,6 +12,8 @@ export interface TopicSurvey {
   readonly slot: number;
   readonly topicIds: readonly string[];
   readonly hasHidden: boolean;
+  /** The names of the topics that are being restored. */
+  readonly restoring: readonly string[];
   readonly uploadedBytes: number;
   /** By the node id of their owner. */
   readonly partitions: ReadonlyMap<number, number>;
@@ -41,7 +44,14 @@ export async function surveyTopics(
   const { image } = services.metadata;
   const known = surveys.get(connection);
   if (known?.slot === image.slot) return known;
-  const survey = { slot: image.slot, topicIds: [] as string[], hasHidden: false, uploadedBytes: 0, partitions: new Map<number, number>() };
+  const survey = {
+    slot: image.slot,
+    topicIds: [] as string[],
+    restoring: [] as string[],
+    hasHidden: false,
+    uploadedBytes: 0,
+    partitions: new Map<number, number>(),
+  };
   for (const topic of image.topics()) {
     if (turns.isOver) await turns.next();
     if (topic.isInternal) continue;
@@ -50,6 +60,7 @@ export async function surveyTopics(
       continue;
     }
     survey.topicIds.push(topic.topicId);
+    if (isRestoring(topic)) survey.restoring.push(topic.name);
     survey.uploadedBytes += countUploadedBytes(services, topic);
     for (let partition = 0; partition < topic.partitionCount; partition++) {
       const owner = image.getPartition(topic.topicId, partition)?.ownerNodeId ?? -1;

@@ -1,6 +1,7 @@
 /** Derives a cluster's health, and the problems that need an operator, for the console's Overview and `weir cluster`. It does no IO. */
 
 import type { BrokerReportFields, FailureReport } from "../../protocol/broker-report.ts";
+import type { ConditionCause } from "../../protocol/causes/conditions.ts";
 import { readConditions } from "../../protocol/causes/old-wordings.ts";
 import type { VitalFields } from "../../protocol/stats-report.ts";
 import { DEGRADATION_OUTLOOKS, judgeRecovered, judgeWaiting, partitionsHave, SIDE_OUTLOOKS } from "./wal-attention.ts";
@@ -43,9 +44,15 @@ export interface Judgement {
 }
 
 const FULL_WAL_SHARE = 0.8;
+const NAMED_RESTORES = 5;
+const FALLBACK_CAUSES = new Set<ConditionCause | undefined>(["side-fallback", "side-degraded", "side-too-large"]);
 const SEVERITIES = ["error", "warning", "info"] as const;
 const DOCTOR = "Run weir doctor on its machine. It receives partitions again when the object store has worked there for a while.";
 const FIND_CAUSE = "Look for the cause in its log and on its machine.";
+const STORE_REMEDIES: Readonly<Partial<Record<ConditionCause, string>>> = {
+  store: "Check the object store, or run weir doctor on the broker's machine. The broker keeps trying.",
+  "store-full": 'Raise the quota of the bucket, or free space in it. See "A full bucket" in docs/failures.md.',
+};
 const FAULTS = [
   ["unwritable", "warning", "it could not write to the object store while others could", DOCTOR],
   ["unreadable", "warning", "it could not read segment objects while others could", DOCTOR],
@@ -55,6 +62,8 @@ const FAULTS = [
 
 export interface ClusterFacts {
   readonly offlinePartitions: number;
+  /** The names of the topics whose restore is not finished. */
+  readonly restoring?: readonly string[];
   readonly missing: readonly { readonly id: number; readonly reason: string }[];
   /** About groups, transactions and tables. They need no permission on the cluster. */
   readonly findings?: readonly Attention[];
@@ -79,7 +88,7 @@ type Note = (severity: Attention["severity"], code: string, message: string, rem
 
 const bySeverity = (left: Attention, right: Attention): number => SEVERITIES.indexOf(left.severity) - SEVERITIES.indexOf(right.severity);
 
-export function judgeCluster({ offlinePartitions, missing, findings = [], cluster }: ClusterFacts): Judgement {
+export function judgeCluster({ offlinePartitions, restoring = [], missing, findings = [], cluster }: ClusterFacts): Judgement {
   const attention: Attention[] = [];
   const noteOf =
     (broker: number | null): Note =>
@@ -91,6 +100,7 @@ export function judgeCluster({ offlinePartitions, missing, findings = [], cluste
   }
   // The Overview shows only the first findings, and these say why partitions are offline.
   attention.push(...(cluster?.brokers ?? []).flatMap(judgeWaiting));
+  attention.push(...judgeRestoring(restoring));
   // A lost broker is often the cause of the other warnings.
   attention.push(...judgeFailures(cluster?.failures ?? [], cluster?.brokers ?? []));
   if (cluster !== undefined) judgeBrokers(cluster, missing, noteOf);
@@ -102,8 +112,21 @@ export function judgeCluster({ offlinePartitions, missing, findings = [], cluste
   const status = attention[0]?.severity === "error" ? "unhealthy" : reasons.length > 0 ? "degraded" : "healthy";
   if (cluster === undefined)
     return { attention, health: { status: "unknown", headline: "The cluster's health is hidden from you", reasons } };
-  const headline = areBrokersWell && status !== "healthy" ? nameSufferers(findings) : `The cluster is ${status}`;
+  const isPartial = status === "healthy" && attention.some(({ code }) => code === "figures-partial");
+  const verdict = isPartial ? "The brokers that have responded are healthy" : `The cluster is ${status}`;
+  const headline = areBrokersWell && status !== "healthy" ? nameSufferers(findings) : verdict;
   return { attention, health: { status, headline, reasons } };
+}
+
+/** It is only a warning, because the brokers cannot tell a restore that runs from one that was interrupted. */
+function judgeRestoring(topics: readonly string[]): Attention[] {
+  const remedy = "If `weir restore --topic` still runs, wait for it. Otherwise repeat that command, or delete the topic.";
+  return topics.slice(0, NAMED_RESTORES).map((topic, at) => {
+    const others =
+      at === NAMED_RESTORES - 1 && topics.length > NAMED_RESTORES ? ` In all, ${topics.length} restores are not finished.` : "";
+    const message = `Topic ${topic} takes no reads or writes, because its restore from a backup is not finished.${others}`;
+    return { severity: "warning", code: "topic-restoring", message, remedy, broker: null, topic };
+  });
 }
 
 function nameSufferers(findings: readonly Attention[]): string {
@@ -120,8 +143,7 @@ function judgeBrokers(
     const note = noteOf(broker.id);
     const vitals = cluster.vitals.get(broker.id);
     // The broker's own warning says the same, with its reason.
-    const isWarnedOf =
-      vitals && readConditions(vitals).warnings.some(({ cause }) => cause === "side-fallback" || cause === "side-degraded");
+    const isWarnedOf = vitals && readConditions(vitals).warnings.some(({ cause }) => FALLBACK_CAUSES.has(cause));
     judgeBroker(isWarnedOf ? { ...broker, degraded: null } : broker, note);
     judgeVitals(broker.id, vitals, note);
     const reason = broker.state === "serving" ? missing.find(({ id }) => id === broker.id)?.reason : undefined;
@@ -172,17 +194,18 @@ function judgeBroker({ id, state, takeover, degraded, degradation, survives, mar
 
 function judgeVitals(id: number, vitals: ReturnType<NonNullable<ClusterFacts["cluster"]>["vitals"]["get"]>, note: Note): void {
   if (vitals === undefined) return;
-  for (const problem of vitals.problems) {
+  for (const { text, cause } of readConditions(vitals).problems) {
     // Scripts match the code, which stands for each reason of /readyz?strict.
     const state = vitals.isReady === true ? "serves clients, but has a problem" : "is not ready";
-    note("error", "broker-unready", `Broker ${id} ${state}: ${problem}.`);
+    note("error", "broker-unready", `Broker ${id} ${state}: ${text.replace(/\.$/, "")}.`, cause && STORE_REMEDIES[cause]);
   }
   if (vitals.failing !== undefined) {
-    const { count, topic, partition, offset, reason, remedy } = vitals.failing;
+    const { count, topic, partition, offset, code, reason, remedy } = vitals.failing;
     const fault = offset === null ? "takes no reads or writes" : `cannot be read at offset ${offset}`;
     const others = count === 1 ? "" : ` In all, ${count} of its partitions fail.`;
     const message = `Partition ${topic}-${partition} of broker ${id} ${fault}: ${reason}.${others}`;
-    note("error", "partitions-failing", message, `${remedy ?? FIND_CAUSE} weir audit lists missing objects.`);
+    const audit = code === "partition-frozen" ? "" : " weir audit lists missing objects.";
+    note("error", "partitions-failing", message, `${remedy ?? FIND_CAUSE}${audit}`);
   }
   for (const { text, cause } of readConditions(vitals).warnings)
     note("warning", "broker-warning", `Broker ${id} warns: ${text}.`, cause && SIDE_OUTLOOKS[cause]);

@@ -37,10 +37,6 @@ export async function readAttention(kafka: KafkaClient, { home, reports, missing
     );
   const vitals = new Map([...reports].flatMap(([id, report]) => (report.vitals ? [[id, report.vitals] as const] : [])));
   const cluster = members && { brokers: members, vitals, failures, oldFormat: home.vitals?.oldFormat };
-  return {
-    judgement: judgeCluster({ offlinePartitions: home.survey?.offlinePartitions ?? 0, missing, findings, cluster }),
-    findings,
-    members,
-    history,
-  };
+  const { offlinePartitions = 0, restoring = [] } = home.survey ?? {};
+  return { judgement: judgeCluster({ offlinePartitions, restoring, missing, findings, cluster }), findings, members, history };
 }

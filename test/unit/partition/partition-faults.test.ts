@@ -1,9 +1,13 @@
 import { expect, test } from "bun:test";
-import { Trouble } from "../../../src/base/trouble.ts";
+import { codeOf, Trouble } from "../../../src/base/trouble.ts";
 import { judgeCluster } from "../../../src/client/admin/attention.ts";
+import { readRange } from "../../../src/coordinator/load-to-end.ts";
+import type { ShardLog } from "../../../src/coordinator/shard-log.ts";
+import { SILENT_MS } from "../../../src/partition/opening/running-openings.ts";
 import { FAULT_RETRY_MS, PartitionFaults } from "../../../src/partition/partition-faults.ts";
 import type { PartitionLog } from "../../../src/partition/partition-log.ts";
 import type { BrokerReportFields } from "../../../src/protocol/broker-report.ts";
+import { DecodeError } from "../../../src/protocol/codec-error.ts";
 import { ApiHarness } from "../support/api-harness.ts";
 import { NO_METRICS } from "../support/recording-telemetry.ts";
 
@@ -38,6 +42,49 @@ test("records that cannot be read are a fault, until the partition moves away", 
   expect(await afterRetry()).toMatchObject([{ offset: 0, trouble: MISSING }]);
   api.metadata.setPartition(topicId, 0, { ownerNodeId: 2, leaderEpoch: 1 });
   expect(faults.list()).toEqual([]);
+});
+
+test("an opening that never ends is a fault once a client has given up on it", async () => {
+  const { api, afterRetry, topicId } = watch();
+  api.storage.readCheckpoint = () => new Promise(() => {});
+  const opening = api.partitions.openForClient(topicId, 0).catch(codeOf);
+  await api.clock.advance(SILENT_MS);
+  expect(await opening).toBe("partition-not-open");
+  expect(await afterRetry()).toMatchObject([{ offset: undefined, trouble: { code: "partition-not-open" } }]);
+});
+
+test("a move that does not end is a fault, until the partition takes records again", async () => {
+  const { api, afterRetry, topicId } = watch();
+  await api.partitions.open(topicId, 0);
+  const frozen = api.partitions.freeze([{ topicId, partition: 0 }]);
+  const opening = api.partitions.openForClient(topicId, 0);
+  await api.clock.advance(1_000);
+  expect(await opening).toBe("not-owner");
+  expect(await afterRetry()).toMatchObject([{ offset: undefined, trouble: { code: "partition-frozen" } }]);
+  api.partitions.unfreeze(frozen);
+  expect(await afterRetry()).toEqual([]);
+});
+
+test("a coordinator's log that can be read but not replayed is a fault, until it is loaded", async () => {
+  const { api, afterRetry, topicId } = watch();
+  const log = (await api.partitions.open(topicId, 0)) as PartitionLog;
+  let isMalformed = true;
+  const loading = readRange({
+    log: { log, read: async () => ({ bytes: new Uint8Array(1), nextOffset: 1 }) } as unknown as ShardLog,
+    clock: api.clock,
+    bufferBytes: 1,
+    fromOffset: 0,
+    endOffset: 1,
+    take: () => (isMalformed ? Promise.reject(new DecodeError("a batch is cut off")) : Promise.resolve()),
+    onProblem: () => {},
+    isClosed: () => false,
+  });
+  await api.clock.settle();
+  expect(await afterRetry()).toMatchObject([{ offset: 0, trouble: { message: expect.stringContaining("a batch is cut off") } }]);
+  isMalformed = false;
+  await afterRetry();
+  await loading;
+  expect(await afterRetry()).toEqual([]);
 });
 
 test("a failing partition makes the cluster unhealthy", () => {

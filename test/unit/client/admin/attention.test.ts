@@ -65,3 +65,30 @@ test("the note on a WAL in memory does not promise that --memory keeps uploaded 
   const { attention } = judgeCluster({ offlinePartitions: 0, missing: [], cluster: { brokers, vitals: new Map() } });
   expect(attention[0]?.remedy).toContain("With --memory, any stop loses all");
 });
+
+const SERVING = { id: 1, rack: null, state: "serving", wal: "", walId: "", sinceMs: 0 };
+
+test("an unfinished restore degrades the cluster, with its topic and a remedy", () => {
+  const restoring = [..."abcdefg"];
+  const { health, attention } = judgeCluster({ offlinePartitions: 0, restoring, missing: [], cluster: { brokers: [], vitals: new Map() } });
+  expect(health).toMatchObject({ status: "degraded", headline: "The cluster is degraded" });
+  expect(attention.map(({ topic }) => topic)).toEqual([..."abcde"]);
+  expect(attention[0]).toMatchObject({ code: "topic-restoring", remedy: expect.stringContaining("weir restore --topic") });
+  expect(attention.at(-1)?.message).toEndWith("In all, 7 restores are not finished.");
+});
+
+test("the headline does not vouch for a broker that has not responded", () => {
+  const missing = [{ id: 1, reason: "it does not respond" }];
+  const { health } = judgeCluster({ offlinePartitions: 0, missing, cluster: { brokers: [SERVING], vitals: new Map() } });
+  expect(health.headline).toBe("The brokers that have responded are healthy");
+});
+
+test("an outage of the object store has a remedy", () => {
+  const ofBroker = { problems: ["the object store is unavailable: Slow down."], warnings: [], walUsedBytes: 0, walCapacityBytes: 1 };
+  const { attention } = judgeCluster({
+    offlinePartitions: 0,
+    missing: [],
+    cluster: { brokers: [SERVING], vitals: new Map([[1, ofBroker]]) },
+  });
+  expect(attention).toMatchObject([{ message: expect.stringMatching(/Slow down\.$/), remedy: expect.stringContaining("weir doctor") }]);
+});
