@@ -71,9 +71,12 @@ export class StoreChecks {
     return undefined;
   }
 
-  /** Whether that broker does the work `count` times in a row. */
-  async isAble(nodeId: number, check: Check, count: number): Promise<boolean> {
-    for (let done = 0; done < count; done++) if (!(await this.#ask(nodeId, check, getProbeLimitMs(check.bytes)))) return false;
+  /** Whether that broker does the work `count` times, and fails at most `maxFailures` times in between. */
+  async isAble(nodeId: number, check: Check, count: number, maxFailures = 0): Promise<boolean> {
+    for (let successes = 0, failures = 0; successes < count; ) {
+      if (await this.#ask(nodeId, check, getProbeLimitMs(check.bytes))) successes++;
+      else if (++failures > maxFailures) return false;
+    }
     return true;
   }
 

@@ -4,7 +4,8 @@
  *
  * 1. Work is stalled, or a probe has failed. The broker asks others to try the same, every 2 s.
  * 2. One other broker has succeeded `successes` times in a row over `aloneMs`, and the last 12 probes of this one have failed. Two are
- *    enough if they hang. The fault is then its own, and it is marked.
+ *    enough if they hang. The fault is then its own, and it is marked. If the bucket also fails now and then for all, no broker may
+ *    succeed that often in a row. So after 24 failures of this broker, or 8 that hang, the other one may fail in a third of its probes.
  * 3. The mark ends when probes have succeeded at both ends of a hold without a stall. The hold is 5 s, then 60 s, and doubles with each relapse.
  *
  * A bucket that rejects a share of all requests must not pass step 2 by chance. For example, at 50 % a broker makes 24 requests without a
@@ -48,8 +49,11 @@ const EXCUSED_MS = 70_000;
  * again. It is shorter than that wait, so an outage for all does.
  */
 const GRACE_MS = 7_500;
-/** So many probes of this broker must fail in a row, or fewer that have taken so long together. */
+/** `count` probes of this broker must fail in a row. `slowCount` are enough if they have taken `slowMs` together. */
 const OWN_FAILURES = { count: 12, slowCount: 2, slowMs: 6_000 };
+/** After these failures in a row, the other broker may fail too. The proof is then no likelier by chance than the one above. */
+const LASTING_FAILURES = { count: 24, slowCount: 8, slowMs: 24_000 };
+const WITH_FAILURES = { successes: 24, failures: 12 };
 /** The probes of a proof are spread over several steps, so that one good or bad second does not decide. */
 const PROBES_PER_STEP = 4;
 const PROBE_WHILE_MARKED_MS = 5_000;
@@ -164,7 +168,7 @@ export class StoreFault {
     const alone = this.#alone;
     [alone.ableId, alone.ableMs, alone.hasMissed] = [ableId, clock.monotonicMs(), false];
     if (!alone.isProven) {
-      await this.#gatherProof(alone);
+      await (this.#hasFailed(LASTING_FAILURES) ? this.#proveDespiteFailures(alone) : this.#gatherProof(alone));
       if (alone.isProven && !this.isMarked) onFound(ableId);
     }
     if (!alone.isProven || (this.isMarked && !needsSlot())) return;
@@ -190,6 +194,14 @@ export class StoreFault {
     alone.isProven = (forMs >= aloneMs && this.#keepsFailing) || (forMs >= EXCUSED_MS && this.isTroubled);
   }
 
+  async #proveDespiteFailures(alone: Alone): Promise<void> {
+    const { checks, makeCheck } = this.#options;
+    const isAble = await checks.isAble(alone.ableId, makeCheck(), WITH_FAILURES.successes, WITH_FAILURES.failures);
+    // An outage for all may have ended meanwhile.
+    if (isAble) await this.#probe();
+    alone.isProven = isAble && this.#hasFailed(LASTING_FAILURES);
+  }
+
   /** After a failure, each step begins with a probe. Further ones follow only while they fail quickly. */
   async #probeAgain(): Promise<void> {
     if (this.#failure === undefined) await this.#probe();
@@ -201,8 +213,12 @@ export class StoreFault {
   }
 
   get #keepsFailing(): boolean {
+    return this.#hasFailed(OWN_FAILURES);
+  }
+
+  #hasFailed(least: typeof OWN_FAILURES): boolean {
     const { count, tookMs } = this.#failuresInARow;
-    return count >= OWN_FAILURES.count || (count >= OWN_FAILURES.slowCount && tookMs >= OWN_FAILURES.slowMs);
+    return count >= least.count || (count >= least.slowCount && tookMs >= least.slowMs);
   }
 
   async #recover(): Promise<void> {

@@ -22,13 +22,20 @@ export function hasFitOther(stage: Stage, host: SimHost): boolean {
   return stage.listOthers(host).some((other) => isFit(stage, other));
 }
 
+interface Expectation {
+  readonly host: SimHost;
+  readonly writer: FollowingWriter;
+  readonly withinMs: number;
+  readonly getExtraMs?: () => number;
+}
+
 /**
  * Waits until the host leads no log, and every log is served. It is the finding "unserved" if that takes longer, unless other strikes
- * may have come between, or `isExcused`.
+ * may have come between, or `isExcused`. `getExtraMs` is asked once, when the time is over.
  */
 export async function expectService(
   stage: Stage,
-  { host, writer, withinMs }: { readonly host: SimHost; readonly writer: FollowingWriter; readonly withinMs: number },
+  { host, writer, withinMs, getExtraMs }: Expectation,
   isExcused = (): boolean => false,
 ): Promise<void> {
   const { history, scenario } = stage.clients;
@@ -41,7 +48,10 @@ export async function expectService(
   };
   if (await stage.until(isServed, isChecked ? withinMs : stage.seconds(5, 30))) return history.tally("served-despite-fault");
   if (!isChecked || isExcused()) return;
+  const extraMs = getExtraMs?.() ?? 0;
+  if (await stage.until(isServed, extraMs)) return history.tally("served-despite-fault");
+  if (isExcused()) return;
   const unserved = writer.listUnserved(stage.nowMs - 10_000).map(({ topic, partition }) => `${topic}-${partition}`);
-  const led = `${host.name} leads ${listLedLogs(stage, host).length} logs ${withinMs} ms after its fault began`;
+  const led = `${host.name} leads ${listLedLogs(stage, host).length} logs ${withinMs + extraMs} ms after its fault began`;
   history.find("unserved", `${led}; without an acknowledgement for 10 s: ${unserved.join(", ") || "none yet"}`);
 }

@@ -7,6 +7,7 @@ import {
 } from "../../../../src/protocol/messages/alter-partition-reassignments.ts";
 import type { LogModel } from "../../checkers/history.ts";
 import { insist } from "../../workloads/sim-clients.ts";
+import type { SimProcess } from "../../world/process.ts";
 import type { SimHost } from "../../world/sim-hosts.ts";
 import { expectService, hasFitOther, isFit, startWriter } from "./half-working.ts";
 import type { Stage, Strike } from "./stage.ts";
@@ -18,6 +19,8 @@ const REMEMBERED_MS = 62_000;
 const MOVE_WITHIN_MS = 5_000;
 /** A calm cluster needs 15 s. */
 const WITHIN = { leastMs: 55_000, pauses: 4 };
+/** A broker does not blame itself while another one is suspected. Its next check waits until 90 s after the partition has arrived. */
+const NEXT_CHECK_MS = 90_000;
 
 export const LISTENER_STRIKES = {
   "clients-shut-out": async (stage, host) => {
@@ -41,7 +44,14 @@ export const LISTENER_STRIKES = {
         (countCommands() > commandCount && leaderEpochOf(log) > movedLeaderEpoch) || host.current !== current;
       const withinMs = Math.round(WITHIN.leastMs + WITHIN.pauses * writer.getLongestPauseMs(log));
       network.shutOutClients(address, random.pick(["refuse", "drop"]));
-      if (await move(stage, log, host)) await expectService(stage, { host, writer, withinMs }, isExcused);
+      let wasUnclear = false;
+      const noteUnclear = (process: SimProcess, event: string): void => {
+        wasUnclear ||= process.host === address && event === "broker.clients-returned";
+      };
+      hosts.launcher.eventListeners.add(noteUnclear);
+      const getExtraMs = (): number => (wasUnclear ? NEXT_CHECK_MS : 0);
+      if (await move(stage, log, host)) await expectService(stage, { host, writer, withinMs, getExtraMs }, isExcused);
+      hosts.launcher.eventListeners.delete(noteUnclear);
       network.admitClients(address);
       // As an operator would after correcting a listener.
       hosts.drain(host);
