@@ -5,7 +5,7 @@
  * 1. Work is stalled, or a probe has failed. The broker asks others to try the same, every 2 s.
  * 2. One other broker has succeeded `successes` times in a row over `aloneMs`, and the last 12 probes of this one have failed. Two are
  *    enough if they hang. The fault is then its own, and it is marked. If the bucket also fails now and then for all, no broker may
- *    succeed that often in a row. So after 24 failures of this broker, or 8 that hang, the other one may fail in a third of its probes.
+ *    succeed that often in a row. So after 24 failures of this broker, or 6 that hang, the other one may fail in a third of its probes.
  * 3. The mark ends when probes have succeeded at both ends of a hold without a stall. The hold is 5 s, then 60 s, and doubles with each relapse.
  *
  * A bucket that rejects a share of all requests must not pass step 2 by chance. For example, at 50 % a broker makes 24 requests without a
@@ -51,8 +51,8 @@ const EXCUSED_MS = 70_000;
 const GRACE_MS = 7_500;
 /** `count` probes of this broker must fail in a row. `slowCount` are enough if they have taken `slowMs` together. */
 const OWN_FAILURES = { count: 12, slowCount: 2, slowMs: 6_000 };
-/** After these failures in a row, the other broker may fail too. The proof is then no likelier by chance than the one above. */
-const LASTING_FAILURES = { count: 24, slowCount: 8, slowMs: 24_000 };
+/** After these failures in a row, the other broker may fail too. They make up for the weaker proof. */
+const LASTING_FAILURES = { count: 24, slowCount: 6, slowMs: 18_000 };
 const WITH_FAILURES = { successes: 24, failures: 12 };
 /** The probes of a proof are spread over several steps, so that one good or bad second does not decide. */
 const PROBES_PER_STEP = 4;

@@ -40,8 +40,10 @@ export const LISTENER_STRIKES = {
       const countCommands = (): number => ["reassign", "mark"].reduce((sum, name) => sum + (clients.history.operations.get(name) ?? 0), 0);
       const commandCount = countCommands();
       const movedLeaderEpoch = leaderEpochOf(log) + 1;
+      // If no other broker has clients, the victim cannot tell a broken listener from the end of the load.
+      const getsAllClients = writer.logs.every((each) => each === log || hosts.tryFindOwner(each) === host);
       const isExcused = (): boolean =>
-        (countCommands() > commandCount && leaderEpochOf(log) > movedLeaderEpoch) || host.current !== current;
+        (countCommands() > commandCount && leaderEpochOf(log) > movedLeaderEpoch) || host.current !== current || getsAllClients;
       const withinMs = Math.round(WITHIN.leastMs + WITHIN.pauses * writer.getLongestPauseMs(log));
       network.shutOutClients(address, random.pick(["refuse", "drop"]));
       let wasUnclear = false;

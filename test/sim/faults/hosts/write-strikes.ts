@@ -23,7 +23,10 @@ export const WRITE_STRIKES = {
     // A mirror may find a holder, and needs the folder of WALs no more.
     const needsNoSide = (): boolean => folder === "wal" && hosts.tryFindHolder(host) !== undefined;
     const withinMs = WITHIN_MS[folder === "data" || hasRegions(host.kind) ? "uploads" : "wal"];
-    const served = expectService(stage, { host, writer, withinMs }, needsNoSide);
+    // A failed WAL device may end another broker meanwhile. If the victim holds its replica, that takeover needs the victim's writes.
+    const blocksTakeover = (): boolean =>
+      stage.listOthers(host).some((other) => other.current?.broker === undefined && hosts.tryFindHolder(other) === host);
+    const served = expectService(stage, { host, writer, withinMs }, () => needsNoSide() || blocksTakeover());
     // Sometimes its next process meets the fault too.
     const end = served.then(() => stage.sleep(random.chance(50) ? 0 : stage.seconds(2, 10)));
     await stage.cutFromStore(host, random.pick(FATES), end, isHit);
