@@ -51,7 +51,7 @@ one more \`config.warning\` line, which also says what a mistyped one should be.
 - \`KAFKA_HEAP_OPTS\`, \`KAFKA_JVM_PERFORMANCE_OPTS\`, \`KAFKA_GC_LOG_OPTS\`, \`KAFKA_LOG4J_*\` and \`KAFKA_JMX_*\`
 - \`KAFKA_OPTS\`, except for its JAAS file and its restrictions of TLS
 
-An invalid value of a known setting is an error, from any source. The exceptions are \`KAFKA_*\` variables whose setting has no effect, or that clients have
+An invalid value of a known setting is an error, from any source. The exceptions are \`KAFKA_*\` variables whose setting has no effect, concerns segment files, or that clients have
 too, such as \`KAFKA_COMPRESSION_TYPE=none\`. They are ignored with the others.
 
 As in Kafka's container images, \`KAFKA_ADVERTISED_LISTENERS\` without \`listeners\` opens the advertised ports on all interfaces. A single address of the machine itself, such as \`localhost:19092\`, opens nothing more than the default.
@@ -172,7 +172,12 @@ export function renderConfigDocs(): string {
     "Weir has no quorum, because its metadata is in the object store.\n",
     list(select(({ meaning }) => meaning === "kraft")),
     "\n### Other broker settings\n",
-    list(select(({ meaning }) => meaning === "none")),
+    renderTable(
+      ["Key", "Instead"],
+      select(({ meaning, note }) => meaning === "none" && note !== "").map(({ name, note }) => [code(name), note]),
+    ),
+    "",
+    list(select(({ meaning, note }) => meaning === "none" && note === "")),
   ].join("\n")}\n`;
 }
 

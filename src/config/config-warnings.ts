@@ -8,6 +8,7 @@ import type { HttpListenerConfig } from "./config.ts";
 import { listUnusedAuthorizerSettings, readAuthorizerSettings } from "./security/authorizer-settings.ts";
 import { readConsoleAccess } from "./security/console-access.ts";
 import type { ListenerSecurity } from "./security/listener-security.ts";
+import { SETTINGS } from "./settings.ts";
 import { isLoopbackHost } from "./values.ts";
 
 export interface ConfigWarning {
@@ -59,6 +60,14 @@ export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarni
     },
     { message: "authorizer.class.name is not set, so these settings have no effect", names: listUnusedAuthorizerSettings(config) },
   ];
+}
+
+/** For the given settings without effect: what serves their purpose in Weir, if anything does. */
+export function listReplacedSettings(names: readonly string[]): readonly ConfigWarning[] {
+  return names.flatMap((name) => {
+    const setting = SETTINGS.get(name);
+    return setting?.meaning === "none" && setting.note !== "" ? [{ message: `${setting.note} Weir ignores`, names: [name] }] : [];
+  });
 }
 
 function isUnprotected(http: HttpListenerConfig | undefined): boolean {

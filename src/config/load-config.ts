@@ -8,7 +8,7 @@ import type { Environment } from "../base/system/process-environment.ts";
 import { Trouble } from "../base/trouble.ts";
 import { BrokerConfig } from "./broker-config.ts";
 import { warnOfShortUndelete } from "./checks/deletion-times.ts";
-import { type ConfigWarning, listSecurityWarnings } from "./config-warnings.ts";
+import { type ConfigWarning, listReplacedSettings, listSecurityWarnings } from "./config-warnings.ts";
 import { listLocalDefaults } from "./local-mode.ts";
 import { listMemoryDefaults, MEMORY_SOURCE } from "./memory-mode.ts";
 import { readAuthorizerSettings } from "./security/authorizer-settings.ts";
@@ -164,6 +164,7 @@ function build(input: ConfigInput, sources: Sources): LoadedConfig {
     warnOfNoCheckVariable(input.environment),
     { message: IDLE_JAAS_WARNING, names: idleEntries ?? [] },
     { message: "these settings have no effect in Weir", names: withoutEffect.sort() },
+    ...listReplacedSettings(withoutEffect),
     {
       message: "listeners is not set: the advertised ports are open on all interfaces",
       names: derived === undefined ? [] : [derived.value],

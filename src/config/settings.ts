@@ -18,7 +18,10 @@ interface Meaning {
 const used = (note: string): Meaning => ({ meaning: "used", note });
 const usedWithDefault = (value: string, note: string): Meaning => ({ meaning: "used", note, default: value });
 const groupBound = used("Bounds what a group may set for itself.");
-const reported: Meaning = { meaning: "reported", note: "Reported as the default of a topic setting. No other effect yet." };
+const reported: Meaning = { meaning: "reported", note: "Reported as the default of a topic setting, which has no effect." };
+/** A setting without effect, whose purpose another setting or a command serves. The note is a warning at the start. */
+const replaced = (note: string): Meaning => ({ meaning: "none", note });
+const DATA_PLACES = replaced("Records are stored where `wal` and `object.store` say.");
 const kraft: Meaning = { meaning: "kraft", note: "Part of Kafka's KRaft quorum. Weir has none: its metadata lives in the object store." };
 
 /** What Weir does with Kafka's settings. */
@@ -40,7 +43,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   ),
   "num.partitions": used("Partitions of a topic that is created without a count."),
   "default.replication.factor": used("How many brokers a new topic lists as replicas. Nothing is copied to them."),
-  "min.insync.replicas": used("Reported, without effect. It never makes a write with acks=all fail."),
+  "min.insync.replicas": { meaning: "reported", note: "The kind of WAL, which `wal` names, decides what an acknowledged record survives." },
   "auto.create.topics.enable": used("Whether Metadata and Produce create unknown topics, if the request allows it too."),
   "auto.leader.rebalance.enable": used(
     "Whether the balancer gives partitions to this broker. Set it to false on all brokers to stop the balancer.",
@@ -258,8 +261,8 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "log.cleaner.min.compaction.lag.ms": used("The default of min.compaction.lag.ms."),
   "log.flush.interval.messages": reported,
   "log.flush.interval.ms": reported,
-  "log.index.interval.bytes": reported,
-  "log.index.size.max.bytes": reported,
+  "log.index.interval.bytes": used("The default of index.interval.bytes."),
+  "log.index.size.max.bytes": used("The default of segment.index.bytes."),
   "log.local.retention.bytes": reported,
   "log.local.retention.ms": reported,
   "log.preallocate": reported,
@@ -268,13 +271,19 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
   "log.retention.hours": used("Age in hours after which records are deleted. `log.retention.ms` wins."),
   "log.retention.minutes": used("Retention in minutes. It overrides `log.retention.hours`."),
   "log.retention.ms": used("Retention in milliseconds. It overrides `log.retention.minutes` and `log.retention.hours`."),
-  "log.roll.hours": reported,
-  "log.roll.ms": reported,
+  "log.roll.hours": used("The default of segment.ms, in hours. `log.roll.ms` wins."),
+  "log.roll.ms": used("The default of segment.ms."),
   "log.roll.jitter.hours": reported,
   "log.roll.jitter.ms": reported,
-  "log.segment.bytes": reported,
+  "log.segment.bytes": used("The default of segment.bytes."),
   "log.segment.delete.delay.ms": reported,
   "unclean.leader.election.enable": reported,
+  "log.dir": DATA_PLACES,
+  "log.dirs": DATA_PLACES,
+  "cordoned.log.dirs": replaced("`weir cluster drain ID --keep-empty` keeps partitions away from a broker."),
+  "log.cleaner.io.max.bytes.per.second": replaced("`merge.bytes.per.second` limits log compaction."),
+  "queued.max.request.bytes": replaced("`request.memory.bytes` limits the memory of requests."),
+  "replica.selector.class": replaced("Consumers read in their own zone with `zone.relay`."),
   "process.roles": kraft,
   "initial.broker.registration.timeout.ms": kraft,
   "broker.heartbeat.interval.ms": kraft,

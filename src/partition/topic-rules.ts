@@ -8,6 +8,7 @@ import { SHARE_STATE_TOPIC } from "../config/topics/topic-names.ts";
 import type { SubjectStrategy } from "../config/topics/weir-topic-settings.ts";
 import type { RelayMode } from "../config/weir-settings.ts";
 import type { TopicView } from "../metadata/cluster-metadata.ts";
+import { BATCH_HEADER_BYTES } from "../protocol/record-batch.ts";
 import type { BatchRules } from "./batch/batch-validation.ts";
 
 export interface TopicRules extends BatchRules {
@@ -45,10 +46,13 @@ export interface CompactionRules {
   readonly deleteRetentionMs: number;
   readonly minDirtyRatio: number;
   readonly segmentMs: number;
+  /** The size at which Kafka would roll a segment, and could then compact it. */
+  readonly segmentBytes: number;
 }
 
 type GetValue = <Name extends TopicSettingName>(name: Name) => TopicValues[Name];
 
+const TIME_INDEX_ENTRY_BYTES = 12;
 const TARGET_CODECS: ReadonlyMap<string, number> = new Map([
   ["uncompressed", 0],
   ["gzip", 1],
@@ -62,6 +66,12 @@ function parseTarget(get: GetValue): Pick<BatchRules, "targetCodec" | "compressi
   const type = get("compression.type");
   const hasLevel = type === "gzip" || type === "lz4" || type === "zstd";
   return { targetCodec: TARGET_CODECS.get(type), compressionLevel: hasLevel ? get(`compression.${type}.level`) : undefined };
+}
+
+/** Kafka also rolls a segment whose time index is full. That index gets at most one entry for each batch. */
+function parseSegmentBytes(get: GetValue): number {
+  const indexedBytes = (get("segment.index.bytes") / TIME_INDEX_ENTRY_BYTES) * Math.max(get("index.interval.bytes"), BATCH_HEADER_BYTES);
+  return Math.min(get("internal.segment.bytes") ?? get("segment.bytes"), indexedBytes);
 }
 
 function parseSchemaDemands(topicName: string, get: GetValue): Pick<TopicRules, "schemas" | "valueCheck"> {
@@ -115,6 +125,7 @@ export class TopicRulesCache {
         deleteRetentionMs: get("delete.retention.ms"),
         minDirtyRatio: get("min.cleanable.dirty.ratio"),
         segmentMs: get("segment.ms"),
+        segmentBytes: parseSegmentBytes(get),
       },
       maxMessageBytes,
       brokerLimit: maxMessageBytes === sizeLimits.largestBatchBytes ? describeLargestBatch(sizeLimits) : undefined,

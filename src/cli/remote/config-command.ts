@@ -5,6 +5,7 @@ import { tryInTime } from "../../client/admin/ask-brokers.ts";
 import { type ConfigResource, changeConfigs, isNonDefault, readConfigs, type SettingChanges } from "../../client/admin/configs.ts";
 import { findLossOfDefaults, findRecordLoss, type RecordLoss } from "../../client/admin/record-loss.ts";
 import { findUnitDoubt, toKafkaValue } from "../../client/admin/setting-values.ts";
+import { findSettingsWithoutEffect } from "../../client/admin/settings-without-effect.ts";
 import { findRetentionLoss } from "../../client/admin/table-loss.ts";
 import { findZoneWarning } from "../../client/admin/topic-zones.ts";
 import { SETTINGS } from "../../config/settings.ts";
@@ -101,6 +102,7 @@ async function alter(session: BrokerSession, request: ChangeRequest, changes: Se
   if (isDryRun) lines.push("nothing was changed");
   const fields = { kind, name, changed: Object.fromEntries(changes), loss, dryRun: isDryRun || undefined };
   await print(output === "json" ? renderJson(fields) : renderLines(lines));
+  for (const sentence of await findSettingsWithoutEffect(client, kind, changes)) warn(sentence);
   if (kind === "broker" && changes.some(([key]) => key === "logger.level")) await warnOfLoggers(session, resource);
   const warning = kind === "topic" ? await findZoneWarning(client, changes) : undefined;
   if (warning !== undefined) writeLine(2, `warning: ${warning}`);

@@ -9,6 +9,7 @@ import { readKnownFindings } from "../../client/admin/findings/known-findings.ts
 import { keyOf } from "../../client/admin/groups/group-view.ts";
 import { readPlaces } from "../../client/admin/groups/partition-bounds.ts";
 import { findUnitDoubt } from "../../client/admin/setting-values.ts";
+import { findSettingsWithoutEffect } from "../../client/admin/settings-without-effect.ts";
 import { describeTableFates } from "../../client/admin/table-fates.ts";
 import { findDeletionLosses } from "../../client/admin/table-loss.ts";
 import * as changes from "../../client/admin/topic-changes.ts";
@@ -79,6 +80,7 @@ export async function createTopic({ client, output, print, warn }: BrokerSession
   const size = partitions === null ? "" : ` with ${partitions} partitions`;
   const line = result === undefined ? `topic ${args.name} exists already\n` : `created topic ${args.name}${size}\n`;
   await print(output === "json" ? renderJson(fields) : line);
+  if (result !== undefined) for (const sentence of await findSettingsWithoutEffect(client, "topic", configs)) warn(sentence);
   const warning = result && (await findZoneWarning(client, configs));
   if (warning !== undefined) writeLine(2, `warning: ${warning}`);
 }

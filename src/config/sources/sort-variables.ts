@@ -56,6 +56,9 @@ const SETTINGS_OF_CLIENTS_TOO: ReadonlySet<string> = new Set([
   "request.timeout.ms",
 ]);
 
+/** Up to release 0.4.0, a broker started with a wrong value in these variables. */
+const SEGMENT_SETTINGS = /^log\.(segment\.bytes|roll\.(ms|hours)|index\.(interval|size\.max)\.bytes)$/;
+
 /**
  * A value that is wrong for a broker, in a variable that need not be meant for one. Elsewhere a wrong value is an error: a retention must
  * not be ignored.
@@ -70,7 +73,8 @@ function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigPr
   // Scripts use KAFKA_ADVERTISED_HOST to build KAFKA_ADVERTISED_LISTENERS. It is often an address that other brokers cannot reach.
   if (setting.name === "advertised.host") return !/^(route|hostname)$/i.test(value.trim());
   if (providers.hasPlaceholder(value)) return false;
-  if (setting.meaning === "used" && !SETTINGS_OF_CLIENTS_TOO.has(setting.name) && !setting.name.startsWith("ssl.")) return false;
+  const mayBeWrong = SETTINGS_OF_CLIENTS_TOO.has(setting.name) || setting.name.startsWith("ssl.") || SEGMENT_SETTINGS.test(setting.name);
+  if (setting.meaning === "used" && !mayBeWrong) return false;
   try {
     normaliseValue(setting, value, "");
     return false;

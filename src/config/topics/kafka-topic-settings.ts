@@ -1,6 +1,6 @@
 /**
  * Declares all topic settings of Apache Kafka 4.4. The `doc` texts are those of Kafka's ConfigDef. A setting that has no effect in Weir,
- * such as `segment.index.bytes`, is still validated, stored and reported.
+ * such as `flush.ms`, is still validated, stored and reported.
  */
 import { atLeast, between, betweenOr, throttledReplicas } from "../checks/setting-checks.ts";
 import { acts, noEffect, type TopicSetting } from "../topic-setting.ts";
@@ -9,8 +9,8 @@ const SEGMENTS = noEffect(
   "There are no segment files: segment objects are limited by size and age, `upload.size.bytes` and `upload.interval.ms`.",
 );
 const FLUSHES = noEffect("Every acknowledged record is flushed.");
-const INDEXES = noEffect("There are no index files.");
-const REPLICAS = noEffect("Nothing is copied to the listed replicas, so there is nothing to throttle, elect or wait for.");
+const INDEXES = acts("There are no index files. An index that Kafka would fill early counts as a small `segment.bytes`.");
+const REPLICAS = noEffect("Nothing is copied to the listed replicas, so there is nothing to throttle.");
 const TIERS = noEffect("Segment objects are the only tier.");
 const LEVEL = acts("Level of the codec, if `compression.type` selects it.");
 
@@ -23,7 +23,7 @@ export const KAFKA_TOPIC_SETTINGS = [
     synonyms: ["log.segment.bytes"],
     format: "any",
     isForInternalTopics: true,
-    meaning: SEGMENTS,
+    meaning: acts("New records of a compacted topic trigger compaction at this size, 16 MiB at most. There are no segment files."),
     doc: "This configuration controls the segment file size for the log. Retention and cleaning is always done a file at a time so a larger segment size means fewer files but less granular control over retention. The active segment is rolled once it reaches this size.",
   },
   {
@@ -186,7 +186,9 @@ export const KAFKA_TOPIC_SETTINGS = [
     synonyms: ["log.segment.delete.delay.ms"],
     format: "any",
     isForInternalTopics: true,
-    meaning: noEffect("Unused objects are deleted after a fixed time."),
+    meaning: noEffect(
+      "The broker settings `replaced.object.retention.ms` and `deleted.records.removal.ms` decide when objects are deleted.",
+    ),
     doc: "The time to wait before deleting a file from the filesystem",
   },
   {
@@ -197,7 +199,9 @@ export const KAFKA_TOPIC_SETTINGS = [
     synonyms: ["log.cleaner.min.cleanable.ratio"],
     format: "any",
     isForInternalTopics: true,
-    meaning: acts("A partition is compacted when this part of it is new, and is 16 MiB large or 6 hours old."),
+    meaning: acts(
+      "A partition is compacted when this part of it is new, and has reached the size of `segment.bytes` or the age of `segment.ms`.",
+    ),
     doc: 'This configuration controls how frequently the log compactor will attempt to clean the log (assuming <a href="https://kafka.apache.org/documentation/#compaction">log compaction</a> is enabled). By default we will avoid cleaning a log where more than 50% of the log has been compacted. This ratio bounds the maximum space wasted in the log by duplicates (at 50% at most 50% of the log could be duplicates). A higher ratio will mean fewer, more efficient cleanings but will mean more wasted space in the log. If the max.compaction.lag.ms or the min.compaction.lag.ms configurations are also specified, then the log compactor considers the log to be eligible for compaction as soon as either: (i) the dirty ratio threshold has been met and the log has had dirty (uncompacted) records for at least the min.compaction.lag.ms duration, or (ii) if the log has had dirty (uncompacted) records for at most the max.compaction.lag.ms period.',
   },
   {
@@ -219,7 +223,7 @@ export const KAFKA_TOPIC_SETTINGS = [
     synonyms: ["unclean.leader.election.enable"],
     format: "any",
     isForInternalTopics: true,
-    meaning: REPLICAS,
+    meaning: noEffect("A partition whose WAL is lost stays offline until you accept the loss with `weir wal abandon` or `weir restore`."),
     doc: "Indicates whether to enable replicas not in the ISR set to be elected as leader as a last resort, even though doing so may result in data loss.<p>Note: In KRaft mode, when enabling this config dynamically, it needs to wait for the unclean leader electionthread to trigger election periodically (default is 5 minutes). Please run <code>kafka-leader-election.sh</code> with <code>unclean</code> option to trigger the unclean leader election immediately if needed.</p>",
   },
   {
@@ -230,7 +234,7 @@ export const KAFKA_TOPIC_SETTINGS = [
     synonyms: ["min.insync.replicas"],
     format: "any",
     isForInternalTopics: true,
-    meaning: REPLICAS,
+    meaning: noEffect("The kind of WAL, which the broker setting `wal` names, decides what an acknowledged record survives."),
     doc: 'Specifies the <i>minimum</i> number of in-sync replicas (including the leader) required for a write to succeed when a producer sets <code>acks</code> to "all" (or "-1"). In the <code>acks=all</code> case, every in-sync replica must acknowledge a write for it to be considered successful. E.g., if a topic has <code>replication.factor</code> of 3 and the ISR set includes all three replicas, then all three replicas must acknowledge an <code>acks=all</code> write for it to succeed, even if <code>min.insync.replicas</code> happens to be less than 3. If <code>acks=all</code> and the current ISR set contains fewer than <code>min.insync.replicas</code> members, then the producer will raise an exception (either <code>NotEnoughReplicas</code> or <code>NotEnoughReplicasAfterAppend</code>).<br> Regardless of the <code>acks</code> setting, the messages will not be visible to the consumers until they are replicated to all in-sync replicas and the <code>min.insync.replicas</code> condition is met.<br> When used together, <code>min.insync.replicas</code> and <code>acks</code> allow you to enforce greater durability guarantees. A typical scenario would be to create a topic with a replication factor of 3, set <code>min.insync.replicas</code> to 2, and produce with <code>acks</code> of "all". This ensures that a majority of replicas must persist a write before it\'s considered successful by the producer and it\'s visible to consumers.<p>Note that when the Eligible Leader Replicas feature is enabled, the semantics of this config changes. Please refer to <a href="https://kafka.apache.org/documentation/#eligible_leader_replicas">the ELR section</a> for more info.</p>',
   },
   {
@@ -436,7 +440,7 @@ export const KAFKA_TOPIC_SETTINGS = [
     synonyms: [],
     format: "any",
     isForInternalTopics: true,
-    meaning: SEGMENTS,
+    meaning: acts("Replaces `segment.bytes`, and may be smaller."),
     doc: "The maximum size of a single log file. This should be used for testing only.",
   },
 ] as const satisfies readonly TopicSetting[];

@@ -1,6 +1,6 @@
 /**
  * Which compacted partitions are cleaned, and when: Kafka's rules (LogCleanerManager), by ranges of objects instead of segments. A partition is due when the part that no run has seen is at least
- * `min.cleanable.dirty.ratio` of the log, and is worth a run: 16 MiB, or six hours old. `max.compaction.lag.ms` makes it due in any case. The dirtiest first, `log.cleaner.threads` at a time.
+ * `min.cleanable.dirty.ratio` of the log, and is worth a run: 16 MiB, or six hours old. `segment.bytes` and `segment.ms` lower these. `max.compaction.lag.ms` makes it due in any case. The dirtiest first, `log.cleaner.threads` at a time.
  *
  * Tombstones that have expired get a run of their own if no other one comes (`compaction-notes.ts`).
  *
@@ -147,7 +147,7 @@ export function getDirtyRatio(
   const ratio = dirtyBytes / Math.max(sizeOf(ranges), 1);
   const ageMs = findAge(dirty, nowMs, dirtySinceMs);
   if (ageMs > rules.maxLagMs) return ratio;
-  const isWorthwhile = dirtyBytes >= WORTHWHILE_BYTES || ageMs > Math.min(WORTHWHILE_MS, rules.segmentMs);
+  const isWorthwhile = dirtyBytes >= Math.min(WORTHWHILE_BYTES, rules.segmentBytes) || ageMs > Math.min(WORTHWHILE_MS, rules.segmentMs);
   return isWorthwhile && ratio >= rules.minDirtyRatio ? ratio : undefined;
 }
 
@@ -334,10 +334,11 @@ export class Compaction {
     const { metadata, isMergedSoon } = this.#options;
     const compactable = findCompactable(all, limit, compaction.minLagMs, nowMs, notes.agedEnd);
     const compactedEnd = metadata.getCompactedEnd(stream);
-    const ageMs = findAge(findDirty(compactable, compactedEnd), nowMs, notes.dirtySinceMs);
-    return ageMs > Math.min(compaction.maxLagMs, compaction.segmentMs)
-      ? compactable
-      : leaveToMerging(compactable, compactedEnd, isMergedSoon);
+    const dirty = findDirty(compactable, compactedEnd);
+    const isOld = findAge(dirty, nowMs, notes.dirtySinceMs) > Math.min(compaction.maxLagMs, compaction.segmentMs);
+    // Only a small segment size asks for an early run. Kafka Streams sets 50 MiB for all its topics.
+    const isSegmentFull = compaction.segmentBytes < WORTHWHILE_BYTES && sizeOf(dirty) >= compaction.segmentBytes;
+    return isOld || isSegmentFull ? compactable : leaveToMerging(compactable, compactedEnd, isMergedSoon);
   }
 
   /** True: the key map was full, so that another run can go on at once. */

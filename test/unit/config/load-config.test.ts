@@ -8,6 +8,7 @@ import { readAcceptLimits } from "../../../src/config/accept-limits.ts";
 import { type ConfigInput, loadConfig } from "../../../src/config/load-config.ts";
 import { readAuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
 import { SETTINGS } from "../../../src/config/settings.ts";
+import { TOPIC_SETTINGS } from "../../../src/config/topic-settings.ts";
 import { parseS3Bucket } from "../../../src/objectstore/s3/s3-bucket.ts";
 import { repositoryRoot } from "../../support/tools.ts";
 import { FOREIGN_KEYS } from "./foreign-keys.ts";
@@ -192,6 +193,11 @@ describe("variables of other programs never stop a start (case U1)", () => {
     expect(warnings.map(({ names }) => names)).toEqual([Object.keys(environment)]);
   });
 
+  test("a wrong size or age of segments in a variable does not stop the start, as in release 0.4.0", () => {
+    const environment = { KAFKA_LOG_SEGMENT_BYTES: "1000", KAFKA_LOG_ROLL_MS: "soon" };
+    expect(load({ environment }).warnings.map(({ names }) => names.length)).toEqual([2]);
+  });
+
   test("except where a listener might be less safe than its operator thinks", () => {
     const environment = { KAFKA_SSL_CLIENT_AUTH: "yes" };
     const trouble = troubleOf({ environment, ...overrides("listeners=SSL://a:1") });
@@ -290,6 +296,7 @@ describe("files of other versions and with plug-ins", () => {
           "zookeeper.connect",
         ],
       },
+      { message: "Records are stored where `wal` and `object.store` say. Weir ignores", names: ["log.dirs"] },
     ]);
   });
 
@@ -509,6 +516,13 @@ describe("settings of groups that are wrong together", () => {
     const given = ["group.consumer.session.timeout.ms=50000", "group.consumer.assignors=range", "group.consumer.max.size=10"];
     expect(warnedNames(overrides(...given))).toEqual([]);
   });
+});
+
+test("a broker setting has an effect if it is the default of a topic setting that has one", () => {
+  for (const { name, synonyms, meaning } of TOPIC_SETTINGS) {
+    const meanings = synonyms.map((each) => SETTINGS.get(typeof each === "string" ? each : each.name)?.meaning);
+    expect([name, meanings.filter((each) => (each === "used") !== meaning.acts)]).toEqual([name, []]);
+  }
 });
 
 test("every setting that the source reads by name has a meaning", async () => {

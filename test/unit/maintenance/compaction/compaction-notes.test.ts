@@ -3,7 +3,14 @@ import { CompactionNotes } from "../../../../src/maintenance/compaction/compacti
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-const DEFAULTS = { minLagMs: 0, maxLagMs: Number.MAX_SAFE_INTEGER, minDirtyRatio: 0.5, deleteRetentionMs: DAY_MS, segmentMs: 7 * DAY_MS };
+const DEFAULTS = {
+  minLagMs: 0,
+  maxLagMs: Number.MAX_SAFE_INTEGER,
+  minDirtyRatio: 0.5,
+  deleteRetentionMs: DAY_MS,
+  segmentBytes: 2 ** 30,
+  segmentMs: 7 * DAY_MS,
+};
 
 test("a new owner scans for tombstones once, and removes them when no ordinary run has", () => {
   const notes = new CompactionNotes();

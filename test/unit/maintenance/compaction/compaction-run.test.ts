@@ -100,7 +100,7 @@ test("log.cleaner.threads partitions are worked on at the same time, and each on
   expect(opened.toSorted()).toEqual([0, 1, 2, 3, 4]);
 });
 
-test("many small ranges wait for their merge, but not longer than segment.ms and max.compaction.lag.ms", async () => {
+test("many small ranges wait for their merge, but not beyond segment.ms, max.compaction.lag.ms or a small segment size", async () => {
   const small = Array.from({ length: 100 }, (_, at) => {
     return { objectKey: `object-${at}`, baseOffset: at, endOffset: at + 1, maxTimestampMs: 0, sizeBytes: 1_000_000 };
   });
@@ -115,6 +115,9 @@ test("many small ranges wait for their merge, but not longer than segment.ms and
   const never = String(Number.MAX_SAFE_INTEGER);
   expect(await isOpened({ "segment.ms": never })).toBe(false);
   expect(await isOpened({ "segment.ms": "1000" })).toBe(true);
+  expect(await isOpened({ "segment.ms": never, "segment.bytes": "52428800" })).toBe(false);
+  for (const size of [{ "segment.bytes": "1048576" }, { "internal.segment.bytes": "100" }, { "segment.index.bytes": "120" }])
+    expect(await isOpened({ "segment.ms": never, ...size })).toBe(true);
   expect(await isOpened({ "segment.ms": never, "max.compaction.lag.ms": "1000" })).toBe(true);
 });
 

@@ -5,7 +5,14 @@ import type { CommittedRange } from "../../../../src/storage/ports.ts";
 
 const NOW_MS = 1_800_000_000_000;
 const HOUR_MS = 3_600_000;
-const RULES = { minLagMs: 0, maxLagMs: Number.MAX_SAFE_INTEGER, minDirtyRatio: 0.5, deleteRetentionMs: 0, segmentMs: HOUR_MS };
+const RULES = {
+  minLagMs: 0,
+  maxLagMs: Number.MAX_SAFE_INTEGER,
+  minDirtyRatio: 0.5,
+  deleteRetentionMs: 0,
+  segmentMs: HOUR_MS,
+  segmentBytes: 2 ** 30,
+};
 
 /** Ranges of 10 offsets and 1,000 bytes, with their newest record so long before now. */
 const rangesOf = (...agesMs: readonly number[]): CommittedRange[] =>
@@ -29,6 +36,13 @@ test("a first record dated in the future does not put a partition off", () => {
   expect(getDirtyRatio(rangesOf(-10 * HOUR_MS, HOUR_MS + 1), 0, RULES, NOW_MS)).toBe(1);
   expect(getDirtyRatio(rangesOf(HOUR_MS + 1, HOUR_MS + 1), 10, RULES, NOW_MS)).toBe(0.5);
   expect(getDirtyRatio(rangesOf(HOUR_MS + 1), 10, RULES, NOW_MS)).toBeUndefined();
+});
+
+test("new records are worth a run when they would fill a segment of Kafka", () => {
+  const rules = { ...RULES, segmentBytes: 2_000 };
+  expect(getDirtyRatio(rangesOf(5), 0, rules, NOW_MS)).toBeUndefined();
+  expect(getDirtyRatio(rangesOf(5, 5), 0, rules, NOW_MS)).toBe(1);
+  expect(getDirtyRatio(rangesOf(5, 5), 10, rules, NOW_MS)).toBeUndefined();
 });
 
 test("small ranges that are merged soon are merged first, unless they are few", () => {
