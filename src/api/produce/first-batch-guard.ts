@@ -14,13 +14,12 @@
  */
 
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
-import { readBatchProducer } from "../../partition/batch/batch-validation.ts";
+import { tryReadIdempotentProducer } from "../../partition/batch/batch-validation.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import { RefusedSequences, type SequencePlace } from "../../partition/refused-sequences.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { Records } from "../../protocol/field-types.ts";
 import type { PartitionProduceResponse, TopicProduceData } from "../../protocol/messages/produce.ts";
-import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import type { RequestContext } from "../handler.ts";
 import type { ApiServices } from "../services.ts";
 import type { OtherRoutes } from "./other-routes.ts";
@@ -71,9 +70,9 @@ export class FirstBatchGuard {
   noteEarly({ name, topicId }: TopicProduceData, { index, errorCode }: PartitionProduceResponse, records: Records | null): void {
     if (errorCode !== ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION && errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) return;
     if (name !== "" && findTopicNameError(name) !== undefined) return;
-    if (!(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return;
-    const { producerId, producerEpoch, baseSequence } = readBatchProducer(records);
-    if (producerId < 0) return;
+    const producer = tryReadIdempotentProducer(records);
+    if (producer === undefined) return;
+    const { producerId, producerEpoch, baseSequence } = producer;
     const place = { topicId: name || topicId, partition: index, producerId, producerEpoch, baseSequence };
     this.#early.note(place, this.#services.clock.monotonicMs());
   }

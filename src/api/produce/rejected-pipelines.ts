@@ -8,14 +8,14 @@
  * It stands before every other handler of Produce, at the broker that has the client's connection. So it sees the rejections of this broker,
  * of leaders behind a relay, and of a link's source.
  *
- * Each rejection covers one arrival of the next batch. If the client has given up 10 and sends 11 again, it learns of the gap.
+ * The error is replaced only once for each rejection. If the client has given up 10 and sends 11 again, it learns of the gap.
  * `other-routes.ts` covers a batch whose predecessor was sent on another connection.
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { findTopicNameError } from "../../config/topics/topic-names.ts";
 import { addToSequence } from "../../partition/batch/batch-layout.ts";
-import { readBatchProducer } from "../../partition/batch/batch-validation.ts";
+import { tryReadIdempotentProducer } from "../../partition/batch/batch-validation.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   newPartitionProduceResponse,
@@ -24,7 +24,7 @@ import {
   type ProduceResponse,
   produceApi,
 } from "../../protocol/messages/produce.ts";
-import { BATCH_HEADER_BYTES, batchRecordCount } from "../../protocol/record-batch.ts";
+import { batchRecordCount } from "../../protocol/record-batch.ts";
 import type { ConnectionView, PipelinedHandler, RequestContext } from "../handler.ts";
 import { isTemporaryRejection } from "./produce-answers.ts";
 
@@ -33,7 +33,7 @@ type Answer = Promise<ProduceResponse | undefined>;
 
 /**
  * An entry is needed until the next batch of its partition has arrived. This is enough for 1,000 producers that are rejected at once with
- * 100 partitions each, and takes about 15 MB when it is full.
+ * 100 partitions each.
  */
 const MAX_REJECTED = 100_000;
 
@@ -91,9 +91,9 @@ export class RejectedPipelines implements Handler {
 
   /** `records` may not have been validated. */
   #reviewBatch(place: string, records: Uint8Array, answer: PartitionProduceResponse): void {
-    if (answer.errorCode === ErrorCodes.NONE || records.length < BATCH_HEADER_BYTES) return;
-    const { producerId, producerEpoch, baseSequence } = readBatchProducer(records);
-    if (producerId < 0) return;
+    const producer = answer.errorCode === ErrorCodes.NONE ? undefined : tryReadIdempotentProducer(records);
+    if (producer === undefined) return;
+    const { producerEpoch, baseSequence } = producer;
     const isBehindRejected = this.#behindRejected.delete(`${place}/${producerEpoch}/${baseSequence}`);
     if (isBehindRejected && answer.errorCode === ErrorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER) {
       const errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;

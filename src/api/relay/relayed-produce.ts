@@ -5,10 +5,9 @@
  * If the outcome of a forwarded request is unknown, the client's connection is closed, and nothing more of it is forwarded.
  */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
-import { lookAtFirstBatch, readBatchProducer } from "../../partition/batch/batch-validation.ts";
+import { lookAtFirstBatch, tryReadIdempotentProducer } from "../../partition/batch/batch-validation.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type ProduceRequest, type ProduceResponse, produceApi, type TopicProduceData } from "../../protocol/messages/produce.ts";
-import { BATCH_HEADER_BYTES } from "../../protocol/record-batch.ts";
 import { Writer } from "../../protocol/writer.ts";
 import type { MemoryLease } from "../../storage/cache/memory-budget.ts";
 import type { AskOutcome } from "../../zones/lanes/relay-lane.ts";
@@ -77,9 +76,9 @@ export class RelayedProduce implements Handler {
         if (topic === undefined || routes.getMode(topic) !== "all") return false;
         return data.partitionData.some(({ index, records }) => {
           const log = this.#services.partitions.find(topic.topicId, index);
-          if (typeof log === "string" || !(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return false;
-          const { producerId, producerEpoch, baseSequence } = readBatchProducer(records);
-          if (producerId < 0 || baseSequence <= 0) return false;
+          const producer = tryReadIdempotentProducer(records);
+          if (typeof log === "string" || producer === undefined || producer.baseSequence <= 0) return false;
+          const { producerId, producerEpoch, baseSequence } = producer;
           // A copy gets a forwarded batch only back from its source, so it always lacks those that are in flight.
           if (log?.isCopy === true) return !log.knowsProducer(producerId);
           return log?.hasSequenceOf({ producerId, producerEpoch, lastSequence: baseSequence - 1 }) !== true;

@@ -151,6 +151,13 @@ export function readBatchProducer(bytes: Uint8Array): BatchProducer {
   };
 }
 
+/** For a records field that has not been validated. Undefined: it is too short for a batch, or its producer is not idempotent. */
+export function tryReadIdempotentProducer(records: unknown): BatchProducer | undefined {
+  if (!(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return undefined;
+  const producer = readBatchProducer(records);
+  return producer.producerId < 0 ? undefined : producer;
+}
+
 /**
  * The batch in the records field of one partition, after `findFramingRefusal` has found nothing wrong; a piece of another behind it is left away, as Kafka
  * does. `bytes` may be patched in place.
