@@ -19,6 +19,11 @@ export interface BenchLoad {
   readonly keys: number;
   readonly compression: keyof typeof Codec;
   readonly transactions: boolean;
+  /** The client's `batch.size` and `linger.ms`. Absent: they are not set. */
+  readonly batchBytes?: number | undefined;
+  readonly lingerMs?: number | undefined;
+  /** The names of the client's properties that the load does not obey. */
+  readonly ignoredProperties?: readonly string[];
   /** A record that waits at least this long counts as part of a stall. */
   readonly stallMs: number;
   /** Settings of the topic. */

@@ -9,10 +9,13 @@ export interface Percentiles {
   readonly max: number;
 }
 
-export type ViolationKind = "lost" | "duplicate" | "out-of-order" | "changed" | "aborted" | "truncated";
+export type RecordViolationKind = "lost" | "duplicate" | "out-of-order" | "changed" | "aborted" | "truncated" | "deleted" | "moved";
+/** "data-loss" is an event that the cluster has reported. Its partition and offset are -1, and it has 0 records. */
+export type ViolationKind = RecordViolationKind | "data-loss";
 
 export interface Violation {
   readonly kind: ViolationKind;
+  /** Empty: it was not found by a group. */
   readonly group: string;
   readonly partition: number;
   /** Of the first record. */
@@ -59,11 +62,33 @@ export interface TimelinePoint {
   readonly busyShare: number;
 }
 
+/** A limit of -1 is none. The flags are the words of `cleanup.policy`. */
+export interface RetentionSettings {
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+  readonly isDeleted: boolean;
+  readonly isCompacted: boolean;
+}
+
+/** The reading of the whole topic after the load. It counts acknowledged records. */
+export interface SecondReading {
+  readonly read: number;
+  /** Those of them that are known to be at the offsets of their acknowledgements. */
+  readonly atOffsets: number;
+  /** They were below the start of the log. */
+  readonly deleted: number;
+  readonly unfinishedPartitions: number;
+  readonly elapsedMs: number;
+  /** The records that another reader has read again during the load. */
+  readonly readFarBehind: number;
+}
+
 export interface BenchResult {
   /**
-   * - passed: every group has read every acknowledged record once, in order and unchanged.
+   * - passed: every group has read every acknowledged record once, in order and unchanged, and so has the second reading. Records that
+   *   retention has deleted are excepted.
    * - violated: `violations` says what was wrong.
-   * - incomplete: the check did not end, and `failure` says why.
+   * - incomplete: the check did not end or could not decide, and `failure` says why.
    */
   readonly verdict: "passed" | "violated" | "incomplete";
   readonly failure: string | null;
@@ -78,6 +103,8 @@ export interface BenchResult {
     readonly acknowledged: number;
     /** By each group. */
     readonly read: readonly number[];
+    /** Deleted before each group came to them. */
+    readonly deletedUnread: readonly number[];
     /** In transactions that the bench has aborted on purpose. */
     readonly aborted: number;
     /** The cluster has rejected them, or never responded. They may be stored. */
@@ -85,6 +112,11 @@ export interface BenchResult {
     /** They were planned, but the records before them still waited when the run ended. */
     readonly unsent: number;
   };
+  readonly secondReading: SecondReading;
+  /** `settings` are the last ones that the server has reported, the latest last. */
+  readonly retention: { readonly settings: readonly RetentionSettings[]; readonly unknownReason: string | null };
+  /** `maxBytes` is before compression. `meanRecords` is of the acknowledged batches. */
+  readonly batches: { readonly maxBytes: number; readonly lingerMs: number; readonly meanRecords: number };
   /** Acknowledged records, and the bytes of their values before compression. */
   readonly rate: { readonly recordsPerSecond: number; readonly bytesPerSecond: number };
   /** From the planned time of a record. With transactions, the acknowledgement is that of the commit. */

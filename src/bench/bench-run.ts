@@ -1,4 +1,4 @@
-/** The producers and groups of one run, from their first connection until every acknowledged record is checked. */
+/** The producers and readers of one run, from their first connection until every acknowledged record is checked. */
 import { BufferPool } from "../base/buffer-pool.ts";
 import type { TimerHandle } from "../base/clock.ts";
 import { showElapsed } from "../base/text/elapsed.ts";
@@ -7,13 +7,19 @@ import type { BenchLoad, BenchWorld } from "./bench-options.ts";
 import type { BenchResult, TimelinePoint, Violation } from "./bench-result.ts";
 import { GroupCheck } from "./check/group-check.ts";
 import { RecordValues } from "./check/record-values.ts";
+import { Retention } from "./check/retention.ts";
 import { Violations } from "./check/violations.ts";
 import { WriteCounts } from "./check/write-counts.ts";
-import { GroupReader } from "./load/group-reader.ts";
+import { GroupCommits } from "./load/group-commits.ts";
 import type { Leaders } from "./load/leaders.ts";
 import { LoadProducer } from "./load/load-producer.ts";
+import { findMaxBatchBytes, measureStoredBytes } from "./load/outgoing-batch.ts";
+import { SettingsWatch } from "./load/settings-watch.ts";
+import { TopicReader } from "./load/topic-reader.ts";
 import { Measurements, TICK_MS } from "./measure/measurements.ts";
 import type { BenchNames } from "./permissions.ts";
+import { Rereading } from "./rereading.ts";
+import { findAskedRetention } from "./topic-numbers.ts";
 
 /** How long the run waits for the next sign of progress, before the load and after it. Kafka's producers give up after the same time. */
 const PATIENCE_MS = 120_000;
@@ -21,6 +27,7 @@ const PATIENCE_MS = 120_000;
 const MAX_UNREAD_BYTES = 32 * 1024 * 1024;
 const POOL = { retainedBytes: 32 * 1024 * 1024, idleMs: 5_000 };
 const POLL_MS = 10;
+const PARTITIONS_NAMED = 10;
 /** A run of days must not fill its log. */
 const PROGRESS = { oftenMs: 5_000, oftenUntilMs: 600_000, laterMs: 60_000 };
 
@@ -37,8 +44,21 @@ export interface BenchProgress {
   readonly isFinishing: boolean;
 }
 
+export interface ReadingProgress {
+  readonly atMs: number;
+  /** Of the acknowledged records. */
+  readonly passed: number;
+  readonly total: number;
+  readonly violationCount: number;
+  /** Since the last report. */
+  readonly lastError: string | undefined;
+}
+
 export interface RunListener {
   onProgress(progress: BenchProgress): void;
+  /** The groups have read everything, and the second reading begins. */
+  onLoadEnd(): Promise<void>;
+  onReadingProgress(progress: ReadingProgress): void;
   onViolation(violation: Violation): void;
 }
 
@@ -50,15 +70,21 @@ export class BenchRun {
   readonly #violations: Violations;
   readonly #measurements: Measurements;
   readonly #producers: readonly LoadProducer[];
-  readonly #readers: readonly GroupReader[];
+  readonly #readers: readonly TopicReader[];
+  readonly #commits: readonly GroupCommits[];
+  readonly #retention: Retention;
+  readonly #settings: SettingsWatch;
+  readonly #rereading: Rereading;
   readonly #ending = new AbortController();
   #ticker: TimerHandle | undefined;
   #failure: Trouble | undefined;
   #isInterrupted = false;
   #producedMs: number | undefined;
+  /** It is set when the load has ended, because the second reading is no part of the figures. */
+  #figures: ReturnType<Measurements["finish"]> | undefined;
   #progressMs = 0;
 
-  constructor(world: BenchWorld, load: BenchLoad, names: BenchNames, leaders: Leaders) {
+  constructor(world: BenchWorld, load: BenchLoad, names: BenchNames, leaders: Leaders, mayReadSettings: boolean) {
     const { clock, random } = world.client;
     this.#world = world;
     this.#load = load;
@@ -75,14 +101,21 @@ export class BenchRun {
     const isAhead = (): boolean => this.#countUnread() * load.recordBytes > MAX_UNREAD_BYTES;
     const producing = { ...shared, pool: new BufferPool({ clock, ...POOL }), isAhead };
     this.#producers = Array.from({ length: load.producers }, (_, at) => new LoadProducer(producing, at, names.transactionalIds[at]));
+    this.#retention = new Retention({ ...shared, clock, recordBytes: measureStoredBytes(load, 1), asked: findAskedRetention(load) });
+    if (!mayReadSettings) this.#retention.unknownReason = "the user lacks DESCRIBE_CONFIGS on the topic";
+    this.#settings = new SettingsWatch(leaders, this.#retention, shared.signal);
     const reading = {
       ...shared,
+      retention: this.#retention,
+      settings: this.#settings,
       onProgress: () => {
         if (load.rate === "max") for (const producer of this.#producers) producer.wake();
       },
       onFailure: (trouble: Trouble) => this.fail(trouble),
     };
-    this.#readers = names.groups.map((group) => new GroupReader(reading, new GroupCheck(group, shared)));
+    this.#readers = names.groups.map((group) => new TopicReader(reading, new GroupCheck(group, reading)));
+    this.#commits = this.#readers.map((reader) => new GroupCommits(reading, reader));
+    this.#rereading = new Rereading(reading);
   }
 
   /** Producer ids, groups and connections. None of that counts as latency. Rejects with a Trouble. */
@@ -92,7 +125,7 @@ export class BenchRun {
     const deadline = clock.schedule(PATIENCE_MS, () => this.fail(this.#explainSilence("the cluster was not ready for the run")));
     try {
       while (!this.#ending.signal.aborted && !this.#leaders.hasAll()) await this.#poll();
-      await Promise.all(parts.map((part) => part.prepare()));
+      await Promise.all([...this.#producers, ...this.#commits].map((part) => part.prepare()));
       while (!this.#ending.signal.aborted && parts.filter((part) => !part.connect()).length > 0) await this.#poll();
     } catch (error) {
       this.fail(keepTrouble(error));
@@ -112,20 +145,37 @@ export class BenchRun {
     void producing.then(() => {
       isProducing = false;
     });
-    await this.#awaitEnd(() => !isProducing, "records were not acknowledged");
+    await this.#awaitEnd(
+      () => !isProducing,
+      () => "records were not acknowledged",
+    );
     this.#producedMs = this.#measurements.nowMs;
     for (const reader of this.#readers) reader.finish();
-    await this.#awaitEnd(() => this.#readers.every((reader) => reader.isFinished), "acknowledged records could not be read");
+    await this.#awaitEnd(
+      () => this.#readers.every((reader) => reader.isFinished),
+      () => "acknowledged records could not be read",
+    );
     for (const producer of this.#producers) producer.noteWaits();
+    const figures = this.#measurements.finish();
+    this.#figures = figures;
+    for (const { check } of this.#readers) check.reportMissing(Number.POSITIVE_INFINITY);
+    const isLoadComplete = this.#failure === undefined;
+    if (isLoadComplete) await this.#readAgain(listener);
     this.close();
     await producing;
-    for (const { check } of this.#readers) check.reportMissing(Number.POSITIVE_INFINITY);
+    const secondReading = this.#rereading.end();
     for (const violation of this.#violations.takeNew()) listener.onViolation(violation);
-    return this.#toResult(startedAtMs, this.#producedMs);
+    return {
+      ...this.#toResult(startedAtMs, this.#producedMs, isLoadComplete),
+      secondReading,
+      ...figures,
+      errors: this.#measurements.listErrors(),
+    };
   }
 
   /** The producers end now. What they have written is still checked. */
   interrupt(): void {
+    if (this.#figures !== undefined) return;
     this.#isInterrupted = true;
     for (const { plan } of this.#producers) plan.endEarly(this.#measurements.nowMs);
   }
@@ -142,6 +192,28 @@ export class BenchRun {
     for (const producer of this.#producers) producer.wake();
   }
 
+  async #readAgain(listener: RunListener): Promise<void> {
+    await listener.onLoadEnd();
+    if (this.#ending.signal.aborted) return;
+    this.#rereading.beginSecond();
+    this.#reportReading(listener);
+    const describeRest = (): string => {
+      const rest = this.#rereading.listUnfinished();
+      const named = `${rest.slice(0, PARTITIONS_NAMED).join(", ")}${rest.length > PARTITIONS_NAMED ? " and others" : ""}`;
+      return `${rest.length === 1 ? "partition" : "partitions"} ${named} could not be read again`;
+    };
+    await this.#awaitEnd(() => this.#rereading.isFinished, describeRest);
+  }
+
+  #reportReading(listener: RunListener): void {
+    const { nowMs: atMs, lastError: error } = this.#measurements;
+    const total = this.#writes.acknowledgedCount;
+    const lastError = error !== undefined && error.lastMs > Math.max(this.#progressMs, atMs - PROGRESS.oftenMs) ? error.message : undefined;
+    const passed = Math.min(total, this.#rereading.passedCount ?? 0);
+    this.#progressMs = atMs;
+    listener.onReadingProgress({ atMs, passed, total, violationCount: this.#violations.count, lastError });
+  }
+
   async #poll(): Promise<void> {
     this.#leaders.refreshSoon();
     await this.#world.client.clock.sleep(POLL_MS);
@@ -150,11 +222,15 @@ export class BenchRun {
   #tick(listener: RunListener): void {
     const measurements = this.#measurements;
     this.#ticker = this.#world.client.clock.schedule(TICK_MS, () => this.#tick(listener));
-    measurements.tick();
-    this.#leaders.tick();
-    for (const part of [...this.#readers, ...this.#producers]) part.tick();
+    if (this.#figures === undefined) measurements.tick();
+    for (const part of [this.#leaders, this.#settings, this.#rereading, ...this.#readers, ...this.#commits, ...this.#producers])
+      part.tick();
     for (const violation of this.#violations.takeNew()) listener.onViolation(violation);
     const { nowMs, stallCount } = measurements;
+    if (this.#figures !== undefined) {
+      if (this.#rereading.passedCount !== undefined && nowMs - this.#progressMs >= PROGRESS.oftenMs) this.#reportReading(listener);
+      return;
+    }
     const everyMs = nowMs <= PROGRESS.oftenUntilMs ? PROGRESS.oftenMs : PROGRESS.laterMs;
     if (Math.floor(nowMs / everyMs) === Math.floor(this.#progressMs / everyMs)) return;
     const recent = measurements.takeRecent();
@@ -166,14 +242,15 @@ export class BenchRun {
   }
 
   /** The patience begins at the end of the plan, and again with each record that is acknowledged or read. */
-  async #awaitEnd(isOver: () => boolean, failure: string): Promise<void> {
+  async #awaitEnd(isOver: () => boolean, describeFailure: () => string): Promise<void> {
     let [count, sinceMs] = [-1, 0];
     while (!isOver() && !this.#ending.signal.aborted) {
       const { nowMs } = this.#measurements;
       const { endMs } = this.#producers[0]!.plan;
-      const progress = this.#readers.reduce((sum, { check }) => sum + check.passedCount, this.#writes.acknowledgedCount);
+      const ofOthers = this.#writes.acknowledgedCount + (this.#rereading.passedCount ?? 0);
+      const progress = this.#readers.reduce((sum, { check }) => sum + check.passedCount, ofOthers);
       if (progress !== count || nowMs < endMs) [count, sinceMs] = [progress, nowMs];
-      if (nowMs - sinceMs > PATIENCE_MS) this.fail(this.#explainSilence(failure));
+      if (nowMs - sinceMs > PATIENCE_MS) this.fail(this.#explainSilence(describeFailure()));
       await this.#world.client.clock.sleep(endMs - nowMs > TICK_MS ? TICK_MS : POLL_MS);
     }
   }
@@ -192,14 +269,16 @@ export class BenchRun {
     return unread;
   }
 
-  #toResult(startedAtMs: number, producedMs: number): BenchResult {
-    const [load, { acknowledgedCount, abortedCount }, violations] = [this.#load, this.#writes, this.#violations];
+  #toResult(startedAtMs: number, producedMs: number, isLoadComplete: boolean) {
+    const { doubt, changes: settings, unknownReason = null } = this.#retention;
+    const failure = this.#failure?.message ?? doubt ?? null;
+    const [load, { acknowledgedCount, abortedCount, batchCount }, violations] = [this.#load, this.#writes, this.#violations];
     // The last record of a slow plan is due well before the plan's end.
-    const elapsedMs = Math.round(this.#failure === undefined ? Math.max(producedMs, this.#producers[0]!.plan.endMs) : producedMs);
+    const elapsedMs = Math.round(isLoadComplete ? Math.max(producedMs, this.#producers[0]!.plan.endMs) : producedMs);
     const recordsPerSecond = (1000 * acknowledgedCount) / Math.max(1, elapsedMs);
     return {
-      verdict: violations.count > 0 ? "violated" : this.#failure === undefined ? "passed" : "incomplete",
-      failure: this.#failure?.message ?? null,
+      verdict: violations.count > 0 ? "violated" : failure === null ? "passed" : "incomplete",
+      failure,
       isInterrupted: this.#isInterrupted,
       topic: this.#leaders.topic,
       load,
@@ -208,14 +287,20 @@ export class BenchRun {
       records: {
         acknowledged: acknowledgedCount,
         read: this.#readers.map(({ check }) => check.readCount),
+        deletedUnread: this.#readers.map(({ check }) => check.skippedCount),
         aborted: abortedCount,
         unacknowledged: this.#writes.countWritten() - acknowledgedCount,
         unsent: this.#producers.reduce((sum, { plan }) => sum + plan.countUntaken(producedMs), 0),
       },
       rate: { recordsPerSecond: Math.round(recordsPerSecond * 100) / 100, bytesPerSecond: Math.round(recordsPerSecond * load.recordBytes) },
+      retention: { settings, unknownReason },
+      batches: {
+        maxBytes: findMaxBatchBytes(load),
+        lingerMs: load.lingerMs ?? 0,
+        meanRecords: Math.round((10 * acknowledgedCount) / Math.max(1, batchCount)) / 10,
+      },
       violations: violations.list(),
       violationCount: violations.count,
-      ...this.#measurements.finish(),
-    };
+    } satisfies Partial<BenchResult>;
   }
 }

@@ -21,8 +21,8 @@ const REMOVAL_MS = 60_000;
 export interface BenchListener extends RunListener {
   /** Everything is connected, and the load begins when this resolves. */
   onBegin(names: BenchNames, load: BenchLoad): Promise<void>;
-  /** The check has ended, and the topic still exists. */
-  onEnd(result: BenchResult): Promise<void>;
+  /** The check has ended, and the topic still exists. It resolves with the final result. */
+  onEnd(result: BenchResult): Promise<BenchResult>;
   /** The topic or a group could not be removed. */
   onLeftOver(names: BenchNames, trouble: Trouble): void;
 }
@@ -61,11 +61,11 @@ export class Bench {
     });
     try {
       expectRecordsFit(load);
-      await patient.call((each) => checkPermissions(each, names));
+      const { mayReadSettings } = await patient.call((each) => checkPermissions(each, names));
       if (this.#stopCount > 0) throw interrupted("before the load began");
       const created = await this.#create(patient, names, load);
       expectRecordsFit(created);
-      return await this.#runLoad(created, names, leaders);
+      return await this.#runLoad(created, names, leaders, mayReadSettings);
     } catch (error) {
       throw this.#stopCount > 0 ? interrupted("before the load began") : error;
     } finally {
@@ -107,17 +107,15 @@ export class Bench {
     }
   }
 
-  async #runLoad(load: BenchLoad, names: BenchNames, leaders: Leaders): Promise<BenchResult> {
-    this.#run = new BenchRun(this.#world, load, names, leaders);
+  async #runLoad(load: BenchLoad, names: BenchNames, leaders: Leaders, mayReadSettings: boolean): Promise<BenchResult> {
+    this.#run = new BenchRun(this.#world, load, names, leaders, mayReadSettings);
     leaders.onDeleted = () => this.#run?.fail(nonRetryable("topic-deleted", `the topic ${names.topic} was deleted during the run`));
     if (this.#stopCount === 0) await this.#run.prepare();
     if (this.#stopCount === 0) await this.#listener.onBegin(names, load);
     if (this.#stopCount > 0) throw interrupted("before the load began");
     this.#preparing.abort();
     this.#isLoading = true;
-    const result = await this.#run.run(this.#listener);
-    await this.#listener.onEnd(result);
-    return result;
+    return await this.#listener.onEnd(await this.#run.run(this.#listener));
   }
 
   async #remove(names: BenchNames, leaders: Leaders): Promise<void> {

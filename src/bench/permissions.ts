@@ -1,17 +1,23 @@
-/** Finds all permissions that a run lacks, before it creates anything. A run that could not delete its topic would leave it behind. */
+/**
+ * Finds all permissions that a run lacks, before it creates its topic. A run that could not delete its topic would leave it behind.
+ * It avoids requests whose errors Weir would list as an application's mistake.
+ */
 import { toShellWord } from "../base/text/shell-word.ts";
 import { ignoreTrouble, keepTrouble, nonRetryable } from "../base/trouble.ts";
 import { findOwnTenant } from "../client/admin/tenants/tenants.ts";
 import { requestTopic } from "../client/admin/topic-changes.ts";
+import type { ClientConnection } from "../client/client-connection.ts";
 import { expectNone } from "../client/client-troubles.ts";
 import type { KafkaClient } from "../client/kafka-client.ts";
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { describeGroupsApi, newDescribeGroupsRequest } from "../protocol/messages/describe-groups.ts";
-import { endTxnApi, newEndTxnRequest } from "../protocol/messages/end-txn.ts";
+import { describeTopicPartitionsApi, newDescribeTopicPartitionsRequest } from "../protocol/messages/describe-topic-partitions.ts";
 import { findCoordinatorApi, newFindCoordinatorRequest } from "../protocol/messages/find-coordinator.ts";
+import { initProducerIdApi, newInitProducerIdRequest } from "../protocol/messages/init-producer-id.ts";
 import { metadataApi, newMetadataRequest, newMetadataRequestTopic } from "../protocol/messages/metadata.ts";
 import { Operation } from "../security/authorizer.ts";
 import { BENCH_PREFIX } from "./bench-options.ts";
+import { TRANSACTION_TIMEOUT_MS } from "./load/transactions.ts";
 
 type Name = keyof typeof Operation;
 
@@ -29,9 +35,14 @@ export interface BenchNames {
 }
 
 /** Tries once. Rejects with a Trouble that names what is missing. Servers before Kafka 2.3 show only whether a name may be described. */
-export async function checkPermissions(client: KafkaClient, { topic, groups, transactionalIds }: BenchNames): Promise<void> {
+export async function checkPermissions(
+  client: KafkaClient,
+  { topic, groups, transactionalIds }: BenchNames,
+): Promise<{ readonly mayReadSettings: boolean }> {
+  const toCreate = await findMissingToCreate(client, topic);
+  const onTopic = await findMissingOnTopic(client, topic);
   const missing = [
-    ["topics", "--topic", [...(await findMissingToCreate(client, topic)), ...(await findMissingOnTopic(client, topic))]],
+    ["topics", "--topic", [...toCreate, ...onTopic.filter((name) => name !== "DESCRIBE_CONFIGS")]],
     ["groups", "--group", groups[0] === undefined ? [] : await findMissingOnGroup(client, groups[0])],
     [
       "transactional ids",
@@ -40,7 +51,7 @@ export async function checkPermissions(client: KafkaClient, { topic, groups, tra
     ],
   ] as const;
   const lacking = missing.filter(([, , names]) => names.length > 0);
-  if (lacking.length === 0) return;
+  if (lacking.length === 0) return { mayReadSettings: !onTopic.includes("DESCRIBE_CONFIGS") };
   // The ACLs of a tenant's member have stored names.
   const tenant = await findOwnTenant(client).catch(ignoreTrouble);
   const prefix = tenant === undefined ? BENCH_PREFIX : `${tenant.name}.${BENCH_PREFIX}`;
@@ -65,16 +76,28 @@ async function findMissingToCreate(client: KafkaClient, name: string): Promise<N
   return trouble?.code.endsWith("-authorization-failed") === true ? ["CREATE"] : [];
 }
 
+/** A run works without DESCRIBE_CONFIGS. */
 async function findMissingOnTopic(client: KafkaClient, name: string): Promise<Name[]> {
+  const topic = await describeTopic(await client.any(), name);
+  if (topic?.errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED) return ["DESCRIBE", ...TOPIC_NEEDS];
+  return listMissing([...TOPIC_NEEDS, "DESCRIBE_CONFIGS"], topic?.topicAuthorizedOperations ?? NOT_TOLD);
+}
+
+/** The topic does not exist yet. That is routine for DescribeTopicPartitions, and a producer's mistake for Metadata. */
+async function describeTopic(connection: ClientConnection, name: string) {
+  if (connection.versions.apiKeys.some(({ apiKey }) => apiKey === describeTopicPartitionsApi.key)) {
+    const [topic] = (await connection.request(describeTopicPartitionsApi, newDescribeTopicPartitionsRequest({ topics: [{ name }] })))
+      .topics;
+    if (topic?.errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED || (topic?.topicAuthorizedOperations ?? NOT_TOLD) !== NOT_TOLD)
+      return topic;
+  }
   const request = (version: number) =>
     newMetadataRequest({
       topics: [newMetadataRequestTopic({ name })],
       allowAutoTopicCreation: false,
       includeTopicAuthorizedOperations: version >= 8,
     });
-  const [topic] = (await (await client.any()).request(metadataApi, request, { min: 4, max: 12 })).topics;
-  if (topic?.errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED) return ["DESCRIBE", ...TOPIC_NEEDS];
-  return listMissing(TOPIC_NEEDS, topic?.topicAuthorizedOperations ?? NOT_TOLD);
+  return (await connection.request(metadataApi, request, { min: 4, max: 12 })).topics[0];
 }
 
 async function findMissingOnGroup(client: KafkaClient, group: string): Promise<readonly Name[]> {
@@ -88,9 +111,9 @@ async function findMissingOnGroup(client: KafkaClient, group: string): Promise<r
   return listMissing(GROUP_NEEDS, described?.authorizedOperations ?? NOT_TOLD);
 }
 
-/** No response lists the operations on a transactional id. Any broker checks WRITE before it finds that there is no transaction to abort. */
+/** No response lists the operations on a transactional id. Any broker checks WRITE before it finds that it is not the coordinator. */
 async function findMissingToTransact(client: KafkaClient, transactionalId: string): Promise<Name[]> {
-  const request = newEndTxnRequest({ transactionalId, producerId: -1n, producerEpoch: -1, committed: false });
-  const { errorCode } = await (await client.any()).request(endTxnApi, request, { max: 3 });
+  const request = newInitProducerIdRequest({ transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS });
+  const { errorCode } = await (await client.any()).request(initProducerIdApi, request, { max: 4 });
   return errorCode === ErrorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED ? ["WRITE"] : [];
 }

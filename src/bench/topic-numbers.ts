@@ -2,12 +2,22 @@
 import { toKafkaValue } from "../client/admin/setting-values.ts";
 import { parseTopicValue } from "../config/topic-settings.ts";
 import type { BenchLoad } from "./bench-options.ts";
+import type { RetentionSettings } from "./bench-result.ts";
 
 /** Undefined: the setting is absent, or the broker will reject its value. Throws Trouble "invalid-config" for a wrong unit. */
 export function findTopicNumber(
   { topicConfigs }: Pick<BenchLoad, "topicConfigs">,
-  name: "max.message.bytes" | "retention.ms",
+  name: "max.message.bytes" | "retention.ms" | "retention.bytes",
 ): number | undefined {
   const text = new Map(topicConfigs).get(name);
   return text === undefined ? undefined : parseTopicValue(name, toKafkaValue(name, text));
+}
+
+export function findAskedRetention(load: Pick<BenchLoad, "topicConfigs">): RetentionSettings {
+  return {
+    retentionMs: findTopicNumber(load, "retention.ms") ?? -1,
+    retentionBytes: findTopicNumber(load, "retention.bytes") ?? -1,
+    isDeleted: new Map(load.topicConfigs).get("cleanup.policy")?.includes("delete") ?? true,
+    isCompacted: false,
+  };
 }

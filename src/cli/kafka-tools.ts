@@ -315,6 +315,33 @@ const ACLS: KafkaTool = {
 };
 
 /** By Weir's first word. */
+const OWN_VALUES = "the bench writes values that it can check; use --record-size and --values";
+const OWN_KEYS = "use --keys COUNT; records take the keys in turn";
+const OWN_TRANSACTIONS = "use --transactions, which commits every 100 ms";
+
+const PERF_TEST: KafkaTool = {
+  script: "kafka-producer-perf-test.sh",
+  flags: {
+    ...COMMON_FLAGS,
+    "--producer.config": asOption("--command-config"),
+    "--throughput": unserved("use --rate RECORDS, or --rate max", "a value"),
+    "--num-records": unserved("use --duration and --rate; --duration 100s --rate 1000 writes 100,000 records", "a value"),
+    "--topic": unserved("leave it out, because the bench creates its own topic; use --partitions and --topic-config", "a value"),
+    "--producer-props": unserved("use --command-property KEY=VALUE for each property", "a value"),
+    "--payload-file": unserved(OWN_VALUES, "a value"),
+    "--payload-delimiter": unserved(OWN_VALUES, "a value"),
+    "--payload-monotonic": unserved(OWN_VALUES),
+    "--random-seed": unserved(OWN_VALUES, "a value"),
+    "--record-key-range": unserved(OWN_KEYS, "a value"),
+    "--key-distribution": unserved(OWN_KEYS, "a value"),
+    "--transactional-id": unserved(OWN_TRANSACTIONS, "a value"),
+    "--transaction-duration-ms": unserved(OWN_TRANSACTIONS, "a value"),
+    "--warmup-records": unserved("run a short bench first", "a value"),
+    "--reporting-interval": unserved("use --report FILE, which has charts over time", "a value"),
+    "--print-metrics": unserved("use --output json"),
+  },
+};
+
 export const KAFKA_TOOLS: Readonly<Record<string, KafkaTool>> = {
   topic: TOPICS,
   produce: PRODUCER,
@@ -323,4 +350,5 @@ export const KAFKA_TOOLS: Readonly<Record<string, KafkaTool>> = {
   config: CONFIGS,
   features: FEATURES,
   acl: ACLS,
+  bench: PERF_TEST,
 };

@@ -1,5 +1,5 @@
 /**
- * Checks what one group reads against what was written. It remembers the next sequence of each writer in each partition.
+ * Checks what one reader reads against what was written. It remembers the next sequence of each writer in each partition.
  *
  * If sequence 7 follows 4, then 5 and 6 are missing. They are out of order if they come soon, and otherwise they are lost.
  */
@@ -10,11 +10,12 @@ import { type BlockCodecs, decompress } from "../../protocol/compression.ts";
 import type { Reader } from "../../protocol/reader.ts";
 import { BATCH_CRC_START, CRC_AT } from "../../protocol/record-batch.ts";
 import { openBatch } from "../../protocol/records.ts";
-import type { ViolationKind } from "../bench-result.ts";
+import type { RecordViolationKind } from "../bench-result.ts";
 import type { Measurements } from "../measure/measurements.ts";
 import { ABORTED_SEQUENCE, LEAST_RECORD_BYTES, PLANNED_AT, type RecordValues, SEQUENCE_AT, WRITER_AT } from "./record-values.ts";
+import type { Retention } from "./retention.ts";
 import type { Violations } from "./violations.ts";
-import type { WriteCounts } from "./write-counts.ts";
+import type { WriteCounts, Writer } from "./write-counts.ts";
 
 export const MISSING_MS = 10_000;
 const MAX_MISSING = 1_000;
@@ -26,6 +27,16 @@ export interface GroupCheckOptions {
   readonly violations: Violations;
   readonly measurements: Pick<Measurements, "nowMs" | "noteDelivered">;
   readonly codecs: BlockCodecs & { readonly crc32c: Crc32c };
+  readonly retention?: Pick<Retention, "excusesGap">;
+  /** It has read an acknowledged record for the first time. */
+  onFound?(partition: number, writer: number, sequence: number, offset: number): void;
+  onSkipped?(partition: number, from: number, to: number): void;
+}
+
+/** The log begins at `start`. The next record of each of these writers may follow a gap. */
+interface Skip {
+  readonly start: number;
+  readonly writers: Set<number>;
 }
 
 /** The sequences from `from` to before `to`. `offset` is where they were expected. */
@@ -39,15 +50,20 @@ interface Missing {
 }
 
 export class GroupCheck {
+  /** Empty: it reads records again. */
   readonly group: string;
   readCount = 0;
   /** Records that it no longer waits for. */
   passedCount = 0;
+  /** Records that were deleted before it came to them. */
+  skippedCount = 0;
   readonly #options: GroupCheckOptions;
   /** By writer and partition. */
   readonly #next: Float64Array[] = [];
   /** The oldest first. */
   readonly #missing: Missing[] = [];
+  /** By partition. */
+  readonly #skips: (Skip | undefined)[] = [];
   #changedCount = 0;
 
   constructor(group: string, options: GroupCheckOptions) {
@@ -72,9 +88,24 @@ export class GroupCheck {
     if (!isIntact && this.#changedCount === changedBefore) this.report("changed", partition, baseOffset);
   }
 
+  /** The reader goes on at `start`, because the records from `offset` on were deleted. `Retention` has judged that. */
+  skip(partition: number, offset: number, start: number): void {
+    this.#skips[partition] = { start, writers: new Set(this.#options.writes.writers.keys()) };
+    this.#options.onSkipped?.(partition, offset, start);
+  }
+
+  /** The log has no batch from `from` to before `to`. Right after a deletion, the sequences would not show that. */
+  noteHole(partition: number, from: number, to: number): void {
+    const { writes, retention } = this.#options;
+    const skip = this.#skips[partition];
+    if (skip === undefined || !writes.writers.some(({ id, ends }) => skip.writers.has(id) && ends[partition]! > from)) return;
+    const lost = writes.ledger.findBetween(partition, from, to);
+    if (lost !== undefined && retention?.excusesGap(partition) !== true) this.report("lost", partition, lost.offset, lost.count);
+  }
+
   /** Whether an acknowledged record of the partition has not been passed yet. */
   awaits(partition: number): boolean {
-    return this.#options.writes.writers.some(({ id, acknowledged }) => this.#getNext(id)[partition]! < acknowledged[partition]!);
+    return this.#options.writes.writers.some((writer) => this.#countAwaited(writer, partition) > 0);
   }
 
   /** Reports the records that have been missing since before `untilMs`. */
@@ -84,17 +115,27 @@ export class GroupCheck {
 
   /** The group has read the partition to its end, at `offset`. */
   endPartition(partition: number, offset: number): void {
-    for (const { id, acknowledged } of this.#options.writes.writers) {
-      const [from, to] = [this.#getNext(id)[partition]!, acknowledged[partition]!];
-      if (from >= to) continue;
+    for (const writer of this.#options.writes.writers) {
+      const { id, acknowledged } = writer;
+      const [next, to] = [this.#getNext(id)[partition]!, acknowledged[partition]!];
+      if (next >= to) continue;
+      const from = to - this.#countAwaited(writer, partition);
+      this.skippedCount += from - next;
       this.#getNext(id)[partition] = to;
-      this.#reportLost({ writer: id, partition, from, to, offset, sinceMs: 0 });
+      if (from < to) this.#reportLost({ writer: id, partition, from, to, offset, sinceMs: 0 });
     }
   }
 
-  report(kind: ViolationKind, partition: number, offset: number, records = 1): void {
+  report(kind: RecordViolationKind, partition: number, offset: number, records = 1): void {
     if (kind === "changed") this.#changedCount++;
     this.#options.violations.add(kind, this.group, partition, offset, records);
+  }
+
+  /** After a deletion, it knows only how many records fit between the log's start and the writer's last one. */
+  #countAwaited({ id, acknowledged, ends }: Writer, partition: number): number {
+    const skip = this.#skips[partition];
+    const unread = acknowledged[partition]! - this.#getNext(id)[partition]!;
+    return Math.max(0, skip?.writers.has(id) === true ? Math.min(unread, ends[partition]! - skip.start) : unread);
   }
 
   /** It allocates nothing, which `iterateRecords` would. */
@@ -127,6 +168,7 @@ export class GroupCheck {
     if (sequence === ABORTED_SEQUENCE || sequence >= writer.readable[partition]!) this.report("aborted", partition, offset);
     else if (this.#follow(writer.id, partition, sequence, offset, nowMs)) {
       this.readCount++;
+      if (sequence < writer.acknowledged[partition]!) this.#options.onFound?.(partition, writer.id, sequence, offset);
       measurements.noteDelivered(partition, view.getFloat64(at + PLANNED_AT, true), nowMs);
     }
   }
@@ -136,7 +178,11 @@ export class GroupCheck {
     const next = this.#getNext(writer);
     const from = next[partition]!;
     if (sequence < from) return this.#takeLate(writer, partition, sequence, offset);
-    if (sequence > from)
+    const skip = this.#skips[partition];
+    if (skip?.writers.delete(writer) === true) {
+      this.skippedCount += sequence - from;
+      if (skip.writers.size === 0) this.#skips[partition] = undefined;
+    } else if (sequence > from)
       this.#missing.push({ writer, partition, from, to: sequence, offset: Math.max(0, offset - sequence + from), sinceMs: nowMs });
     if (this.#missing.length > MAX_MISSING) this.#reportLost(this.#missing.shift()!);
     next[partition] = sequence + 1;
@@ -160,7 +206,8 @@ export class GroupCheck {
   }
 
   #reportLost({ writer, partition, from, to, offset }: Missing): void {
-    const { writes, violations } = this.#options;
+    const { writes, violations, retention } = this.#options;
+    if (retention?.excusesGap(partition) === true) return;
     this.report("lost", partition, (violations.isFull ? undefined : writes.findOffset(writer, partition, from)) ?? offset, to - from);
   }
 

@@ -64,7 +64,7 @@ export class RecordValues {
   }
 }
 
-function mix(hash: number, word: number): number {
+export function mix(hash: number, word: number): number {
   const product = Math.imul(hash ^ word, FNV_PRIME);
   return product ^ (product >>> 15);
 }

@@ -5,6 +5,7 @@
  * Invariant, for each writer and partition: acknowledged <= readable <= written.
  */
 import { assert } from "../../base/assert.ts";
+import { type AcknowledgedBatch, OffsetLedger } from "./offset-ledger.ts";
 
 /** The number of recent batches whose offsets are kept, so that a lost record can be reported with its offset. */
 const REMEMBERED_BATCHES = 65_536;
@@ -17,12 +18,15 @@ export class Writer {
   /** The others are in a transaction that nobody has asked to commit. */
   readonly readable: Float64Array;
   readonly acknowledged: Float64Array;
+  /** This one has the offset behind the last acknowledged record. */
+  readonly ends: Float64Array;
 
   constructor(id: number, partitions: number) {
     this.id = id;
     this.written = new Float64Array(partitions);
     this.readable = new Float64Array(partitions);
     this.acknowledged = new Float64Array(partitions);
+    this.ends = new Float64Array(partitions);
   }
 }
 
@@ -30,13 +34,15 @@ export class WriteCounts {
   readonly partitions: number;
   /** By id. */
   readonly writers: Writer[] = [];
+  readonly ledger: OffsetLedger;
   acknowledgedCount = 0;
   abortedCount = 0;
   readonly #batches = new Float64Array(REMEMBERED_BATCHES * FIELDS);
-  #batchCount = 0;
+  batchCount = 0;
 
   constructor(partitions: number) {
     this.partitions = partitions;
+    this.ledger = new OffsetLedger(partitions);
   }
 
   addWriter(): Writer {
@@ -44,11 +50,14 @@ export class WriteCounts {
     return this.writers.at(-1)!;
   }
 
-  noteStored(writer: Writer, partition: number, firstSequence: number, count: number, baseOffset: number): void {
-    this.#batches.set([writer.id, partition, firstSequence, count, baseOffset], (this.#batchCount++ % REMEMBERED_BATCHES) * FIELDS);
-  }
-
-  noteAcknowledged({ acknowledged, readable }: Writer, partition: number, count: number): void {
+  noteAcknowledged({ id, acknowledged, readable, ends }: Writer, batch: AcknowledgedBatch): void {
+    const { partition, firstSequence, count, baseOffset } = batch;
+    const at = (this.batchCount++ % REMEMBERED_BATCHES) * FIELDS;
+    if (baseOffset >= 0) {
+      this.#batches.set([id, partition, firstSequence, count, baseOffset], at);
+      ends[partition] = baseOffset + count;
+    }
+    this.ledger.add(id, batch);
     acknowledged[partition]! += count;
     this.acknowledgedCount += count;
     assert(acknowledged[partition]! <= readable[partition]!, "only a readable record is acknowledged");
@@ -63,6 +72,10 @@ export class WriteCounts {
         return batches[at + OFFSET]! + index;
     }
     return undefined;
+  }
+
+  countUnacknowledged(partition: number): number {
+    return this.writers.reduce((sum, { written, acknowledged }) => sum + written[partition]! - acknowledged[partition]!, 0);
   }
 
   countWritten(): number {

@@ -83,6 +83,7 @@ export class ClusterWatch {
   #loadStartMs = Number.POSITIVE_INFINITY;
   #round: Promise<void> = Promise.resolve();
   #openRounds = 0;
+  #hasLoadEnded = false;
   #timer: TimerHandle | undefined;
 
   /** `client` is for tests. */
@@ -98,6 +99,12 @@ export class ClusterWatch {
     await withDeadline(clock, ROUND_MS, this.#startRound());
     this.#loadStartMs = clock.monotonicMs();
     this.#scheduleRound();
+  }
+
+  /** The bill ends here. Events still count. */
+  async endLoad(): Promise<void> {
+    await withDeadline(this.#client.options.clock, ROUND_MS, this.#startRound());
+    this.#hasLoadEnded = true;
   }
 
   /** `startedAtMs` is the wall time of the load's start. */
@@ -151,7 +158,7 @@ export class ClusterWatch {
       const { events } = await this.#ask(EVENTS_CALL, { limit: MAX_EVENTS });
       this.#events?.add(events, this.#loadStartMs === Number.POSITIVE_INFINITY);
     });
-    await this.#read("bill", () => this.#readCosts(nodeIds));
+    if (!this.#hasLoadEnded) await this.#read("bill", () => this.#readCosts(nodeIds));
   }
 
   async #read(fact: Fact, body: () => Promise<void>): Promise<void> {

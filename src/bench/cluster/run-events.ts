@@ -1,7 +1,8 @@
 /** The cluster's events during a run. An event belongs to the run if it was not listed before, so the brokers' clocks may be wrong. */
 import { cutText } from "../../base/text/cut-text.ts";
 import type { EventReport } from "../../protocol/broker-report.ts";
-import type { Stall } from "../bench-result.ts";
+import type { BenchResult, Stall, Violation } from "../bench-result.ts";
+import { MAX_VIOLATIONS } from "../check/violations.ts";
 
 export const MAX_EVENTS = 300;
 const MAX_CHARACTERS = 300;
@@ -12,6 +13,25 @@ const NEAR_MS = 3_000;
 
 /** `atMs` is the time since the run's start, by the clock of the broker that has recorded it. */
 export type RunEvent = Pick<EventReport, "atMs" | "kind" | "severity" | "broker" | "message">;
+
+const isLoss = ({ kind }: RunEvent): boolean => kind === "wal-abandoned";
+
+/** A cluster that reports a loss of records fails the run, whichever topic they were in. */
+export function addReportedLosses(result: BenchResult, events: readonly RunEvent[]): BenchResult {
+  const losses = events.filter(isLoss).map(
+    ({ message }): Violation => ({
+      kind: "data-loss",
+      group: "",
+      partition: -1,
+      offset: -1,
+      records: 0,
+      message: `the cluster has reported a loss: ${message}`,
+    }),
+  );
+  if (losses.length === 0) return result;
+  const violations = [...losses, ...result.violations].slice(0, MAX_VIOLATIONS);
+  return { ...result, verdict: "violated", violations, violationCount: result.violationCount + losses.length };
+}
 
 export class RunEvents {
   count = 0;
@@ -46,10 +66,10 @@ export class RunEvents {
     return [...this.#kept.values()].map((event) => ({ ...event, atMs: Math.round(event.atMs - startedAtMs) }));
   }
 
-  /** Routine events go before failures. */
+  /** Routine events go before failures, and failures before losses. */
   #dropOne(): void {
     const all = [...this.#kept];
-    this.#kept.delete((all.find(([, { severity }]) => severity === "info") ?? all[0]!)[0]);
+    this.#kept.delete((all.find(([, { severity }]) => severity === "info") ?? all.find(([, event]) => !isLoss(event)) ?? all[0]!)[0]);
   }
 }
 

@@ -1,11 +1,12 @@
 /**
- * Sends the batches of one producer id with acks=all, as Java's idempotent producer does with `linger.ms=0`. A leader has up to five
- * requests, and records gather in batches meanwhile. `client/producer.ts` has one batch in flight, and would measure the round trip.
+ * Sends the batches of one producer id with acks=all, as Java's idempotent producer does. A leader has up to five requests, and records
+ * gather in batches meanwhile. `client/producer.ts` has one batch in flight, and would measure the round trip.
  *
  * Invariants
  * - A partition's batches in flight are the first ones of its queue, and all went over one connection.
  * - After a failure nothing more is sent to the partition until those have ended. Then it begins again with its first batch.
  */
+import type { TimerHandle } from "../../base/clock.ts";
 import { keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
 import { task } from "../../client/plain-errors.ts";
@@ -26,6 +27,7 @@ export interface BatchSenderOptions {
   readonly format: BatchFormat;
   readonly leaders: Leaders;
   readonly transactionalId: string | null;
+  readonly lingerMs: number;
   /** `baseOffset` -1: the leader has not said it. The batches of a partition come in order. */
   onStored(batch: OutgoingBatch, baseOffset: number): void;
   /** A response has made room. */
@@ -54,11 +56,14 @@ export class BatchSender {
   memoryBytes = 0;
   /** Of the batches that were never sent. */
   unsentBytes = 0;
+  /** False: no more records can join the batches now, so they do not wait for `linger.ms`. */
+  mayLinger = true;
   readonly #options: BatchSenderOptions;
   readonly #connections: LeaderConnections;
   /** Those with batches. */
   readonly #busy = new Map<number, PartitionQueue>();
   readonly #queues = new Map<number, PartitionQueue>();
+  #lingering: { readonly untilMs: number; readonly timer: TimerHandle } | undefined;
   #isHeld = false;
   #isClosed = false;
 
@@ -77,18 +82,18 @@ export class BatchSender {
   }
 
   /** Returns whether the leader of each partition is connected. */
-  connect(partitions: number): boolean {
-    const nodeIds = new Set(Array.from({ length: partitions }, (_, partition) => this.#options.leaders.get(partition).nodeId));
-    return [...nodeIds].filter((nodeId) => this.#connections.tryGet(nodeId) === undefined).length === 0;
+  connect(): boolean {
+    return [...this.#options.leaders.listNodeIds()].filter((nodeId) => this.#connections.tryGet(nodeId) === undefined).length === 0;
   }
 
   /** Returns whether the record's batch has room for another one. */
   add(partition: number, key: Uint8Array | undefined, sequence: number, plannedMs: number): boolean {
-    const { format, leaders } = this.#options;
+    const { format, leaders, lingerMs } = this.#options;
     const queue = this.#queues.get(partition) ?? this.#queues.getOrInsert(partition, new PartitionQueue());
     let batch = queue.batches.at(-1);
     if (batch?.hasRoom !== true) {
       batch = new OutgoingBatch(format, partition, sequence, leaders.options.clock.wallMs());
+      if (lingerMs > 0) batch.lingerUntilMs = leaders.options.clock.monotonicMs() + lingerMs;
       queue.batches.push(batch);
       this.#busy.set(partition, queue);
       this.memoryBytes += batch.memoryBytes;
@@ -128,6 +133,7 @@ export class BatchSender {
 
   close(): void {
     this.#isClosed = true;
+    this.#lingering?.timer.cancel();
     this.#connections.close();
   }
 
@@ -140,6 +146,10 @@ export class BatchSender {
       const batch = queue.batches[queue.inFlight];
       if (batch === undefined || queue.hasFailed || queue.retryMs > nowMs || queue.inFlight >= (queue.hasStored ? MAX_IN_FLIGHT : 1))
         continue;
+      if (this.mayLinger && batch.hasRoom && batch.lingerUntilMs > nowMs) {
+        this.#sendAt(batch.lingerUntilMs, nowMs);
+        continue;
+      }
       const leader = this.#connections.tryGet(leaders.get(partition).nodeId);
       if (leader === undefined || leader.openRequests >= MAX_IN_FLIGHT || (queue.inFlight > 0 && queue.sentTo !== leader)) continue;
       const request = requests.getOrInsertComputed(leader, () => ({ batches: [], bytes: 0 }));
@@ -152,6 +162,16 @@ export class BatchSender {
     }
     for (const [leader, { batches }] of requests) void this.#request(leader, batches);
     return requests.size > 0;
+  }
+
+  #sendAt(untilMs: number, nowMs: number): void {
+    if (this.#lingering !== undefined && this.#lingering.untilMs <= untilMs) return;
+    this.#lingering?.timer.cancel();
+    const timer = this.#options.leaders.options.clock.schedule(untilMs - nowMs, () => {
+      this.#lingering = undefined;
+      this.send();
+    });
+    this.#lingering = { untilMs, timer };
   }
 
   #seal(queue: PartitionQueue, batch: OutgoingBatch): void {

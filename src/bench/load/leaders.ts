@@ -59,6 +59,10 @@ export class Leaders {
     return this.#leaders[partition]!.at(-1)!;
   }
 
+  listNodeIds(): Set<number> {
+    return new Set(this.#leaders.map((known) => known.at(-1)!.nodeId));
+  }
+
   hasAll(): boolean {
     return this.#leaders.every((known) => known.at(-1) !== NO_LEADER);
   }

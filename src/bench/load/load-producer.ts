@@ -8,12 +8,13 @@ import { codeOf, keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { requestProducerId } from "../../client/producer.ts";
 import { Codec } from "../../protocol/compression.ts";
 import type { BenchLoad, BenchWorld } from "../bench-options.ts";
+import type { AcknowledgedBatch } from "../check/offset-ledger.ts";
 import { ABORTED_SEQUENCE, type RecordValues } from "../check/record-values.ts";
 import type { WriteCounts, Writer } from "../check/write-counts.ts";
 import type { Measurements } from "../measure/measurements.ts";
 import { BatchSender } from "./batch-sender.ts";
 import type { Leaders } from "./leaders.ts";
-import { findMaxBatchBytes, type OutgoingBatch, type ProducerIdentity } from "./outgoing-batch.ts";
+import { findMaxBatchBytes, measureStoredBytes, type OutgoingBatch, type ProducerIdentity } from "./outgoing-batch.ts";
 import { PatientClient } from "./patient-client.ts";
 import { RecordPlan } from "./record-plan.ts";
 import { Transactions } from "./transactions.ts";
@@ -59,13 +60,15 @@ export interface LoadProducerOptions {
   isAhead(): boolean;
 }
 
+type StoredBatch = AcknowledgedBatch & Pick<OutgoingBatch, "plannedMs">;
+
 /** What belongs to one producer id. */
 interface Session {
   readonly identity: ProducerIdentity;
   readonly writer: Writer;
   readonly sender: BatchSender;
   /** The stored batches of the open transaction. */
-  readonly uncommitted: Pick<OutgoingBatch, "partition" | "plannedMs">[];
+  readonly uncommitted: StoredBatch[];
   failure: Trouble | undefined;
 }
 
@@ -74,6 +77,9 @@ export class LoadProducer {
   readonly #options: LoadProducerOptions;
   readonly #client: PatientClient;
   readonly #transactions: Transactions | undefined;
+  readonly #maxBatchBytes: number;
+  /** What it has written since it last went on to another partition. */
+  #stickyBytes = 0;
   #session: Session | undefined;
   #failedWriters = 0;
   #wake: (() => void) | undefined;
@@ -81,6 +87,7 @@ export class LoadProducer {
 
   constructor(options: LoadProducerOptions, number: number, transactionalId: string | undefined) {
     this.#options = options;
+    this.#maxBatchBytes = findMaxBatchBytes(options.load);
     this.plan = new RecordPlan(options.load, number);
     this.#client = new PatientClient(options.leaders, options.signal, (trouble) => options.measurements.noteError(trouble));
     this.#transactions = transactionalId === undefined ? undefined : new Transactions(transactionalId);
@@ -94,7 +101,7 @@ export class LoadProducer {
 
   /** Returns whether all leaders are connected. */
   connect(): boolean {
-    return this.#session!.sender.connect(this.#options.load.partitions);
+    return this.#session!.sender.connect();
   }
 
   /** Resolves when the plan has ended and nothing is in flight, or after the signal. Rejects with a Trouble. */
@@ -148,7 +155,7 @@ export class LoadProducer {
       measurements.noteWait("acknowledgementMs", partition, plannedMs[0]!, measurements.nowMs);
   }
 
-  #listWaiting(): Session["uncommitted"] {
+  #listWaiting(): Pick<OutgoingBatch, "partition" | "plannedMs">[] {
     return this.#session === undefined ? [] : [...this.#session.uncommitted, ...this.#session.sender.listWaiting()];
   }
 
@@ -158,16 +165,18 @@ export class LoadProducer {
     const identity = await this.#client.call((client) => transactions?.init(client) ?? requestProducerId(client));
     const writer = writes.addWriter();
     const isTransactional = transactions !== undefined;
-    const limits = { codec: Codec[load.compression], maxBytes: findMaxBatchBytes(load) };
+    const limits = { codec: Codec[load.compression], maxBytes: this.#maxBatchBytes };
     const sender = new BatchSender({
       format: { ...identity, ...limits, writerId: writer.id, isTransactional, values, codecs, pool },
       leaders,
       transactionalId: transactions?.id ?? null,
-      onStored: ({ partition, firstSequence, plannedMs }, baseOffset) => {
+      lingerMs: load.lingerMs ?? 0,
+      onStored: ({ partition, firstSequence, plannedMs, timestampMs }, baseOffset) => {
         if (firstSequence === ABORTED_SEQUENCE) return;
-        if (baseOffset >= 0) writes.noteStored(writer, partition, firstSequence, plannedMs.length, baseOffset);
-        if (isTransactional) session.uncommitted.push({ partition, plannedMs });
-        else this.#acknowledge(writer, partition, plannedMs);
+        const count = plannedMs.length;
+        const stored = { partition, firstSequence, count, baseOffset, timestampMs, bytes: measureStoredBytes(load, count), plannedMs };
+        if (isTransactional) session.uncommitted.push(stored);
+        else this.#acknowledge(writer, stored);
       },
       onProgress: () => this.wake(),
       onError: (trouble) => measurements.noteError(trouble),
@@ -185,15 +194,16 @@ export class LoadProducer {
     this.#session = undefined;
   }
 
-  #acknowledge(writer: Writer, partition: number, plannedMs: readonly number[]): void {
+  #acknowledge(writer: Writer, batch: StoredBatch): void {
     this.#failedWriters = 0;
-    this.#options.writes.noteAcknowledged(writer, partition, plannedMs.length);
-    this.#options.measurements.noteAcknowledged(partition, plannedMs);
+    this.#options.writes.noteAcknowledged(writer, batch);
+    this.#options.measurements.noteAcknowledged(batch.partition, batch.plannedMs);
   }
 
   async #produce(session: Session): Promise<void> {
     while (!this.#isOver()) {
       const isMore = this.#writeDue(session, TURN_BYTES);
+      session.sender.mayLinger = this.#hasMemory(session);
       session.sender.send();
       await this.#wait(session, isMore ? 0 : this.#findPauseMs());
     }
@@ -215,7 +225,7 @@ export class LoadProducer {
         await this.#store(session, transactions);
         writer.readable.set(writer.written);
         const isCommitSettled = await this.#end(session, transactions, true);
-        for (const { partition, plannedMs } of uncommitted.splice(0)) this.#acknowledge(writer, partition, plannedMs);
+        for (const batch of uncommitted.splice(0)) this.#acknowledge(writer, batch);
         if (!isCommitSettled) return false;
         if (count++ % ABORT_EVERY === 0) {
           sender.hold();
@@ -253,6 +263,8 @@ export class LoadProducer {
   }
 
   async #flush(session: Session): Promise<void> {
+    session.sender.mayLinger = false;
+    session.sender.send();
     while (!session.sender.isEmpty) await this.#wait(session, undefined);
   }
 
@@ -268,17 +280,25 @@ export class LoadProducer {
     return pauseMs > 0 ? pauseMs : this.#hasRoom(this.#session!) ? 0 : undefined;
   }
 
-  #hasRoom({ sender }: Session): boolean {
-    const { load, isAhead } = this.#options;
-    if (sender.memoryBytes >= BUFFER_BYTES / load.producers) return false;
-    return load.rate !== "max" || (!isAhead() && (load.transactions || sender.unsentBytes < MAX_UNSENT_BYTES));
+  #hasRoom(session: Session): boolean {
+    return this.#hasMemory(session) && (this.#options.load.rate !== "max" || !this.#options.isAhead());
   }
 
-  /** Returns whether it has stopped at `maxBytes`. Records without a key stay in one partition for a turn or a batch. */
+  #hasMemory({ sender }: Session): boolean {
+    const { load } = this.#options;
+    if (sender.memoryBytes >= BUFFER_BYTES / load.producers) return false;
+    return load.rate !== "max" || load.transactions || sender.unsentBytes < Math.max(MAX_UNSENT_BYTES, 2 * this.#maxBatchBytes);
+  }
+
+  /**
+   * Returns whether it has stopped at `maxBytes`. Records without a key stay in one partition for a turn or a batch. With `batch.size` or
+   * `linger.ms`, they stay for the bytes of a full batch, as in Java's producer (KIP-794).
+   */
   #writeDue(session: Session, maxBytes: number): boolean {
     const { measurements, values, load } = this.#options;
     const { writer, sender } = session;
     const [{ plan }, { nowMs }] = [this, measurements];
+    const isSticky = load.batchBytes !== undefined || load.lingerMs !== undefined;
     let [bytes, isBatchOpen] = [0, false];
     for (let plannedMs = plan.getNextMs(nowMs); plannedMs <= nowMs && bytes < maxBytes && this.#hasRoom(session); ) {
       const key = plan.take();
@@ -286,11 +306,15 @@ export class LoadProducer {
       const sequence = writer.written[partition]!++;
       if (!load.transactions) writer.readable[partition] = sequence + 1;
       isBatchOpen = sender.add(partition, key?.bytes, sequence, plannedMs);
-      if (!isBatchOpen) plan.nextPartition();
+      this.#stickyBytes += values.sizeBytes;
+      if (!isBatchOpen || (isSticky && this.#stickyBytes >= this.#maxBatchBytes)) {
+        plan.nextPartition();
+        this.#stickyBytes = 0;
+      }
       bytes += values.sizeBytes;
       plannedMs = plan.getNextMs(nowMs);
     }
-    if (isBatchOpen && load.rate !== "max") plan.nextPartition();
+    if (isBatchOpen && !isSticky && load.rate !== "max") plan.nextPartition();
     return bytes >= maxBytes;
   }
 

@@ -7,15 +7,25 @@ import type { BenchLoad, BenchWorld } from "../bench-options.ts";
 import { PLANNED_AT, type RecordValues, SEQUENCE_AT, WRITER_AT } from "../check/record-values.ts";
 import { findTopicNumber } from "../topic-numbers.ts";
 
-/** Well under Kafka's default `max.message.bytes`. */
-const MAX_BATCH_BYTES = 512 * 1024;
+/** Without `batch.size`. It is well under Kafka's default `max.message.bytes`. */
+const DEFAULT_BATCH_BYTES = 512 * 1024;
 /** Its length, attributes, two deltas, the lengths of key and value, and the count of headers. */
 const MAX_RECORD_OVERHEAD_BYTES = 20;
+/** "key-999999999". */
+const MAX_KEY_BYTES = 13;
+/** The marker that ends a transaction in a partition. */
+const MARKER_BYTES = 80;
 
-/** It leaves room for the last record's key, and for a codec that enlarges random bytes. */
-export function findMaxBatchBytes(load: Pick<BenchLoad, "topicConfigs">): number {
-  const limit = findTopicNumber(load, "max.message.bytes");
-  return limit === undefined ? MAX_BATCH_BYTES : Math.min(MAX_BATCH_BYTES, limit / 2);
+/** Half of `max.message.bytes` leaves room for a codec that enlarges random bytes. */
+export function findMaxBatchBytes(load: Pick<BenchLoad, "topicConfigs" | "batchBytes" | "compression">): number {
+  const limit = findTopicNumber(load, "max.message.bytes") ?? Number.POSITIVE_INFINITY;
+  const isExact = load.batchBytes !== undefined && load.compression === "none";
+  return Math.min(load.batchBytes ?? DEFAULT_BATCH_BYTES, isExact ? limit : Math.floor(limit / 2));
+}
+
+/** The most that a batch takes in a log. A broker may store it without compression. */
+export function measureStoredBytes({ recordBytes, transactions }: Pick<BenchLoad, "recordBytes" | "transactions">, count: number): number {
+  return header.BATCH_HEADER_BYTES + (transactions ? MARKER_BYTES : 0) + count * (recordBytes + MAX_KEY_BYTES + MAX_RECORD_OVERHEAD_BYTES);
 }
 
 export interface ProducerIdentity {
@@ -42,8 +52,10 @@ export class OutgoingBatch {
   /** Once it is set, no record is added, and every try sends these bytes. */
   sealed: Uint8Array | undefined;
   length = header.BATCH_HEADER_BYTES;
+  readonly timestampMs: number;
+  /** Monotonic. Until then it waits for more records, unless it is full. */
+  lingerUntilMs = 0;
   readonly #format: BatchFormat;
-  readonly #timestampMs: number;
   #memory: Uint8Array;
   #view: DataView;
 
@@ -52,7 +64,7 @@ export class OutgoingBatch {
     this.#format = format;
     this.partition = partition;
     this.firstSequence = firstSequence;
-    this.#timestampMs = timestampMs;
+    this.timestampMs = timestampMs;
     this.#memory = format.pool.take(header.BATCH_HEADER_BYTES + format.values.sizeBytes + MAX_RECORD_OVERHEAD_BYTES);
     this.#view = viewOf(this.#memory);
   }
@@ -62,7 +74,8 @@ export class OutgoingBatch {
   }
 
   get hasRoom(): boolean {
-    return this.sealed === undefined && this.length + this.#format.values.sizeBytes <= this.#format.maxBytes;
+    const { values, maxBytes } = this.#format;
+    return this.sealed === undefined && this.length + values.sizeBytes + MAX_KEY_BYTES + MAX_RECORD_OVERHEAD_BYTES <= maxBytes;
   }
 
   add(key: Uint8Array | undefined, sequence: number, plannedMs: number): void {
@@ -96,7 +109,7 @@ export class OutgoingBatch {
       this.#memory.set(compressed, header.BATCH_HEADER_BYTES);
       this.length = header.BATCH_HEADER_BYTES + compressed.length;
     }
-    const [view, count, timestamp] = [this.#view, this.plannedMs.length, BigInt(this.#timestampMs)];
+    const [view, count, timestamp] = [this.#view, this.plannedMs.length, BigInt(this.timestampMs)];
     view.setBigInt64(0, 0n);
     view.setInt32(header.LENGTH_AT, this.length - header.BATCH_LOG_OVERHEAD);
     view.setInt32(header.LEADER_EPOCH_AT, -1);
@@ -119,8 +132,8 @@ export class OutgoingBatch {
   }
 
   #grow(neededBytes: number): void {
-    const { pool } = this.#format;
-    const larger = pool.take(Math.max(neededBytes, Math.min(4 * this.#memory.length, MAX_BATCH_BYTES + 4096)));
+    const { pool, maxBytes } = this.#format;
+    const larger = pool.take(Math.max(neededBytes, Math.min(4 * this.#memory.length, maxBytes)));
     larger.set(this.#memory.subarray(0, this.length));
     pool.give(this.#memory);
     this.#memory = larger;

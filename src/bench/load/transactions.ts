@@ -10,7 +10,7 @@ import { initProducerIdApi, newInitProducerIdRequest } from "../../protocol/mess
 import type { ProducerIdentity } from "./outgoing-batch.ts";
 
 const TRANSACTION_KEY = 1;
-const TRANSACTION_TIMEOUT_MS = 60_000;
+export const TRANSACTION_TIMEOUT_MS = 60_000;
 
 /** Each function tries once, and rejects with a Trouble. */
 export class Transactions {

@@ -97,6 +97,10 @@ export class Measurements {
     return this.#stalls.count;
   }
 
+  listErrors(): BenchError[] {
+    return [...this.#errors.values()].sort((left, right) => left.firstMs - right.firstMs);
+  }
+
   finish(): Pick<BenchResult, "acknowledgementMs" | "deliveryMs" | "stalls" | "stallCount" | "errors" | "cpu" | "timeline"> {
     this.#endSecond(this.nowMs);
     const { acknowledgementMs, deliveryMs, busyShare, lengthMs } = this.#timeline.total.toPoint(0);
@@ -105,7 +109,7 @@ export class Measurements {
       deliveryMs,
       stalls: this.#stalls.list(),
       stallCount: this.#stalls.count,
-      errors: [...this.#errors.values()].sort((left, right) => left.firstMs - right.firstMs),
+      errors: this.listErrors(),
       cpu: { busyShare, isLimit: this.#limitedMs >= LIMIT_TIME_SHARE * lengthMs && this.#limitedMs > 0 },
       timeline: this.#timeline.listPoints(),
     };

@@ -8,10 +8,13 @@ import { describeServer, listBillNotes, listBillParts, listMissing, showDollars 
 import { groupByStall } from "../cluster/run-events.ts";
 import {
   countOf,
+  describeBatches,
   describeLoad,
+  describeRetention,
   describeStall,
   describeVerdict,
   listCaveats,
+  listUnchecked,
   showBytes,
   showLatency,
   showNumber,
@@ -47,6 +50,7 @@ const renderRest = (count: number, noun: string): Content => count > 0 && html`<
 
 export function renderReport(found: BenchResult, cluster: ClusterFacts, setting: RunSetting): string {
   const result = { ...found, failure: found.failure && hideSecrets(found.failure) };
+  const unchecked = listUnchecked(result, cluster.server === "weir").map((note) => hideSecrets(note));
   const { verdict, startedAtMs, load, timeline } = result;
   const marks = `Stalls are shaded.${cluster.events.length === 0 ? "" : " Dashed lines are the cluster's events, with their numbers."}`;
   const step = `Each step is ${showElapsed(Math.max(1_000, (timeline[0]?.lengthMs ?? 0) + 500))}.`;
@@ -59,10 +63,10 @@ export function renderReport(found: BenchResult, cluster: ClusterFacts, setting:
 <body><main>
 <h1>weir bench</h1>
 <p class="verdict ${verdict}">${describeVerdict(result)}</p>
-<p>${describeLoad(load)}.</p>
+<p>${describeLoad(load)}. Producers had ${describeBatches(result)}.</p>
 <p class="soft">${describeServer(cluster)}. The run began at ${showUtc(startedAtMs)}.</p>
 ${[
-  renderNotes([...listCaveats(result), ...listMissing(cluster)]),
+  renderNotes([...unchecked, ...listCaveats(result), ...listMissing(cluster)]),
   renderTiles(result, cluster),
   renderViolations(result),
   renderLatencies(result),
@@ -101,7 +105,9 @@ function renderTiles({ rate, acknowledgementMs, deliveryMs, stalls, stallCount, 
 
 function renderViolations({ violations, violationCount }: BenchResult): Content {
   const rows = violations.map(({ kind, partition, offset, records, message }) => [
-    ...[kind, partition, offset, records].map((cell) => html`<span class="whole">${cell}</span>`),
+    ...(kind === "data-loss" ? [kind, "-", "-", "-"] : [kind, partition, offset, records]).map(
+      (cell) => html`<span class="whole">${cell}</span>`,
+    ),
     message,
   ]);
   const table = renderTable("cards", ["Kind", "Partition", "Offset", "Records", "Message"], rows);
@@ -184,7 +190,8 @@ function renderCluster(cluster: ClusterFacts): Html {
   );
 }
 
-function renderSettings({ load, topic, records, elapsedMs, cpu }: BenchResult, { version, machine, security, command }: RunSetting): Html {
+function renderSettings(result: BenchResult, { version, machine, security, command }: RunSetting): Html {
+  const { load, topic, records, elapsedMs, cpu } = result;
   const { acknowledged, aborted, unacknowledged, unsent } = records;
   const counts = Object.entries({ acknowledged, "aborted on purpose": aborted, unacknowledged, unsent }).filter(
     ([, count], at) => at === 0 || count > 0,
@@ -196,8 +203,10 @@ function renderSettings({ load, topic, records, elapsedMs, cpu }: BenchResult, {
       ["Records", counts.map(([name, count]) => `${showNumber(count)} ${name}`).join(", ")],
       ["Values", `${load.values}, ${showNumber(load.recordBytes)} bytes, ${load.keys === 0 ? "no keys" : countOf(load.keys, "key")}`],
       ["Producers", `${load.producers}, acks=all, ${load.transactions ? "transactional" : "idempotent"}, compression ${load.compression}`],
+      ["Batches", describeBatches(result)],
       ["Topic", `${topic}, ${countOf(load.partitions, "partition")}, replication factor ${load.replicationFactor ?? "-"}`],
       ["Topic settings", load.topicConfigs.map(([name, value]) => `${name}=${showTopicValue(name, value)}`).join(", ")],
+      ["Retention in effect", describeRetention(result)],
       ["Security", security],
       ["Bench", `${version}, ${Math.round(100 * cpu.busyShare)} % busy`],
       ["Its machine", machine],

@@ -15,7 +15,7 @@ import { findOwnTenant } from "../../client/admin/tenants/tenants.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../client/kafka-client.ts";
 import { dependsOnMembership, findMemberRemedy } from "../../client/member-remedies.ts";
 import type { HttpRegistry } from "../../client/registry/over-http.ts";
-import { type ClientSettings, readClientSettings } from "../../client/settings/client-settings.ts";
+import { type ClientSettings, type OwnProperties, readClientSettings } from "../../client/settings/client-settings.ts";
 import type { RegistryRequest } from "../../client/settings/registry-settings.ts";
 import { SYSTEM_FILES } from "../../config/sources/config-files.ts";
 import { findStatusPath, readStatuses } from "../../machine/status-socket.ts";
@@ -52,6 +52,8 @@ export interface BrokerSession {
   readonly client: KafkaClient;
   /** Undefined: the brokers' own. */
   readonly registry: HttpRegistry | undefined;
+  /** Absent: the subcommand reads no client properties itself. */
+  readonly properties?: OwnProperties | undefined;
   readonly output: OutputForm;
   /** Resolves when stdout has taken it; false when it takes nothing any more. Only bytes are not escaped. */
   print(data: string | Uint8Array): Promise<boolean>;
@@ -59,7 +61,12 @@ export interface BrokerSession {
 }
 
 /** `option` has named the file. Throws a Trouble. */
-export function readSettingsOf(flags: Omit<BrokerFlags, "output">, option: string, registry?: RegistryRequest): ClientSettings {
+export function readSettingsOf(
+  flags: Omit<BrokerFlags, "output">,
+  option: string,
+  registry?: RegistryRequest,
+  ownKeys?: readonly string[],
+): ClientSettings {
   const settings = readClientSettings({
     bootstrapServer: flags.bootstrapServer,
     properties: flags.commandProperty,
@@ -67,15 +74,16 @@ export function readSettingsOf(flags: Omit<BrokerFlags, "output">, option: strin
     world: { environment: readProcessEnvironment(), files: SYSTEM_FILES },
     tokenWorld: { getGssapi: getSystemGssapi },
     registry,
+    ownKeys,
   });
   if (settings.warning !== undefined) warn(settings.warning);
   return settings;
 }
 
-function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined): ClientSettings {
+function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined, ownKeys?: readonly string[]): ClientSettings {
   const request = use && { option: "--schema-registry", url: flags.schemaRegistry, acceptsFileUrl: use !== "by-option" };
   try {
-    return readSettingsOf(flags, "--command-config", request);
+    return readSettingsOf(flags, "--command-config", request, ownKeys);
   } catch (error) {
     if (use !== "optional" || !(error instanceof Trouble)) throw error;
     const settings = readSettingsOf(flags, "--command-config");
@@ -89,12 +97,17 @@ function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined
 export type Subcommand = (session: BrokerSession) => Promise<number> | Promise<void>;
 
 /** Runs a subcommand and gives its exit code. Rejects with a Trouble. */
-export async function withBroker(flags: BrokerFlags, subcommand: Subcommand, use?: RegistryUse): Promise<number> {
+export async function withBroker(
+  flags: BrokerFlags,
+  subcommand: Subcommand,
+  use?: RegistryUse,
+  ownKeys?: readonly string[],
+): Promise<number> {
   const output = parseOutput(flags.output);
-  const settings = readSubcommandSettings(flags, use);
+  const settings = readSubcommandSettings(flags, use, ownKeys);
   const client = makeClient(settings);
   try {
-    return (await subcommand({ client, registry: settings.registry, output, print: printAll, warn })) ?? 0;
+    return (await subcommand({ client, registry: settings.registry, properties: settings.properties, output, print: printAll, warn })) ?? 0;
   } catch (error) {
     throw error instanceof Trouble ? await adviseMember(client, error) : error;
   } finally {
@@ -114,6 +127,7 @@ export async function adviseMember(client: KafkaClient, error: Trouble): Promise
 
 export function makeClient({
   registry: _,
+  properties: _properties,
   ...settings
 }: ClientSettings & Pick<KafkaClientOptions, "namePrefix" | "usesShortNames">): KafkaClient {
   // A pause between two tries must not be taken for the end of the program.

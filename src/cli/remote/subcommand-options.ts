@@ -5,8 +5,8 @@ import { parseAmount } from "../../base/units.ts";
 import type { BrokerFlags, RegistryUse, Subcommand } from "./broker-session.ts";
 
 export type Finish = (exitCode: number) => void;
-/** Connects to the cluster, and runs the subcommand. */
-export type Run = (flags: BrokerFlags, work: Subcommand, use?: RegistryUse) => Promise<void>;
+/** Connects to the cluster, and runs the subcommand. `ownKeys` are the client properties that it reads itself. */
+export type Run = (flags: BrokerFlags, work: Subcommand, use?: RegistryUse, ownKeys?: readonly string[]) => Promise<void>;
 
 export interface ConfigFlags {
   readonly config?: string;
@@ -74,7 +74,7 @@ export function parseDuration(name: string, leastMs: number): (text: string) => 
 }
 
 export function makeRunner(finish: Finish): Run {
-  return async (flags, work, use) => finish(await (await import("./broker-session.ts")).withBroker(flags, work, use));
+  return async (flags, work, use, ownKeys) => finish(await (await import("./broker-session.ts")).withBroker(flags, work, use, ownKeys));
 }
 
 export function parseNumber(name: string): (text: string) => number {

@@ -21,6 +21,13 @@ import type { TokenWorld } from "./token-source.ts";
 export const DEFAULT_BOOTSTRAP = "127.0.0.1:9092";
 const DEFAULT_PORT = 9092;
 
+export interface OwnProperties {
+  /** Of the `ownKeys` that are set. */
+  readonly values: ReadonlyMap<string, string>;
+  /** As messages show them. */
+  readonly unusedKeys: readonly string[];
+}
+
 export interface ClientSettings extends ClientSecurity {
   readonly bootstrap: readonly Place[];
   readonly clientId: string;
@@ -34,6 +41,8 @@ export interface ClientSettings extends ClientSecurity {
   readonly loadWaitMs: number;
   /** Absent: the subcommand needs no registry, or asks the brokers. */
   readonly registry?: HttpRegistry;
+  /** Only with `ownKeys`. */
+  readonly properties?: OwnProperties;
   /** One line for all keys without effect, and for placeholders that were not resolved. */
   readonly warning: string | undefined;
 }
@@ -54,6 +63,8 @@ export interface ClientSettingsInput {
   readonly defaults?: Pick<ClientSettings, "clientId" | "connectTimeoutMs" | "requestTimeoutMs">;
   /** For a subcommand that uses a schema registry. */
   readonly registry?: RegistryRequest | undefined;
+  /** The keys that the subcommand reads itself. */
+  readonly ownKeys?: readonly string[] | undefined;
 }
 
 /** "HOST[:PORT][,...]", "[::1]:9092". As in Kafka, a listener's name before "://" has no meaning. Throws Trouble "usage". */
@@ -94,21 +105,26 @@ export function readClientSettings(input: ClientSettingsInput): ClientSettings {
   const providers = new ConfigProviders(given, world);
   const unused = new Map(given.filter(({ key }) => !isProviderKey(key)).map((each) => [each.key, each]));
   const missing = new Set<string>();
+  const values = new Map<string, string>();
   const take: Take = (key) => {
     const set = unused.get(key);
     if (!given.some((each) => each.key === key)) missing.add(key);
     unused.delete(key);
-    return set === undefined ? undefined : trimValue(key, providers.resolve(key, set).value);
+    const value = set === undefined ? undefined : trimValue(key, providers.resolve(key, set).value);
+    if (value !== undefined && input.ownKeys?.includes(key)) values.set(key, value);
+    return value;
   };
   let settings: Omit<ClientSettings, "warning">;
   try {
     settings = providers.hidingValues(() => takeSettings(withDialects(take, world), input));
+    for (const key of input.ownKeys ?? []) take(key);
   } finally {
     // A mistyped key is also the better explanation of an error about the missing one.
     refuseMistypedSecurity(unused.values(), missing);
   }
+  const unusedKeys = [...unused.values()].map(({ shownKey }) => shownKey).sort();
   const warnings = [
-    ["client settings without effect", [...unused.values()].map(({ shownKey }) => shownKey).sort()],
+    ["client settings without effect", unusedKeys],
     [LITERAL_WARNING, providers.literalKeys],
   ] as const;
   const lines = warnings.filter(([, keys]) => keys.length > 0).map(([message, keys]) => `${message}: ${keys.join(", ")}`);
@@ -117,7 +133,11 @@ export function readClientSettings(input: ClientSettingsInput): ClientSettings {
   const protocol = `${settings.login === undefined ? "" : "SASL_"}${settings.tls === undefined ? "PLAINTEXT" : "SSL"}`;
   if (named !== undefined && named !== protocol)
     lines.push(`${named}:// before a broker has no effect, and security.protocol is ${protocol}`);
-  return { ...settings, warning: lines.length === 0 ? undefined : lines.join("; ") };
+  return {
+    ...settings,
+    ...(input.ownKeys && { properties: { values, unusedKeys } }),
+    warning: lines.length === 0 ? undefined : lines.join("; "),
+  };
 }
 
 /** Only librdkafka's tools have `sasl.password`, and they know no escapes. */

@@ -5,6 +5,7 @@ import type { Trouble } from "../../../base/trouble.ts";
 import { Bench } from "../../../bench/bench.ts";
 import type { BenchLoad, BenchWorld } from "../../../bench/bench-options.ts";
 import { type ClusterFacts, ClusterWatch } from "../../../bench/cluster/cluster-facts.ts";
+import { addReportedLosses } from "../../../bench/cluster/run-events.ts";
 import { renderReport } from "../../../bench/report/render-report.ts";
 import { describeLoad } from "../../../bench/result-words.ts";
 import type { KafkaClientOptions } from "../../../client/kafka-client.ts";
@@ -14,7 +15,8 @@ import { renderJson } from "../../output.ts";
 import { isHangUpIgnored, onStopSignal } from "../../stop-signals.ts";
 import { writeLine } from "../../terminal.ts";
 import type { BrokerFlags, BrokerSession } from "../broker-session.ts";
-import { renderProgress, renderResult } from "./render-bench.ts";
+import { withProperties } from "./producer-properties.ts";
+import { renderProgress, renderReadingProgress, renderResult } from "./render-bench.ts";
 import { checkReportFile, writeReportFile } from "./report-file.ts";
 import { describeSetting } from "./run-setting.ts";
 
@@ -28,11 +30,13 @@ const STOP_STEPS = [
 /** The exit code is 1 unless the check has passed and the report is written. A closed stdout or stderr does not end the run. */
 export async function runBench(
   session: BrokerSession,
-  load: BenchLoad,
+  asked: BenchLoad,
   flags: BrokerFlags & { readonly report?: string },
 ): Promise<number> {
   const { client, output, print, warn } = session;
   const { report: reportPath } = flags;
+  assert(session.properties !== undefined, "the subcommand has named its properties");
+  const load = withProperties(asked, session.properties, warn);
   if (reportPath !== undefined) checkReportFile(reportPath);
   const world = makeWorld(client.options);
   const watch = new ClusterWatch(world.client, load.durationMs);
@@ -44,12 +48,16 @@ export async function runBench(
       writeLine(2, `${describeLoad(completed)}, in the topic ${topic}`);
     },
     onProgress: (progress) => writeLine(2, renderProgress(progress, load)),
+    onLoadEnd: () => watch.endLoad(),
+    onReadingProgress: (progress) => writeLine(2, renderReadingProgress(progress)),
     onViolation: ({ message }) => writeLine(2, `violation: ${message}`),
     // The report does not wait for the removal of the topic, which takes a minute if the cluster is down.
-    onEnd: async (result) => {
-      cluster = await watch.end(result.startedAtMs);
-      if (reportPath === undefined) return;
-      unwritten = writeReportFile(reportPath, renderReport(result, cluster, describeSetting(load, flags, client.options)));
+    onEnd: async (checked) => {
+      cluster = await watch.end(checked.startedAtMs);
+      const result = addReportedLosses(checked, cluster.events);
+      if (reportPath !== undefined)
+        unwritten = writeReportFile(reportPath, renderReport(result, cluster, describeSetting(load, flags, client.options)));
+      return result;
     },
     onLeftOver: ({ topic }, { message }) => warn(`the topic ${topic} or its groups are left behind: ${message}`),
   });

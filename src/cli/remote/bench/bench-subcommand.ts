@@ -8,16 +8,20 @@ import { LEAST_RECORD_BYTES } from "../../../bench/check/record-values.ts";
 import { includesCompact } from "../../../config/topics/cleanup-policy.ts";
 import type { BrokerFlags } from "../broker-session.ts";
 import { addRemote, collect, parseDuration, parseOneOf, type Run } from "../subcommand-options.ts";
+import { PRODUCER_PROPERTIES } from "./producer-properties.ts";
 
 const EXAMPLES = `
 Examples:
   weir bench --bootstrap-server broker1:9092             1,000 records of 1 kB a second, for a minute
   weir bench --duration 10m --rate 20000 --report run.html
   weir bench --rate max --partitions 24 --compression lz4
+  weir bench --rate max --command-property batch.size=16384 --command-property linger.ms=5
   weir bench --transactions --groups 3 --output json
 
 It works with any Kafka server. It creates a topic and groups whose names begin with weir-bench-, and removes them, also after Ctrl-C.
-Every group must read every acknowledged record once, in order and unchanged. Otherwise the exit code is 1.
+Every group must read every acknowledged record once, in order and unchanged. After the load, the whole topic is read again.
+If a record is missing that retention may not delete, the exit code is 1.
+Batches have up to 512 KiB, unless the client's properties set batch.size. They may also set linger.ms.
 On Weir, it also shows the cluster's events, and after 30 s or more the monthly bill at that load.`;
 
 const MAX_RECORD_BYTES = 8 * 1024 * 1024;
@@ -113,6 +117,11 @@ export function addBenchSubcommand(program: Command, run: Run): void {
     .addHelpText("after", EXAMPLES)
     .action(async (flags: BenchFlags) => {
       const load = toLoad(flags);
-      return run(flags, async (session) => (await import("./bench-command.ts")).runBench(session, load, flags));
+      return run(
+        flags,
+        async (session) => (await import("./bench-command.ts")).runBench(session, load, flags),
+        undefined,
+        PRODUCER_PROPERTIES,
+      );
     });
 }

@@ -1,14 +1,17 @@
 /** The progress and the result of `weir bench` as text for a terminal. */
 import type { BenchLoad } from "../../../bench/bench-options.ts";
 import type { BenchResult, Percentiles } from "../../../bench/bench-result.ts";
-import type { BenchProgress } from "../../../bench/bench-run.ts";
+import type { BenchProgress, ReadingProgress } from "../../../bench/bench-run.ts";
 import type { ClusterFacts } from "../../../bench/cluster/cluster-facts.ts";
 import { describeServer, listBillNotes, listBillParts, listMissing, showDollars } from "../../../bench/cluster/cluster-words.ts";
 import { groupByStall, type RunEvent } from "../../../bench/cluster/run-events.ts";
 import {
+  describeBatches,
+  describeRetention,
   describeStall,
   describeVerdict,
   listCaveats,
+  listUnchecked,
   showLatency,
   showNumber,
   showRate,
@@ -40,6 +43,15 @@ export function renderProgress(
   return `${showRunTime(recent.startMs + recent.lengthMs).padStart(7)}  ${parts.join(" | ")}`;
 }
 
+export function renderReadingProgress({ atMs, passed, total, violationCount, lastError }: ReadingProgress): string {
+  const parts = [
+    `reading the topic again: ${showNumber(passed)} of ${showNumber(total)} records`,
+    ...(violationCount > 0 ? [counted(violationCount, "violation")] : []),
+    ...(lastError === undefined ? [] : [showSentence(lastError)]),
+  ];
+  return `${showRunTime(atMs).padStart(7)}  ${parts.join(" | ")}`;
+}
+
 export function renderResult(result: BenchResult, cluster: ClusterFacts): string {
   const { load, records, rate, stallCount, errors, violations, violationCount, cpu } = result;
   const fields = renderFields([
@@ -49,6 +61,8 @@ export function renderResult(result: BenchResult, cluster: ClusterFacts): string
     ["rate", showRate(rate.recordsPerSecond, load)],
     ["stalls", stallCount === 0 ? `none of ${showLatency(load.stallMs)} or more` : stallCount],
     ["the bench itself", `${Math.round(100 * cpu.busyShare)} % busy, of one core`],
+    ["batches", describeBatches(result)],
+    ["retention", showSentence(describeRetention(result))],
   ]);
   const toRow = (name: string, found: Percentiles | null) => (found === null ? [] : [[name, ...Object.values(found).map(showLatency)]]);
   const latencies = [...toRow("acknowledgement", result.acknowledgementMs), ...toRow("delivery", result.deliveryMs)];
@@ -60,14 +74,14 @@ export function renderResult(result: BenchResult, cluster: ClusterFacts): string
     showSentence(message),
   ]);
   const renderSome = (header: string[], rows: (string | number)[][]): string => (rows.length === 0 ? "" : renderTable(header, rows));
-  const shown = violations.slice(0, VIOLATIONS_SHOWN).map(({ message }) => message);
+  const shown = violations.slice(0, VIOLATIONS_SHOWN).map(({ message }) => showSentence(message));
   return joinParts([
     fields,
     renderSome(["latency", "p50", "p90", "p99", "p99.9", "max"], latencies),
     renderStalls(result, cluster),
     renderSome(["retried error", "count", "first", "last", "last message"], ofErrors),
     renderBill(cluster),
-    renderLines([...listMissing(cluster).map(showSentence), ...listCaveats(result)]),
+    renderLines([...listMissing(cluster), ...listCaveats(result), ...listUnchecked(result, cluster.server === "weir")].map(showSentence)),
     renderLines([...shown, ...more(violationCount - shown.length, "more violation"), showSentence(describeVerdict(result))]),
   ]);
 }

@@ -1,4 +1,4 @@
-/** What a report says about the bench itself. Of the client's properties, it has only the security protocol and the mechanism. */
+/** What a report says about the bench itself. Of the client's properties, it has only those of security and batches. */
 import { hideSecrets } from "../../../base/hide-secrets.ts";
 import { toShellWord } from "../../../base/text/shell-word.ts";
 import type { BenchLoad } from "../../../bench/bench-options.ts";
@@ -26,7 +26,12 @@ function showTime(ms: number): string {
 function renderCommand(load: BenchLoad, { bootstrapServer, commandConfig, commandProperty }: BrokerFlags): string {
   const options: (readonly [string, string | number | undefined])[] = [
     ["bootstrap-server", bootstrapServer && hideSecrets(bootstrapServer)],
-    ["command-config", commandConfig !== undefined || commandProperty.length > 0 ? "FILE" : undefined],
+    [
+      "command-config",
+      commandConfig !== undefined || commandProperty.some((text) => !/^(batch\.size|linger\.ms)=/.test(text)) ? "FILE" : undefined,
+    ],
+    ["command-property", load.batchBytes === undefined ? undefined : `batch.size=${load.batchBytes}`],
+    ["command-property", load.lingerMs === undefined ? undefined : `linger.ms=${load.lingerMs}`],
     ["duration", showTime(load.durationMs)],
     ["rate", load.rate],
     ["record-size", load.recordBytes],

@@ -48,8 +48,7 @@ class Partition {
     batch.seal(first);
     if (state === "acknowledged" || state === "sent") writer.readable[1] = writer.written[1]!;
     if (state === "acknowledged") {
-      writes.noteStored(writer, 1, first, count, this.#offset);
-      writes.noteAcknowledged(writer, 1, count);
+      writes.noteAcknowledged(writer, { partition: 1, firstSequence: first, count, baseOffset: this.#offset, timestampMs: 5, bytes: 0 });
     }
     setInt64Number(batch.sealed!, 0, this.#offset);
     this.#offset += count;
@@ -156,4 +155,25 @@ test("thousands of violations are all counted, and the first ones are kept", () 
   const batches = Array.from({ length: 6_000 }, () => partition.write(1));
   expect(partition.read(...batches.filter((_, at) => at % 2 === 0))).toHaveLength(MAX_VIOLATIONS);
   expect(partition.violations.count).toBe(3_000);
+});
+
+test.each<[string, number, number[], string[]]>([
+  ["the rest is there", 102, [1, 2, 3], []],
+  ["nothing is left", 108, [], []],
+  ["a later batch is missing", 102, [1, 3], ["lost 104+2"]],
+  ["the rest is missing", 104, [], ["lost 104+4"]],
+])("after a deletion, only the records below the log's start may be absent: %s", (_, start, order, violations) => {
+  const partition = new Partition();
+  const batches = [0, 1, 2, 3].map(() => partition.write(2));
+  partition.check.skip(1, 100, start);
+  expect(partition.read(...order.map((at) => batches[at]!))).toEqual(violations);
+  expect(partition.check.skippedCount).toBe(start - 100);
+});
+
+test("a loss right behind a deletion is not taken for a part of it", () => {
+  const partition = new Partition();
+  const batches = [0, 1, 2].map(() => partition.write(2));
+  partition.check.skip(1, 100, 102);
+  partition.check.noteHole(1, 102, 104);
+  expect(partition.read(batches[2]!)).toEqual(["lost 102+2"]);
 });

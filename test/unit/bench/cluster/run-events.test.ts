@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
-import { groupByStall, MAX_EVENTS, RunEvents } from "../../../../src/bench/cluster/run-events.ts";
+import { addReportedLosses, groupByStall, MAX_EVENTS, RunEvents } from "../../../../src/bench/cluster/run-events.ts";
 import type { EventReport } from "../../../../src/protocol/broker-report.ts";
-import { makeEvent, STALL } from "../../support/bench-results.ts";
+import { makeEvent, makeResult, STALL } from "../../support/bench-results.ts";
 
 function event(id: string, atMs: number, severity: EventReport["severity"] = "info"): EventReport {
   return { id, atMs, kind: "started", severity, broker: 1, message: id, details: {} };
@@ -38,4 +38,13 @@ test("an event is shown only beside the nearest stall, and beside none that is f
   const stalls = [10_000, 13_000].map((startMs) => ({ ...STALL, startMs, lengthMs: 1_000 }));
   const events = [1_000, 9_000, 10_500, 12_500, 30_000].map((atMs) => makeEvent(atMs, ""));
   expect(groupByStall(stalls, events).map((group) => group.map(({ atMs }) => atMs))).toEqual([[9_000, 10_500], [12_500]]);
+});
+
+test("a reported loss fails the run, however many events follow it", () => {
+  const events = new RunEvents(0);
+  const failure = { atMs: 1, kind: "failed", severity: "error", broker: 1, message: "A WAL is gone.", details: {} } as const;
+  events.add([{ ...failure, id: "loss", kind: "wal-abandoned" }], false);
+  for (let at = 0; at < 2 * MAX_EVENTS; at++) events.add([{ ...failure, id: `${at}` }], false);
+  expect(addReportedLosses(makeResult(), events.list(0))).toMatchObject({ verdict: "violated", violations: [{ kind: "data-loss" }] });
+  expect(addReportedLosses(makeResult(), [failure]).verdict).toBe("passed");
 });

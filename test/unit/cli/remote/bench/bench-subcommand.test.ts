@@ -1,9 +1,12 @@
 import { expect, test } from "bun:test";
 import { Command } from "commander";
 import type { BenchLoad } from "../../../../../src/bench/bench-options.ts";
+import { translateKafkaFlags } from "../../../../../src/cli/kafka-flags.ts";
 import { addBenchSubcommand, type BenchFlags, toLoad } from "../../../../../src/cli/remote/bench/bench-subcommand.ts";
+import { PRODUCER_PROPERTIES, withProperties } from "../../../../../src/cli/remote/bench/producer-properties.ts";
 import { describeSetting } from "../../../../../src/cli/remote/bench/run-setting.ts";
 import { passwordLogin } from "../../../../../src/client/client-mechanisms.ts";
+import { readClientSettings } from "../../../../../src/client/settings/client-settings.ts";
 import { LOAD } from "../../../support/bench-results.ts";
 
 async function parse(line: string): Promise<{ flags: BenchFlags; load: BenchLoad }> {
@@ -64,4 +67,32 @@ test("of the client's properties, a report has only the protocol and the mechani
   const setting = describeSetting(load, flags, { login: passwordLogin({ mechanism: "PLAIN", user: "planted", password: "planted" }) });
   expect(setting).toMatchObject({ security: "SASL_PLAINTEXT, PLAIN", command: expect.stringContaining("--command-config FILE") });
   expect(JSON.stringify(setting)).not.toContain("planted");
+});
+
+function applyProperties(...given: string[]) {
+  const { properties } = readClientSettings({
+    bootstrapServer: undefined,
+    properties: given,
+    file: undefined,
+    ownKeys: PRODUCER_PROPERTIES,
+  });
+  return withProperties(LOAD, properties!, () => {});
+}
+
+test("each property of the client is obeyed, or named as ignored", async () => {
+  const load = applyProperties("batch.size=16384", "linger.ms=5", "acks=all", "client.id=a", "retries=0", "compression.type=lz4", "a.b=1");
+  expect(load).toMatchObject({ batchBytes: 16_384, lingerMs: 5, ignoredProperties: ["a.b", "compression.type", "retries"] });
+  const { command } = describeSetting(load, (await parse("bench")).flags, {});
+  expect(command).toContain("--command-property batch.size=16384 --command-property linger.ms=5");
+});
+
+test.each(["batch.size=-1", "batch.size=", "linger.ms=soon", "linger.ms=1h"])("%s is rejected", (property) => {
+  expect(() => applyProperties(property)).toThrow(expect.objectContaining({ exitCode: 2 }));
+});
+
+test.each([
+  ["--throughput", "--rate"],
+  ["--num-records", "--duration"],
+])("Kafka's %s is answered with %s", (flag, option) => {
+  expect(() => translateKafkaFlags(["bench", flag, "-1"])).toThrow(expect.objectContaining({ remedy: expect.stringContaining(option) }));
 });

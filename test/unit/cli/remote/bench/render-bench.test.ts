@@ -46,3 +46,17 @@ test("a server's text cannot command the terminal, forge a line or flood the scr
   const text = renderResult(makeResult({ verdict: "incomplete", failure: hostile, errors }), facts);
   expect(["\u001b", "\u202e", "\nforged", "x".repeat(1_000)].filter((part) => text.includes(part))).toEqual([]);
 });
+
+test("the result names the batches, and what was not checked", () => {
+  const secondReading = { read: 50_000, atOffsets: 49_990, deleted: 10_000, unfinishedPartitions: 0, elapsedMs: 1, readFarBehind: 30_000 };
+  const text = renderResult(makeResult({ secondReading, load: { ...LOAD, ignoredProperties: ["acks"] } }), makeFacts());
+  const parts = [
+    "batch.size=524288, linger.ms=0",
+    "whether the bucket has",
+    "offsets of 10 records",
+    "30,000 records again",
+    "load: acks.",
+  ];
+  for (const part of parts) expect(text).toContain(part);
+  expect(text).toEndWith("found 50,000, possibly in a cache. Retention had deleted 10,000.\n");
+});

@@ -1,9 +1,8 @@
 /**
- * One consumer group of a run. It reads all partitions with read_committed, and commits its offsets every five seconds. It does not join
- * the group, as with `assign()`, so it never rebalances and must read each record exactly once. Each leader has one fetch at a time.
+ * Reads all partitions of the run's topic with read_committed, and gives each batch to its check exactly once. Each leader has one fetch
+ * at a time. The groups, the reader that follows far behind and the second reading each have one.
  */
-import { ignoreTrouble, keepTrouble, nonRetryable, Trouble } from "../../base/trouble.ts";
-import { commitOffsets } from "../../client/admin/groups/committed-offsets.ts";
+import { ignoreTrouble, keepTrouble, type Trouble } from "../../base/trouble.ts";
 import { freeAnswer } from "../../client/client-connection.ts";
 import { kafkaTrouble } from "../../client/client-troubles.ts";
 import { EARLIEST, LATEST, listBatches } from "../../client/consumer.ts";
@@ -11,14 +10,15 @@ import { reading } from "../../client/plain-errors.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { fetchApi, newFetchPartition, newFetchRequest, newFetchTopic, type PartitionData } from "../../protocol/messages/fetch.ts";
 import { listOffsetsApi, newListOffsetsPartition, newListOffsetsRequest } from "../../protocol/messages/list-offsets.ts";
+import { BATCH_HEADER_BYTES, BATCH_LOG_OVERHEAD, batchSizeBytes } from "../../protocol/record-batch.ts";
 import type { BenchLoad } from "../bench-options.ts";
 import { type GroupCheck, MISSING_MS } from "../check/group-check.ts";
+import type { Retention } from "../check/retention.ts";
 import type { Measurements } from "../measure/measurements.ts";
-import { findTopicNumber } from "../topic-numbers.ts";
 import { toThrottling } from "./batch-sender.ts";
 import { ABANDON_MS, type LeaderConnection, LeaderConnections, RETRY_MS } from "./leader-connections.ts";
 import type { Leaders } from "./leaders.ts";
-import { PatientClient } from "./patient-client.ts";
+import type { SettingsWatch } from "./settings-watch.ts";
 
 const MAX_WAIT_MS = 250;
 /** A connection keeps the memory of a response of this size. */
@@ -27,15 +27,26 @@ const MAX_PARTITION_BYTES = 1024 * 1024;
 /** Versions that name topics and know transactions. */
 const FETCH_VERSIONS = { min: 4, max: 12 };
 const READ_COMMITTED = 1;
-const COMMIT_EVERY_MS = 5_000;
+/** A reader that follows far behind discards the batches that are not due. So it asks for few bytes, and not often. */
+const FAR_BEHIND = { partitionBytes: 64 * 1024, pauseMs: 1_000 };
+/** The leader has the partition, and cannot read it. */
+const STORAGE_ERRORS: ReadonlySet<number> = new Set([
+  ErrorCodes.KAFKA_STORAGE_ERROR,
+  ErrorCodes.CORRUPT_MESSAGE,
+  ErrorCodes.UNKNOWN_SERVER_ERROR,
+]);
 /** A new leader of Apache Kafka shows acknowledged records only when its followers have fetched, or have left the ISR after 30 s. */
 const NEW_LEADER_MS = 45_000;
 
-export interface GroupReaderOptions {
+export interface TopicReaderOptions {
   readonly leaders: Leaders;
   readonly load: BenchLoad;
   readonly measurements: Measurements;
+  readonly retention: Retention;
+  readonly settings: SettingsWatch;
   readonly signal: AbortSignal;
+  /** Whether the batch at the offset may be read now. Absent: it reads each one as soon as it can. */
+  isDue?(partition: number, offset: number): boolean;
   /** It has read records. */
   onProgress(): void;
   /** It cannot go on. */
@@ -51,8 +62,9 @@ class PartitionPosition {
   askedAt: LeaderConnection | undefined;
   askedMs = 0;
   retryMs = 0;
-  /** When it last had read all that was there. */
-  caughtUpMs = 0;
+  maxBytes = MAX_PARTITION_BYTES;
+  /** Since when its leader has reported storage errors for this offset. */
+  unreadableSinceMs: number | undefined;
   /** Since when its leader has answered, after the producers' end, that there is nothing more. */
   emptySinceMs: number | undefined;
   isFinished = false;
@@ -62,28 +74,40 @@ class PartitionPosition {
   }
 }
 
-export class GroupReader {
+/** A damaged length makes the rest of a response meaningless. The records there then count as missing. */
+function cutAtDamage(records: PartitionData["records"]): PartitionData["records"] {
+  if (!(records instanceof Uint8Array)) return records;
+  for (let at = 0; records.length - at > BATCH_LOG_OVERHEAD; at += batchSizeBytes(records, at))
+    if (batchSizeBytes(records, at) < BATCH_HEADER_BYTES) return records.subarray(0, at);
+  return records;
+}
+
+export class TopicReader {
   readonly check: GroupCheck;
-  readonly #options: GroupReaderOptions;
+  readonly #options: TopicReaderOptions;
   readonly #connections: LeaderConnections;
-  readonly #client: PatientClient;
   /** Those that were read last come last, so that a full response does not always leave out the same ones. */
   readonly #positions = new Map<number, PartitionPosition>();
   #hasBegun = false;
   /** When the producers had ended. */
   #finishMs = Number.POSITIVE_INFINITY;
-  /** It is infinite during a commit. */
-  #commitMs = COMMIT_EVERY_MS;
 
-  constructor(options: GroupReaderOptions, check: GroupCheck) {
-    const { leaders, signal, measurements, load } = options;
+  constructor(options: TopicReaderOptions, check: GroupCheck) {
+    const { leaders, signal, measurements, load, retention } = options;
     const onError = (trouble: Trouble): void => measurements.noteError(trouble);
     this.#options = options;
     this.check = check;
     this.#connections = new LeaderConnections(leaders, () => this.#hasBegun && this.#fetchAll(), onError);
-    this.#client = new PatientClient(leaders, signal, onError);
-    for (let partition = 0; partition < load.partitions; partition++) this.#positions.set(partition, new PartitionPosition(partition));
+    for (let partition = 0; partition < load.partitions; partition++) {
+      const position = new PartitionPosition(partition);
+      this.#positions.set(partition, position);
+      if (retention.getStart(partition) > 0) this.#skip(position, retention.getStart(partition));
+    }
     signal.addEventListener("abort", () => this.#connections.close(), { once: true });
+  }
+
+  listPositions(): Readonly<Pick<PartitionPosition, "partition" | "offset" | "isFinished">>[] {
+    return [...this.#positions.values()];
   }
 
   /** It has read every partition to its end. */
@@ -93,30 +117,12 @@ export class GroupReader {
 
   /** Returns whether all leaders are connected. */
   connect(): boolean {
-    const nodeIds = new Set(Array.from(this.#positions.keys(), (partition) => this.#options.leaders.get(partition).nodeId));
-    return [...nodeIds].filter((nodeId) => this.#connections.tryGet(nodeId) === undefined).length === 0;
+    return [...this.#options.leaders.listNodeIds()].filter((nodeId) => this.#connections.tryGet(nodeId) === undefined).length === 0;
   }
 
   /** No more records will be written. */
   finish(): void {
     this.#finishMs = this.#options.measurements.nowMs;
-  }
-
-  /** Creates the group. Rejects with a Trouble. */
-  prepare(): Promise<void> {
-    return this.#commit();
-  }
-
-  #commit(): Promise<void> {
-    const { topic } = this.#options.leaders;
-    const list = () => Array.from(this.#positions.values(), ({ partition, offset }) => ({ topic, partition, offset: BigInt(offset) }));
-    return this.#client.call((client) =>
-      commitOffsets(client, this.check.group, list(), `group ${this.check.group} was not committed`).catch((error: unknown) => {
-        const { code, message } = keepTrouble(error);
-        // A coordinator of Apache Kafka can learn of the topic later than its leaders.
-        throw code === "unknown-topic-or-partition" ? new Trouble({ code, message, retryable: true }) : error;
-      }),
-    );
   }
 
   tick(): void {
@@ -130,23 +136,16 @@ export class GroupReader {
       else askedAt.connection.close();
     }
     this.check.reportMissing(nowMs - MISSING_MS);
-    if (nowMs >= this.#commitMs) void this.#commitInBackground();
     this.#fetchAll();
   }
 
-  async #commitInBackground(): Promise<void> {
-    const { measurements, signal } = this.#options;
-    this.#commitMs = Number.POSITIVE_INFINITY;
-    await this.#commit().catch((error: unknown) => signal.aborted || measurements.noteError(keepTrouble(error)));
-    this.#commitMs = measurements.nowMs + COMMIT_EVERY_MS;
-  }
-
   #fetchAll(): void {
-    const { leaders, measurements } = this.#options;
+    const { leaders, measurements, isDue } = this.#options;
     const { nowMs } = measurements;
     const fetches = new Map<LeaderConnection, PartitionPosition[]>();
     for (const position of this.#positions.values()) {
       if (position.askedAt !== undefined || position.isFinished || position.retryMs > nowMs) continue;
+      if (isDue?.(position.partition, position.offset) === false) continue;
       const leader = this.#connections.tryGet(leaders.get(position.partition).nodeId);
       if (leader === undefined || leader.openRequests > 0) continue;
       position.askedAt = leader;
@@ -157,13 +156,13 @@ export class GroupReader {
   }
 
   async #fetch(leader: LeaderConnection, positions: readonly PartitionPosition[]): Promise<void> {
-    const { leaders, measurements, signal, onProgress } = this.#options;
-    const partitions = positions.map(({ partition, offset }) =>
+    const { leaders, measurements, signal, retention, settings, onProgress } = this.#options;
+    const partitions = positions.map(({ partition, offset, maxBytes }) =>
       newFetchPartition({
         partition,
         fetchOffset: BigInt(offset),
         currentLeaderEpoch: leaders.get(partition).epoch,
-        partitionMaxBytes: MAX_PARTITION_BYTES,
+        partitionMaxBytes: maxBytes,
       }),
     );
     const topics = [newFetchTopic({ topic: leaders.topic, partitions })];
@@ -182,7 +181,9 @@ export class GroupReader {
         const mayBeCut = throttleTimeMs > 0 || (first !== undefined && first !== data);
         if (data.errorCode === ErrorCodes.NONE) this.#take(position, data, mayBeCut);
         else if (data.errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE) await this.#findRange(leader, position);
-        else this.#noteTrouble([position], kafkaTrouble(data.errorCode, reading(leaders.topic, position.partition), undefined, true));
+        else this.#noteRefusal(position, data.errorCode);
+        if (data.errorCode === ErrorCodes.NONE && data.logStartOffset > retention.getStart(position.partition))
+          await settings.judgeStart(leader, position.partition, Number(data.logStartOffset));
       }
       if (first?.records instanceof Uint8Array) freeAnswer(first.records);
     } catch (error) {
@@ -202,18 +203,25 @@ export class GroupReader {
   #take(position: PartitionPosition, data: PartitionData, mayBeCut: boolean): void {
     const { partition, offset: askedOffset } = position;
     const wasRepeated = position.repeatedAt === askedOffset;
-    for (const { bytes, nextOffset, isHidden } of listBatches(data)) {
+    position.maxBytes = Math.min(MAX_PARTITION_BYTES, 2 * position.maxBytes);
+    for (const { bytes, baseOffset, nextOffset, isHidden } of listBatches({ ...data, records: cutAtDamage(data.records) })) {
+      if (this.#options.isDue?.(partition, position.offset) === false) {
+        position.maxBytes = FAR_BEHIND.partitionBytes;
+        position.retryMs = position.askedMs + FAR_BEHIND.pauseMs;
+        break;
+      }
+      if (baseOffset > position.offset) this.check.noteHole(partition, position.offset, Number(baseOffset));
       if (nextOffset <= askedOffset) position.repeatedAt = askedOffset;
       if (nextOffset <= askedOffset && wasRepeated) continue;
       if (!isHidden) this.check.checkBatch(partition, bytes, nextOffset > askedOffset ? askedOffset : 0);
       position.offset = Math.max(position.offset, Number(nextOffset));
     }
     if (position.offset > askedOffset) {
+      position.unreadableSinceMs = undefined;
       this.#positions.delete(partition);
       this.#positions.set(partition, position);
     }
     if (position.offset > askedOffset || (mayBeCut && position.offset < data.highWatermark)) position.emptySinceMs = undefined;
-    if (position.offset >= data.lastStableOffset) position.caughtUpMs = position.askedMs;
     if (position.askedMs >= this.#finishMs) this.#judgeEnd(position, data);
   }
 
@@ -229,40 +237,40 @@ export class GroupReader {
     this.check.endPartition(partition, position.offset);
   }
 
-  /** The records that it skips are reported as lost when later ones are read. */
-  async #findRange({ connection }: LeaderConnection, position: PartitionPosition): Promise<void> {
-    const { leaders, measurements, onFailure } = this.#options;
+  async #findRange(leader: LeaderConnection, position: PartitionPosition): Promise<void> {
+    const { leaders, measurements, settings } = this.#options;
     const { partition } = position;
     const ask = async (timestamp: bigint): Promise<number | undefined> => {
       const partitions = [
         newListOffsetsPartition({ partitionIndex: partition, currentLeaderEpoch: leaders.get(partition).epoch, timestamp }),
       ];
       const request = newListOffsetsRequest({ replicaId: -1, topics: [{ name: leaders.topic, partitions }] });
-      const result = (await connection.request(listOffsetsApi, request, { min: 1 }).catch(ignoreTrouble))?.topics[0]?.partitions[0];
+      const result = (await leader.connection.request(listOffsetsApi, request, { min: 1 }).catch(ignoreTrouble))?.topics[0]?.partitions[0];
       return result?.errorCode === ErrorCodes.NONE ? Number(result.offset) : undefined;
     };
     const [start, end] = [await ask(EARLIEST), await ask(LATEST)];
     position.retryMs = measurements.nowMs + RETRY_MS;
     if (start !== undefined && start > position.offset) {
-      if (!this.#mayHaveExpired(position)) position.offset = start;
-      else
-        onFailure(
-          nonRetryable(
-            "bench-behind",
-            `retention has deleted records of partition ${partition} before group ${this.check.group} had read them`,
-          ),
-        );
+      if (await settings.judgeStart(leader, partition, start)) this.#skip(position, start);
     } else if (end !== undefined && end < position.offset) {
       this.check.report("truncated", partition, end, position.offset - end);
       position.offset = end;
     }
   }
 
-  #mayHaveExpired({ caughtUpMs }: PartitionPosition): boolean {
-    const { load, measurements } = this.#options;
-    if (new Map(load.topicConfigs).has("retention.bytes")) return true;
-    const retentionMs = findTopicNumber(load, "retention.ms") ?? -1;
-    return retentionMs >= 0 && measurements.nowMs - caughtUpMs >= retentionMs / 2;
+  #skip(position: PartitionPosition, start: number): void {
+    const { retention, measurements } = this.#options;
+    if (measurements.nowMs - (position.unreadableSinceMs ?? Number.POSITIVE_INFINITY) >= MISSING_MS)
+      retention.doubt ??= `partition ${position.partition} could not be read at offset ${position.offset} until those records were deleted`;
+    this.check.skip(position.partition, position.offset, start);
+    position.offset = start;
+    position.unreadableSinceMs = undefined;
+  }
+
+  #noteRefusal(position: PartitionPosition, errorCode: number): void {
+    const { leaders, measurements } = this.#options;
+    if (STORAGE_ERRORS.has(errorCode)) position.unreadableSinceMs ??= measurements.nowMs;
+    this.#noteTrouble([position], kafkaTrouble(errorCode, reading(leaders.topic, position.partition), undefined, true));
   }
 
   #noteTrouble(positions: readonly PartitionPosition[], trouble: Trouble): void {

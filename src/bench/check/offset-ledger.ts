@@ -1,0 +1,164 @@
+/**
+ * At which offsets records were acknowledged, and when. It keeps sums for spans of offsets, and doubles their width when there are too many.
+ *
+ * A span has the sum of a hash of each record's writer, sequence and offset. The second reading subtracts the hash of each record that it
+ * finds. So a sum of 0 shows that the span's records are at their offsets, without a list of them.
+ */
+import { mix } from "./record-values.ts";
+
+const ALL_SPANS = 131_072;
+const SPANS_OF_PARTITION = { least: 16, most: 1_024 };
+
+export interface AcknowledgedBatch {
+  readonly partition: number;
+  readonly firstSequence: number;
+  readonly count: number;
+  /** -1: the leader has not said it. */
+  readonly baseOffset: number;
+  /** The records' timestamp. */
+  readonly timestampMs: number;
+  /** At least what it takes in the log. */
+  readonly bytes: number;
+}
+
+export interface Span {
+  /** The offsets of its first and its last record. */
+  first: number;
+  last: number;
+  count: number;
+  bytes: number;
+  oldestMs: number;
+  newestMs: number;
+  hash: number;
+  foundCount: number;
+  /** Some of its records were deleted before the second reading came to them. */
+  isCut: boolean;
+}
+
+class PartitionSpans {
+  /** By offset divided by the width. */
+  spans = new Map<number, Span>();
+  width = 1;
+  end = 0;
+  hasUnknownOffsets = false;
+}
+
+const hashOf = (writer: number, sequence: number, offset: number): number =>
+  mix(mix(mix(mix(1, writer), sequence | 0), offset | 0), (offset / 2 ** 32) | 0);
+
+function addSpan(spans: Map<number, Span>, key: number, span: Span): void {
+  const known = spans.getOrInsert(key, span);
+  if (known === span) return;
+  known.first = Math.min(known.first, span.first);
+  known.last = Math.max(known.last, span.last);
+  known.count += span.count;
+  known.bytes += span.bytes;
+  known.oldestMs = Math.min(known.oldestMs, span.oldestMs);
+  known.newestMs = Math.max(known.newestMs, span.newestMs);
+  known.hash = (known.hash + span.hash) | 0;
+}
+
+export class OffsetLedger {
+  readonly #partitions: readonly PartitionSpans[];
+  readonly #maxSpans: number;
+
+  constructor(partitions: number) {
+    this.#partitions = Array.from({ length: partitions }, () => new PartitionSpans());
+    this.#maxSpans = Math.max(SPANS_OF_PARTITION.least, Math.min(SPANS_OF_PARTITION.most, Math.floor(ALL_SPANS / partitions)));
+  }
+
+  /** Nothing is added after the second reading has begun. */
+  add(writer: number, { partition, firstSequence, count, baseOffset, timestampMs, bytes }: AcknowledgedBatch): void {
+    const own = this.#partitions[partition]!;
+    if (baseOffset < 0) {
+      own.hasUnknownOffsets = true;
+      return;
+    }
+    const end = baseOffset + count;
+    own.end = Math.max(own.end, end);
+    for (let first = baseOffset; first < end; ) {
+      const key = Math.floor(first / own.width);
+      const next = Math.min(end, (key + 1) * own.width);
+      let hash = 0;
+      for (let offset = first; offset < next; offset++) hash = (hash + hashOf(writer, firstSequence + offset - baseOffset, offset)) | 0;
+      addSpan(own.spans, key, {
+        first,
+        last: next - 1,
+        count: next - first,
+        bytes: (bytes * (next - first)) / count,
+        oldestMs: timestampMs,
+        newestMs: timestampMs,
+        hash,
+        foundCount: 0,
+        isCut: false,
+      });
+      while (own.spans.size > this.#maxSpans) this.#widen(own);
+      first = next;
+    }
+  }
+
+  /** The offset behind the last acknowledged record. */
+  getEnd(partition: number): number {
+    return this.#partitions[partition]!.end;
+  }
+
+  /** In the order of offsets. */
+  listSpans(partition: number): Span[] {
+    return [...this.#partitions[partition]!.spans.values()].sort((left, right) => left.first - right.first);
+  }
+
+  /** The acknowledged records from `from` to before `to`. The count can be too high if markers lie between them. */
+  findBetween(partition: number, from: number, to: number): { readonly offset: number; readonly count: number } | undefined {
+    const spans = from < to ? this.listSpans(partition).filter(({ first, last }) => last >= from && first < to) : [];
+    if (spans.length === 0) return undefined;
+    const count = spans.reduce((sum, span) => sum + Math.min(span.count, Math.min(to, span.last + 1) - Math.max(from, span.first)), 0);
+    return { offset: Math.max(from, spans[0]!.first), count };
+  }
+
+  /** About when the record at the offset was written. Undefined: no acknowledged record is near it. */
+  findTimestamp(partition: number, offset: number): number | undefined {
+    const { spans, width } = this.#partitions[partition]!;
+    const span = spans.get(Math.floor(offset / width));
+    if (span === undefined) return undefined;
+    const share = Math.max(0, Math.min(1, (offset - span.first) / Math.max(1, span.last - span.first)));
+    return span.oldestMs + share * (span.newestMs - span.oldestMs);
+  }
+
+  /** Makes room, so that the spans of the retained records stay narrow. */
+  forgetBelow(partition: number, start: number): void {
+    const { spans } = this.#partitions[partition]!;
+    for (const [key, { last }] of spans) if (last < start) spans.delete(key);
+  }
+
+  /** The second reading has found an acknowledged record. */
+  noteFound(partition: number, writer: number, sequence: number, offset: number): void {
+    const { spans, width } = this.#partitions[partition]!;
+    const span = spans.get(Math.floor(offset / width));
+    if (span === undefined) return;
+    span.foundCount++;
+    span.hash = (span.hash - hashOf(writer, sequence, offset)) | 0;
+  }
+
+  /** The second reading has skipped the offsets from `from` to before `to`. */
+  noteSkipped(partition: number, from: number, to: number): void {
+    for (const span of this.#partitions[partition]!.spans.values()) span.isCut ||= span.last >= from && span.first < to;
+  }
+
+  /** After the second reading of the partition: the records that are at their offsets, and the spans that differ. */
+  compare(partition: number): { readonly matchingCount: number; readonly differing: Span[] } {
+    const { hasUnknownOffsets } = this.#partitions[partition]!;
+    const spans = this.listSpans(partition).filter(({ isCut, count, foundCount }) => !isCut && !(hasUnknownOffsets && foundCount > count));
+    const matches = ({ hash, count, foundCount }: Span): boolean => hash === 0 && foundCount === count;
+    return {
+      matchingCount: spans.filter(matches).reduce((sum, { count }) => sum + count, 0),
+      differing: spans.filter((span) => !matches(span)),
+    };
+  }
+
+  #widen(own: PartitionSpans): void {
+    const wider = new Map<number, Span>();
+    for (const [key, span] of own.spans) addSpan(wider, Math.floor(key / 2), span);
+    own.spans = wider;
+    own.width *= 2;
+  }
+}

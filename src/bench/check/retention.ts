@@ -1,0 +1,128 @@
+/**
+ * Judges the deletion of records by the topic's settings that were in effect on the server. A deletion is judged once, when a reader first
+ * sees that a log's start has moved. An hour later, the age of the records would explain any deletion.
+ */
+import type { Clock } from "../../base/clock.ts";
+import type { RetentionSettings } from "../bench-result.ts";
+import type { Violations } from "./violations.ts";
+import type { WriteCounts } from "./write-counts.ts";
+
+/** A broker's clock may be so far ahead, but not by more than half of `retention.ms`. */
+const SKEW_MS = 60_000;
+/** The bench only estimates the size of a log. So half of `retention.bytes` must remain. */
+const REMAINING_SHARE = 0.5;
+const MAX_CHANGES = 20;
+
+export interface RetentionOptions {
+  readonly clock: Pick<Clock, "wallMs">;
+  readonly writes: WriteCounts;
+  readonly violations: Violations;
+  /** The most that a record takes in the log, in a batch of its own. */
+  readonly recordBytes: number;
+  /** Those that the topic was created with. They apply until a broker has responded. */
+  readonly asked: RetentionSettings;
+}
+
+const toLimit = (value: number): number => (value < 0 ? Number.POSITIVE_INFINITY : value);
+
+export class Retention {
+  /** The last ones that brokers have reported, the latest last. */
+  readonly changes: RetentionSettings[] = [];
+  /** Why the server's settings cannot be read. */
+  unknownReason: string | undefined;
+  /** Why the run cannot pass, although no loss is proven. */
+  doubt: string | undefined;
+  /** False: the second reading needs all spans of the ledger. */
+  mayForget = true;
+  readonly #options: RetentionOptions;
+  /** By partition. Deletions below these offsets are judged. */
+  readonly #starts: Float64Array;
+  /** By partition. Earlier settings have allowed a deletion below these offsets. */
+  readonly #allowedEnds: Float64Array;
+  readonly #ofBrokers = new Map<number, RetentionSettings>();
+  #settings: RetentionSettings;
+  #wasCompacted = false;
+
+  constructor(options: RetentionOptions) {
+    this.#options = options;
+    this.#settings = options.asked;
+    this.#starts = new Float64Array(options.writes.partitions);
+    this.#allowedEnds = new Float64Array(options.writes.partitions);
+  }
+
+  /** Each is infinite if it does not apply. */
+  get limitMs(): number {
+    return this.#settings.isDeleted ? toLimit(this.#settings.retentionMs) : Number.POSITIVE_INFINITY;
+  }
+
+  get limitBytes(): number {
+    return this.#settings.isDeleted ? toLimit(this.#settings.retentionBytes) : Number.POSITIVE_INFINITY;
+  }
+
+  getStart(partition: number): number {
+    return this.#starts[partition]!;
+  }
+
+  /** Brokers can have different defaults. The settings that delete most apply, of the brokers that `isLeader` accepts. */
+  take(nodeId: number, settings: RetentionSettings, isLeader: (nodeId: number) => boolean): void {
+    for (const known of this.#ofBrokers.keys()) if (!isLeader(known)) this.#ofBrokers.delete(known);
+    const all = [...this.#ofBrokers.set(nodeId, settings).values()];
+    const findLeast = (name: "retentionMs" | "retentionBytes"): number =>
+      all.map((each) => each[name]).reduce((least, value) => (toLimit(value) < toLimit(least) ? value : least));
+    const next: RetentionSettings = {
+      retentionMs: findLeast("retentionMs"),
+      retentionBytes: findLeast("retentionBytes"),
+      isDeleted: all.some(({ isDeleted }) => isDeleted),
+      isCompacted: all.some(({ isCompacted }) => isCompacted),
+    };
+    if (JSON.stringify(next) === JSON.stringify(this.changes.at(-1))) return;
+    for (const partition of this.#allowedEnds.keys()) this.#allowedEnds[partition] = this.#findAllowedEnd(partition);
+    this.#settings = next;
+    this.#wasCompacted ||= next.isCompacted;
+    if (this.changes.push(next) > MAX_CHANGES) this.changes.shift();
+  }
+
+  /** Whether the known settings allow the log to begin at `start`. */
+  explains(partition: number, start: number): boolean {
+    return this.#findUnexplained(partition, start) === undefined;
+  }
+
+  /** The log begins at `start`. Unless `explains` is true, the caller has just read the settings. */
+  judge(partition: number, start: number): void {
+    if (start <= this.#starts[partition]!) return;
+    const { violations, writes } = this.#options;
+    const found = this.#findUnexplained(partition, start);
+    this.#starts[partition] = start;
+    if (this.mayForget) writes.ledger.forgetBelow(partition, start);
+    if (found === undefined || this.excusesGap(partition)) return;
+    if (this.unknownReason === undefined) violations.add("deleted", "", partition, found.offset, found.count);
+    else this.doubt ??= `records of partition ${partition} were deleted, and the topic's settings are unknown: ${this.unknownReason}`;
+  }
+
+  /** Compaction can remove any record that has a successor, and the bench does not remember keys. */
+  excusesGap(partition: number): boolean {
+    if (this.#wasCompacted)
+      this.doubt ??= `records of partition ${partition} are gone, which may be correct, because cleanup.policy was changed to compact`;
+    return this.#wasCompacted;
+  }
+
+  #findUnexplained(partition: number, start: number) {
+    const from = Math.max(this.#starts[partition]!, this.#findAllowedEnd(partition));
+    return this.#options.writes.ledger.findBetween(partition, from, start);
+  }
+
+  /** A span of the ledger may be deleted as a whole if its first record may be. */
+  #findAllowedEnd(partition: number): number {
+    const { clock, writes, recordBytes } = this.#options;
+    const { limitMs, limitBytes } = this;
+    const spans = writes.ledger.listSpans(partition);
+    const expiredMs = clock.wallMs() - limitMs + Math.min(SKEW_MS, limitMs / 2);
+    const byTime = spans.find(({ oldestMs }) => oldestMs > expiredMs)?.first ?? writes.ledger.getEnd(partition);
+    let remainingBytes = writes.countUnacknowledged(partition) * recordBytes;
+    const oldestNeeded = spans.findLast(({ bytes }) => {
+      remainingBytes += bytes;
+      return remainingBytes >= REMAINING_SHARE * limitBytes;
+    });
+    return Math.max(this.#allowedEnds[partition]!, byTime, (oldestNeeded?.last ?? -1) + 1);
+  }
+}

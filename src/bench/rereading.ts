@@ -1,0 +1,113 @@
+/**
+ * Reads records again, long after the groups have read them (decision 0068). One reader follows far behind during the load, so that records
+ * are read again before retention deletes them. After the load, the second reading reads the whole topic, and compares the offsets.
+ */
+import type { SecondReading } from "./bench-result.ts";
+import { GroupCheck, type GroupCheckOptions } from "./check/group-check.ts";
+import { TopicReader, type TopicReaderOptions } from "./load/topic-reader.ts";
+
+const MAX_BEHIND_MS = 1_800_000;
+
+type Options = TopicReaderOptions & GroupCheckOptions;
+
+export class Rereading {
+  readonly #options: Options;
+  readonly #following = new AbortController();
+  readonly #farBehind: TopicReader;
+  #second: TopicReader | undefined;
+  #foundCount = 0;
+  #startMs = 0;
+
+  constructor(options: Options) {
+    const signal = AbortSignal.any([options.signal, this.#following.signal]);
+    this.#options = options;
+    this.#farBehind = new TopicReader(
+      { ...options, signal, isDue: (partition, offset) => this.#isDue(partition, offset) },
+      this.#makeCheck(),
+    );
+  }
+
+  /** The records that the second reading no longer waits for. Undefined: it has not begun. */
+  get passedCount(): number | undefined {
+    return this.#second?.check.passedCount;
+  }
+
+  get isFinished(): boolean {
+    return this.#second?.isFinished === true;
+  }
+
+  listUnfinished(): number[] {
+    return (this.#second ?? this.#farBehind)
+      .listPositions()
+      .flatMap(({ partition, isFinished }) => (isFinished ? [] : [partition]))
+      .sort((left, right) => left - right);
+  }
+
+  tick(): void {
+    (this.#second ?? this.#farBehind).tick();
+  }
+
+  /** The producers have ended. */
+  beginSecond(): void {
+    const { writes, retention, measurements } = this.#options;
+    this.#following.abort();
+    this.#startMs = measurements.nowMs;
+    retention.mayForget = false;
+    const check = this.#makeCheck({
+      onFound: (partition, writer, sequence, offset) => {
+        this.#foundCount++;
+        writes.ledger.noteFound(partition, writer, sequence, offset);
+      },
+      onSkipped: (partition, from, to) => writes.ledger.noteSkipped(partition, from, to),
+    });
+    this.#second = new TopicReader(this.#options, check);
+    this.#second.finish();
+    this.#second.tick();
+  }
+
+  /** Reports the last violations. */
+  end(): SecondReading {
+    const { writes, violations, retention, measurements } = this.#options;
+    const second = this.#second;
+    for (const reader of [this.#farBehind, second]) reader?.check.reportMissing(Number.POSITIVE_INFINITY);
+    let atOffsets = 0;
+    for (const { partition, isFinished } of second?.listPositions() ?? []) {
+      if (!isFinished) continue;
+      const { matchingCount, differing } = writes.ledger.compare(partition);
+      atOffsets += matchingCount;
+      // A record that is lost or repeated explains a difference already.
+      if (differing.length === 0 || violations.concern(partition) || retention.excusesGap(partition)) continue;
+      for (const { first, last } of differing) violations.add("moved", "", partition, first, last + 1 - first);
+    }
+    return {
+      read: this.#foundCount,
+      atOffsets,
+      deleted: Math.min(second?.check.skippedCount ?? 0, Math.max(0, writes.acknowledgedCount - this.#foundCount)),
+      unfinishedPartitions: this.listUnfinished().length,
+      elapsedMs: second === undefined ? 0 : Math.round(measurements.nowMs - this.#startMs),
+      readFarBehind: this.#farBehind.check.readCount,
+    };
+  }
+
+  /** What it reads has no latency. */
+  #makeCheck(listeners: Pick<GroupCheckOptions, "onFound" | "onSkipped"> = {}): GroupCheck {
+    const { measurements } = this.#options;
+    const timeOnly = {
+      get nowMs() {
+        return measurements.nowMs;
+      },
+      noteDelivered() {},
+    };
+    return new GroupCheck("", { ...this.#options, ...listeners, measurements: timeOnly });
+  }
+
+  /** A record is due when half of its retention has passed, by time or by size. */
+  #isDue(partition: number, offset: number): boolean {
+    const { writes, retention, leaders, load } = this.#options;
+    const behind = writes.ledger.getEnd(partition) - offset;
+    if (behind <= 0) return false;
+    if (behind * load.recordBytes > retention.limitBytes / 2) return true;
+    const timestampMs = writes.ledger.findTimestamp(partition, offset);
+    return timestampMs === undefined || leaders.options.clock.wallMs() - timestampMs >= Math.min(MAX_BEHIND_MS, retention.limitMs / 2);
+  }
+}

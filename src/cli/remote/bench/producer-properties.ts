@@ -1,0 +1,36 @@
+/** The properties of a producer in `--command-config`. The load obeys each one, or the result names it. */
+import { hideSecrets } from "../../../base/hide-secrets.ts";
+import { usage } from "../../../base/trouble.ts";
+import { parseAmount } from "../../../base/units.ts";
+import type { BenchLoad } from "../../../bench/bench-options.ts";
+import type { OwnProperties } from "../../../client/settings/client-settings.ts";
+
+const MAX_BATCH_BYTES = 16 * 1024 * 1024;
+const MAX_LINGER_MS = 60_000;
+
+/** For each property, whether the load does what its value asks for, and otherwise what the load does. */
+const FIXED: Readonly<Record<string, readonly [agrees: (value: string, load: BenchLoad) => boolean, instead: string]>> = {
+  acks: [(value) => value === "all" || value === "-1", "the bench uses acks=all"],
+  "enable.idempotence": [(value) => value === "true", "the bench's producers are idempotent"],
+  "max.in.flight.requests.per.connection": [(value) => value === "5", "the bench has five requests in flight"],
+  "compression.type": [(value, load) => value === load.compression, "use --compression"],
+  retries: [() => false, "the bench retries a batch until the run ends"],
+  "retry.backoff.ms": [() => false, "the bench retries at its own pace"],
+};
+
+export const PRODUCER_PROPERTIES = ["batch.size", "linger.ms", ...Object.keys(FIXED)];
+
+/** Throws Trouble "usage". The session has warned of `unusedKeys` already. */
+export function withProperties(load: BenchLoad, { values, unusedKeys }: OwnProperties, warn: (text: string) => void): BenchLoad {
+  const parse = (key: string, unit: "bytes" | "ms", most: number): number | undefined => {
+    const text = values.get(key);
+    if (text === undefined) return undefined;
+    const amount = parseAmount(text, unit);
+    if ("value" in amount && amount.value >= 0 && amount.value <= most) return Number(amount.value);
+    throw usage(`invalid client setting ${key}=${hideSecrets(text)}`, `use 0 to ${most} ${unit}`);
+  };
+  const [batchBytes, lingerMs] = [parse("batch.size", "bytes", MAX_BATCH_BYTES), parse("linger.ms", "ms", MAX_LINGER_MS)];
+  const ignored = Object.entries(FIXED).filter(([key, [agrees]]) => values.has(key) && !agrees(values.get(key)!.toLowerCase(), load));
+  for (const [key, [, instead]] of ignored) warn(`the client setting ${key} has no effect on the load; ${instead}`);
+  return { ...load, batchBytes, lingerMs, ignoredProperties: [...ignored.map(([key]) => key), ...unusedKeys].sort() };
+}
