@@ -3,6 +3,7 @@
 import type { LagSources } from "../api/services.ts";
 import { LagHistory } from "../api/stats/lag-history.ts";
 import { OwnershipLog } from "../api/stats/ownership-log.ts";
+import { RejectedWrites } from "../api/stats/rejected-writes.ts";
 import { StatsSampler } from "../api/stats/stats-sampler.ts";
 import type { StatsSources } from "../api/stats/stats-sources.ts";
 import type { GroupCoordinator } from "../group/group-coordinator.ts";
@@ -33,6 +34,7 @@ export function wireStats(
   return {
     lagHistory,
     faults: new PartitionFaults({ ...world, partitions }),
+    rejectedWrites: new RejectedWrites(world.clock, (name) => metadata.image.getTopic(name)?.topicId),
     sampler: new StatsSampler({
       clock: world.clock,
       onBug: world.onBug,

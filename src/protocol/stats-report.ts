@@ -112,6 +112,8 @@ export interface VitalFields {
   readonly moves: readonly MoveFields[];
   /** Partitions that it leads and cannot open or read, and one of them. Absent: there are none. */
   readonly failing?: FailingFields | undefined;
+  /** Partitions that it leads, and that keep rejecting writes although their logs work. Missing before version 0.5.0. */
+  readonly rejecting?: (NamedPartition & { readonly count: number; readonly reason: string | null }) | undefined;
   /** Only with the survey, and only if this broker knows a newer format than the cluster has. */
   readonly oldFormat?: { readonly level: number; readonly upgradeCommand: string } | undefined;
 }

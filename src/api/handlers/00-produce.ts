@@ -81,7 +81,7 @@ type Services = OtherRouteServices &
   ProduceWaitServices &
   RecordCountServices &
   SchemaDemandServices &
-  Pick<ApiServices, "blockCodecs" | "crc32c" | "links" | "topicRules">;
+  Pick<ApiServices, "blockCodecs" | "crc32c" | "links" | "stats" | "topicRules">;
 
 const NOT_OWNER: AppendOutcome = { kind: "not-owner" };
 

@@ -21,7 +21,7 @@ import type { ApiServices, Fencing } from "../services.ts";
 import { refuseLateAppend, type VerifiedAppend } from "./produce-verification.ts";
 import type { ProducedBatch } from "./schema-demands.ts";
 
-type Services = Pick<ApiServices, "fencing" | "metadata" | "storage">;
+type Services = Pick<ApiServices, "fencing" | "metadata" | "stats" | "storage">;
 
 const REFUSAL_CODES: Readonly<Record<RefusalReason, number>> = {
   "invalid-record": ErrorCodes.INVALID_RECORD,
@@ -145,6 +145,7 @@ export function noteFromMemory(produce: Produce, answer: PartitionProduceRespons
 /** Resolves when the answer may be sent. */
 export function finishProduce(services: Services, produce: Produce): Promise<ProduceResponse | undefined> {
   if (produce.forwarding !== undefined) return finishForwarded(services, produce, produce.forwarding);
+  services.stats?.rejectedWrites?.note(produce.response);
   if (produce.failure !== undefined) return Promise.reject(produce.failure);
   if (produce.acks === 0) return finishUnacknowledged(produce);
   addEndpoints(services, produce);

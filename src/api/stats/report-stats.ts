@@ -100,6 +100,7 @@ export async function reportStats(
           ...stats.getVitals(),
           latencies,
           failing: reportFailing(asked),
+          rejecting: reportRejecting(asked),
           moves: request.hasMoves ? listMoves(asked) : [],
           oldFormat: request.isSurveyed ? findOldFormat(asked) : undefined,
         }
@@ -128,6 +129,15 @@ function reportFailing({ stats, findById }: Asked): VitalFields["failing"] {
   const reason = topic === undefined ? trouble.code : trouble.message;
   const { code, remedy = null } = trouble;
   return { count: faults.length, topic: topic ?? HIDDEN_TOPICS, partition, offset, code, reason, remedy };
+}
+
+function reportRejecting({ services, stats, findById }: Asked): VitalFields["rejecting"] {
+  const all = stats.rejectedWrites?.list() ?? [];
+  const led = all.filter(({ topicId, partition }) => typeof services.partitions.find(topicId, partition) !== "string");
+  if (led[0] === undefined) return undefined;
+  const { topicId, partition, reason } = led[0];
+  const topic = findById(topicId)?.name;
+  return { count: led.length, topic: topic ?? HIDDEN_TOPICS, partition, reason: topic === undefined ? null : reason };
 }
 
 function findOldFormat({ services }: Asked): VitalFields["oldFormat"] {

@@ -6,6 +6,7 @@ import type { VitalFields } from "../../protocol/stats-report.ts";
 import type { StreamId } from "../../storage/types.ts";
 import type { LagHistory } from "./lag-history.ts";
 import type { OwnershipLog } from "./ownership-log.ts";
+import type { RejectedWrites } from "./rejected-writes.ts";
 import type { StatsSampler } from "./stats-sampler.ts";
 
 export interface StatsSources {
@@ -13,6 +14,7 @@ export interface StatsSources {
   readonly ownershipLog: OwnershipLog;
   readonly lagHistory: LagHistory;
   readonly faults?: Pick<PartitionFaults, "list" | "close">;
+  readonly rejectedWrites?: RejectedWrites;
   getVitals(): Omit<VitalFields, "latencies" | "moves">;
   /** Bytes of a partition that are not uploaded yet. */
   getTailBytes(id: StreamId): number;

@@ -77,7 +77,7 @@ export interface ClusterFacts {
           number,
           Pick<
             VitalFields,
-            "problems" | "isReady" | "warnings" | "conditions" | "recovered" | "failing" | "walUsedBytes" | "walCapacityBytes"
+            "problems" | "isReady" | "warnings" | "conditions" | "recovered" | "failing" | "rejecting" | "walUsedBytes" | "walCapacityBytes"
           >
         >;
       }
@@ -206,6 +206,19 @@ function judgeVitals(id: number, vitals: ReturnType<NonNullable<ClusterFacts["cl
     const message = `Partition ${topic}-${partition} of broker ${id} ${fault}: ${reason}.${others}`;
     const audit = code === "partition-frozen" ? "" : " weir audit lists missing objects.";
     note("error", "partitions-failing", message, `${remedy ?? FIND_CAUSE}${audit}`);
+  }
+  if (vitals.rejecting !== undefined) {
+    const { count, topic, partition, reason } = vitals.rejecting;
+    const why = reason?.replace(/\.$/, "") ?? "NOT_ENOUGH_REPLICAS";
+    const others = count === 1 ? "" : ` In all, ${count} of its partitions do.`;
+    const remedy =
+      "Check what these writes depend on: the schema registry, the coordinator of their transaction, or the source of the topic's link. Producers retry meanwhile.";
+    note(
+      "error",
+      "partitions-rejecting",
+      `Partition ${topic}-${partition} of broker ${id} keeps rejecting writes: ${why}.${others}`,
+      remedy,
+    );
   }
   for (const { text, cause } of readConditions(vitals).warnings)
     note("warning", "broker-warning", `Broker ${id} warns: ${text}.`, cause && SIDE_OUTLOOKS[cause]);
