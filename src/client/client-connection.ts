@@ -444,6 +444,11 @@ export class ClientConnection {
     this.#waiting.shift()?.resolve(frame);
   }
 
+  /** Throws "broker-unreachable" if the broker has said that it serves no clients, because it is cut off. */
+  expectNotCutOff(): void {
+    if (this.#isCutOff) throw connectionTrouble(formatPlace(this.place), `the broker ${CUT_OFF}`, new CutOff());
+  }
+
   /** A listener with TLS closes a plain connection before any response. One with SASL responds only to ApiVersions before the login. */
   #endByBroker(): void {
     if (this.#isCutOff) {

@@ -17,14 +17,16 @@ import { readFeatureLevels, renderFeatureLevels } from "./features-command.ts";
 import { renderAttention } from "./render-attention.ts";
 import { renderWalCells, WAL_COLUMNS } from "./wal-cells.ts";
 
+/** At a broker that is cut off, both commands print what it knows, and then fail. Monitoring scripts rely on that exit code. */
 export async function describeCluster(session: BrokerSession): Promise<void> {
   const { client, output, print } = session;
-  const { cluster, versions } = await client.retrying(async () => {
+  const { cluster, connection } = await client.retrying(async () => {
     const connection = await client.any();
     const answer = await connection.request(describeClusterApi, newDescribeClusterRequest());
     expectSuccess(answer, "the cluster cannot be described");
-    return { cluster: answer, versions: connection.versions };
+    return { cluster: answer, connection };
   });
+  const { versions } = connection;
   const levels = readFeatureLevels(versions);
   const brokers = cluster.brokers.map(({ brokerId, host, port, rack }) => ({
     id: brokerId,
@@ -48,7 +50,7 @@ export async function describeCluster(session: BrokerSession): Promise<void> {
         attention,
       }),
     );
-    return;
+    return connection.expectNotCutOff();
   }
   const about = renderFields([
     ["cluster", cluster.clusterId],
@@ -59,6 +61,7 @@ export async function describeCluster(session: BrokerSession): Promise<void> {
   const brokerRows = brokers.map((each) => [each.id, each.host, each.port, each.rack, each.isController ? "yes" : "no"]);
   await print(`${about}\n${renderTable(["broker", "host", "port", "rack", "controller"], brokerRows)}\n${renderFeatureLevels(levels)}`);
   if (judgement !== undefined) await print(`\n${renderJudgement({ ...judgement, attention: [...judgement.attention, ...failing] })}`);
+  connection.expectNotCutOff();
 }
 
 /** Undefined: the server is no Weir with a console, or the brokers cannot be asked now. The command succeeds all the same. */
@@ -80,7 +83,7 @@ function renderJudgement({ health, attention }: Judgement): string {
 
 /** Servers that say nothing of WALs, like Apache Kafka, have dashes there. */
 export async function listBrokers({ client, output, print }: BrokerSession, isWide: boolean): Promise<void> {
-  const { cluster, topics, failures } = await client.retrying(async () => {
+  const { cluster, topics, failures, connection } = await client.retrying(async () => {
     const connection = await client.any();
     const request = (version: number) =>
       newDescribeClusterRequest({ includeFencedBrokers: version >= 2, unknownTaggedFields: BROKERS_CALL.request.write(null) });
@@ -90,7 +93,7 @@ export async function listBrokers({ client, output, print }: BrokerSession, isWi
     const history = reported && (await readClusterEvents(client, { limit: 0 }));
     // A broker that is cut off names no leaders, so they are requested only if a report lacks its count.
     const hasCounts = reported?.every(({ partitions }) => partitions !== undefined) === true;
-    return { cluster: answer, topics: hasCounts ? [] : await client.owners(null), failures: history?.failures ?? [] };
+    return { cluster: answer, topics: hasCounts ? [] : await client.owners(null), failures: history?.failures ?? [], connection };
   });
   const leaders = topics.flatMap(({ partitions }) => partitions.map(({ leaderId }) => leaderId));
   const reported = BROKERS_CALL.answer.read(cluster);
@@ -149,4 +152,5 @@ export async function listBrokers({ client, output, print }: BrokerSession, isWi
     // Scripts read every line of stdout as a broker.
     if (recent.length > 0) writeLine(2, `\nFailures of the last day:\n${renderAttention(recent)}`);
   }
+  connection.expectNotCutOff();
 }

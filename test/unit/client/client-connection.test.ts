@@ -193,3 +193,9 @@ test("a late response of a broker that was reached is not blamed on its address"
   await clock.advance(60_000);
   expect(await failure).toMatchObject({ remedy: expect.stringContaining("object store") });
 });
+
+test("a command that has read the health at a cut-off broker still fails, with the cause", async () => {
+  const [healthy, cutOff] = [await open(), await open({ isCutOff: true })];
+  expect(() => healthy.connection.expectNotCutOff()).not.toThrow();
+  expect(() => cutOff.connection.expectNotCutOff()).toThrow("reaches neither the object store nor another broker");
+});
