@@ -114,11 +114,14 @@ class Reader implements Disposable {
   }
 
   #toTyped(script: string, machine: Machine): string {
-    const { all, bucket } = this.#hosts;
+    const { all, bucket, fastBuckets } = this.#hosts;
+    const [vault] = fastBuckets.values();
     return all
       .reduce((text, { address }, index) => text.replaceAll(toPageAddress(index), address), script)
       .replace(/s3:\/\/([A-Z-]+)(\S+region=us-east-1)/g, (_, name: string, rest: string) => {
-        return `s3://${name.toLowerCase()}${rest}&endpoint=${bucket.endpoint}&pathStyle=true`;
+        // A server has one bucket under all names, and the checklist notices that.
+        const { endpoint } = name === "BACKUP-BUCKET" ? vault! : bucket;
+        return `s3://${name.toLowerCase()}${rest}&endpoint=${endpoint}&pathStyle=true`;
       })
       .replace("=KEY-ID", `=${BUCKET_ENVIRONMENT.AWS_ACCESS_KEY_ID}`)
       .replace("=SECRET-KEY", `=${BUCKET_ENVIRONMENT.AWS_SECRET_ACCESS_KEY}`)
@@ -159,7 +162,7 @@ testIf(whyNot === undefined, whyNot ?? "")(
     expect(page).toContain(`run \`${NEW_POINT}\`, and repeat`);
 
     // The page's configuration file replaces all settings of the hosts.
-    await using hosts = await Hosts.create({ wal: "auto", fastBuckets: false });
+    await using hosts = await Hosts.create({ wal: "auto", fastBuckets: true });
     const machines = [await hosts.add(), await hosts.add(), await hosts.add(), hosts.clients];
     await Promise.all(machines.map(prepareEmptyMachine));
     // These machines have no role, so the page must give them their keys.
