@@ -271,7 +271,8 @@ export class BenchRun {
 
   #toResult(startedAtMs: number, producedMs: number, isLoadComplete: boolean) {
     const { doubt, changes: settings, unknownReason = null } = this.#retention;
-    const failure = this.#failure?.message ?? doubt ?? null;
+    const isUnread = this.#readers.some(({ check }) => check.readCount === 0 && check.skippedCount > 0);
+    const failure = this.#failure?.message ?? doubt ?? (isUnread ? "all records were deleted before a group had read one" : null);
     const [load, { acknowledgedCount, abortedCount, batchCount }, violations] = [this.#load, this.#writes, this.#violations];
     // The last record of a slow plan is due well before the plan's end.
     const elapsedMs = Math.round(isLoadComplete ? Math.max(producedMs, this.#producers[0]!.plan.endMs) : producedMs);

@@ -60,7 +60,7 @@ export class Rereading {
       },
       onSkipped: (partition, from, to) => writes.ledger.noteSkipped(partition, from, to),
     });
-    this.#second = new TopicReader(this.#options, check);
+    this.#second = new TopicReader({ ...this.#options, asksForStarts: true }, check);
     this.#second.finish();
     this.#second.tick();
   }

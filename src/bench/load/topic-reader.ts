@@ -47,6 +47,8 @@ export interface TopicReaderOptions {
   readonly signal: AbortSignal;
   /** Whether the batch at the offset may be read now. Absent: it reads each one as soon as it can. */
   isDue?(partition: number, offset: number): boolean;
+  /** It asks where each log begins before it reads. Weir would list a fetch below that as an application's mistake. */
+  readonly asksForStarts?: boolean;
   /** It has read records. */
   onProgress(): void;
   /** It cannot go on. */
@@ -63,6 +65,7 @@ class PartitionPosition {
   askedMs = 0;
   retryMs = 0;
   maxBytes = MAX_PARTITION_BYTES;
+  wasAsked = false;
   /** Since when its leader has reported storage errors for this offset. */
   unreadableSinceMs: number | undefined;
   /** Since when its leader has answered, after the producers' end, that there is nothing more. */
@@ -156,7 +159,10 @@ export class TopicReader {
   }
 
   async #fetch(leader: LeaderConnection, positions: readonly PartitionPosition[]): Promise<void> {
-    const { leaders, measurements, signal, retention, settings, onProgress } = this.#options;
+    const { leaders, measurements, signal, retention, settings, onProgress, asksForStarts } = this.#options;
+    leader.openRequests++;
+    const unasked = asksForStarts === true ? positions.filter(({ wasAsked }) => !wasAsked) : [];
+    if (unasked.length > 0) await this.#skipDeleted(leader, unasked);
     const partitions = positions.map(({ partition, offset, maxBytes }) =>
       newFetchPartition({
         partition,
@@ -168,7 +174,6 @@ export class TopicReader {
     const topics = [newFetchTopic({ topic: leaders.topic, partitions })];
     const limits = { maxWaitMs: MAX_WAIT_MS, minBytes: 1, maxBytes: MAX_FETCH_BYTES };
     const request = newFetchRequest({ replicaId: -1, isolationLevel: READ_COMMITTED, sessionEpoch: -1, topics, ...limits });
-    leader.openRequests++;
     try {
       const { errorCode, throttleTimeMs, responses } = await leader.connection.request(fetchApi, request, FETCH_VERSIONS, MAX_WAIT_MS);
       if (errorCode !== ErrorCodes.NONE) throw kafkaTrouble(errorCode, `fetch of ${leaders.topic}`);
@@ -238,24 +243,37 @@ export class TopicReader {
   }
 
   async #findRange(leader: LeaderConnection, position: PartitionPosition): Promise<void> {
-    const { leaders, measurements, settings } = this.#options;
-    const { partition } = position;
-    const ask = async (timestamp: bigint): Promise<number | undefined> => {
-      const partitions = [
-        newListOffsetsPartition({ partitionIndex: partition, currentLeaderEpoch: leaders.get(partition).epoch, timestamp }),
-      ];
-      const request = newListOffsetsRequest({ replicaId: -1, topics: [{ name: leaders.topic, partitions }] });
-      const result = (await leader.connection.request(listOffsetsApi, request, { min: 1 }).catch(ignoreTrouble))?.topics[0]?.partitions[0];
-      return result?.errorCode === ErrorCodes.NONE ? Number(result.offset) : undefined;
-    };
-    const [start, end] = [await ask(EARLIEST), await ask(LATEST)];
-    position.retryMs = measurements.nowMs + RETRY_MS;
-    if (start !== undefined && start > position.offset) {
-      if (await settings.judgeStart(leader, partition, start)) this.#skip(position, start);
-    } else if (end !== undefined && end < position.offset) {
-      this.check.report("truncated", partition, end, position.offset - end);
-      position.offset = end;
+    const { partition, offset } = position;
+    await this.#skipDeleted(leader, [position]);
+    const end = (await this.#listOffsets(leader, [position], LATEST)).get(partition);
+    position.retryMs = this.#options.measurements.nowMs + RETRY_MS;
+    if (position.offset > offset || end === undefined || end >= offset) return;
+    this.check.report("truncated", partition, end, offset - end);
+    position.offset = end;
+  }
+
+  async #skipDeleted(leader: LeaderConnection, positions: readonly PartitionPosition[]): Promise<void> {
+    const starts = await this.#listOffsets(leader, positions, EARLIEST);
+    for (const position of positions) {
+      const start = starts.get(position.partition) ?? 0;
+      position.wasAsked = true;
+      if (start > position.offset && (await this.#options.settings.judgeStart(leader, position.partition, start)))
+        this.#skip(position, start);
     }
+  }
+
+  /** By partition. Those with an error are absent. */
+  async #listOffsets(leader: LeaderConnection, positions: readonly PartitionPosition[], timestamp: bigint): Promise<Map<number, number>> {
+    const { leaders } = this.#options;
+    const partitions = positions.map(({ partition }) =>
+      newListOffsetsPartition({ partitionIndex: partition, currentLeaderEpoch: leaders.get(partition).epoch, timestamp }),
+    );
+    const request = newListOffsetsRequest({ replicaId: -1, topics: [{ name: leaders.topic, partitions }] });
+    const results =
+      (await leader.connection.request(listOffsetsApi, request, { min: 1 }).catch(ignoreTrouble))?.topics[0]?.partitions ?? [];
+    return new Map(
+      results.filter(({ errorCode }) => errorCode === ErrorCodes.NONE).map((each) => [each.partitionIndex, Number(each.offset)]),
+    );
   }
 
   #skip(position: PartitionPosition, start: number): void {

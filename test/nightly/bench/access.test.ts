@@ -18,6 +18,7 @@ const USERS = [
   "nobody",
   "denied",
   "creator",
+  "blind",
   "slow-writer",
   "slow-reader",
   ...LACKS.map(({ resource, operation }) => `${resource}-${operation}`),
@@ -112,6 +113,13 @@ benchTest("CREATE on the cluster is enough to create the topic", async () => {
   await allowAllBut("creator", { resource: "topic", operation: "CREATE" });
   await broker.run(["acl", "add", "--allow-principal", "User:creator", "--cluster", "--operation", "CREATE"]);
   expect(summarize(await benchAs("creator"))).toEqual(PASSED);
+});
+
+benchTest("without DESCRIBE_CONFIGS, it passes and says that the topic's settings are unknown", async () => {
+  await allowAllBut("blind");
+  const end = await benchAs("blind");
+  expect(summarize(end)).toEqual(PASSED);
+  expect(end.result!.retention).toEqual({ settings: [], unknownReason: expect.stringContaining("DESCRIBE_CONFIGS") });
 });
 
 benchTest("a denied DESCRIBE is named", async () => {

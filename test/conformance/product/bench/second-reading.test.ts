@@ -4,7 +4,7 @@ import { listBatches } from "../../../../src/client/consumer.ts";
 import { ErrorCodes } from "../../../../src/protocol/error-codes.ts";
 import { fetchApi } from "../../../../src/protocol/messages/fetch.ts";
 import { produceApi } from "../../../../src/protocol/messages/produce.ts";
-import { SMALL_LOAD } from "../../../chaos/bench/tampering.ts";
+import { onFetched, SMALL_LOAD } from "../../../chaos/bench/tampering.ts";
 import { benchTest, useBroker } from "../../../support/bench-broker.ts";
 import { BenchProcess, mustPassBench, runBench, summarize } from "../../../support/bench-process.ts";
 import { KafkaProxy } from "../../../support/kafka-proxy.ts";
@@ -57,6 +57,19 @@ benchTest("batches obey batch.size and linger.ms, and the result names the prope
   expect(sizes.toSorted((left, right) => right - left)).toEqual([16, 16, 8].map((count) => 61 + count * 1_009));
   expect(batches).toEqual({ maxBytes: 16_384, lingerMs: 60_000, meanRecords: 13.3 });
   expect(load.ignoredProperties).toEqual(["acks", "buffer.memory"]);
+});
+
+benchTest("the second reading begins at the start of the log, and fetches nothing below it", async () => {
+  using proxy = new KafkaProxy(broker.get().kafkaPort);
+  const codes = new Set<number>();
+  onFetched(proxy, ({ errorCode }) => codes.add(errorCode));
+  await using bench = new BenchProcess(proxy.bootstrap, ["--duration", "1h", "--rate", "20", "--partitions", "1", "--groups", "0"]);
+  const topic = await bench.awaitLoad();
+  await broker.run(["consume", topic, "--from", "beginning", "--max-messages", "1"]);
+  await broker.run(["topic", "empty", topic, "--accept-data-loss"]);
+  await bench.interrupt();
+  expect(summarize(await bench.ended)).toMatchObject({ exitCode: 1, violations: [{ kind: "deleted", offset: 0 }] });
+  expect([...codes]).toEqual([ErrorCodes.NONE]);
 });
 
 benchTest("a clean run leaves no error in the list of applications", async () => {
