@@ -3,15 +3,15 @@ import type { Batch, BatchReader } from "./batch-reader.ts";
 import { Delivery } from "./delivery.ts";
 import type { Deliverable, Lock, Window } from "./window.ts";
 
-/** What is left of a fetch's limits. Its partitions use it up in turn. */
+/** The remaining limits of a ShareFetch request. Its partitions use them up one after another. */
 export interface Room {
   records: number;
   bytes: number;
-  /** The first batch is whole even above `bytes` (KIP-74). */
+  /** True until the response has a batch. The first batch is sent whole even if it exceeds `bytes` (KIP-74). */
   isUnused: boolean;
-  /** `records` is exact. Otherwise the last batch is acquired to its end (KIP-1206). */
+  /** True if `records` is an exact limit. Otherwise the last batch is acquired to its end (KIP-1206). */
   readonly isRecordLimit: boolean;
-  /** An acquired range of this size ends with its batch. */
+  /** The number of records from which an acquired range ends at the next batch boundary. */
   readonly batchSize: number;
 }
 
@@ -19,7 +19,7 @@ export interface Source {
   readonly window: Window;
   readonly batches: Pick<BatchReader, "tryGet" | "endOffset">;
   readonly deliveryLimit: number;
-  /** The batch with this offset is needed next, and is not in memory. */
+  /** Starts loading the batch with this offset, which is needed next and is not in memory. */
   load(offset: number): void;
 }
 
@@ -27,9 +27,9 @@ export function acquire(source: Source, room: Room, lock: Lock, wallMs: number):
   const { window, batches } = source;
   const { endOffset } = batches;
   let delivery: Delivery | undefined;
-  /** The last one in the delivery. */
+  /** The last batch that was added to the delivery. */
   let sent: Batch | undefined;
-  /** Set once records that have failed often are taken. Nothing else joins them. */
+  /** Set once records with many failed deliveries are acquired. No other records are added to their delivery. */
   let suspects: { left: number; readonly deliveryCount: number } | undefined;
   for (let from = 0; ; ) {
     const next = window.findDeliverable(from, wallMs);
@@ -83,8 +83,9 @@ export function acquire(source: Source, room: Room, lock: Lock, wallMs: number):
 }
 
 /**
- * A record that ends its consumer must not take its neighbours to the delivery limit. So from half the limit on, an attempt has half as many
- * records as the one before, and the last attempt has one. Undefined: no limit.
+ * Returns the maximum number of records in the next delivery attempt, or undefined if there is no limit. A record that crashes its consumer
+ * must not take its neighbours to the delivery limit. So from half the limit on, an attempt has half as many records as the one before, and
+ * the last attempt has one.
  */
 function limitSuspects({ deliveryCount, firstOffset, lastOffset, lock }: Deliverable, deliveryLimit: number): number | undefined {
   if (deliveryCount < Math.max(2, Math.ceil(deliveryLimit / 2))) return undefined;

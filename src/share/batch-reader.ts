@@ -2,7 +2,7 @@
  * Reads the batches of a share-partition without waiting: from the WAL's memory buffer, or from what was loaded before. So reading and
  * acquiring are one synchronous step, and a bucket that fails uses up no delivery count.
  *
- * What is loaded is copied and its slice released at once, so a full window holds nothing of storage's memory.
+ * Loaded batches are copied and their slice is released at once, so a full in-flight window holds none of storage's memory.
  */
 import { assert } from "../base/assert.ts";
 import type { ByteSource } from "../base/byte-source.ts";
@@ -18,12 +18,15 @@ export interface Batch {
   readonly baseOffset: number;
   readonly lastOffset: number;
   readonly maxTimestampMs: number;
-  /** Whoever gets the batch releases it. Undefined: a marker, an aborted batch, or offsets that a read has proved to be empty. */
+  /**
+   * The caller that receives the batch must release these bytes. They are undefined for a transaction marker, an aborted batch, or offsets
+   * that a read has proved to be empty.
+   */
   readonly bytes: ByteSource | undefined;
 }
 
 interface Run extends LoadedRun {
-  /** They cover all offsets from the first one's to the last one's. */
+  /** The batches cover all offsets of the run without a gap. */
   readonly batches: readonly Batch[];
   readonly baseOffset: number;
   readonly lastOffset: number;
@@ -37,7 +40,7 @@ const nothingAt = (baseOffset: number, lastOffset: number): Batch => ({ baseOffs
 export class BatchReader {
   readonly #log: PartitionLog;
   readonly #memory: LoadedMemory;
-  /** Disjoint, in rising order. */
+  /** The loaded runs of batches. They are disjoint, and in ascending order. */
   readonly #runs: Run[] = [];
   #isReadCommitted = false;
 
@@ -56,7 +59,7 @@ export class BatchReader {
     this.dropBelow(Number.POSITIVE_INFINITY);
   }
 
-  /** The batch with this offset, which is below `endOffset`. Undefined: it must be loaded. */
+  /** Returns the batch with this offset, which must be below `endOffset`. Returns undefined if the batch must be loaded first. */
   tryGet(offset: number): Batch | undefined {
     const run = this.#runs[findRangeIndex(this.#runs, offset)];
     if (run !== undefined && run.baseOffset <= offset) {
@@ -74,7 +77,7 @@ export class BatchReader {
     return batch;
   }
 
-  /** Whether at least `bytes` lie from the offset on. Otherwise how many. */
+  /** Returns the number of bytes that are available from `offset` on. It stops counting when it knows that there are at least `bytes`. */
   countBytes(offset: number, bytes: number): number {
     const { endOffset } = this;
     const slice = this.#log.tryRead(offset, { endOffset, maxBytes: bytes, atLeastOneBatch: true });
@@ -94,7 +97,7 @@ export class BatchReader {
     // The log forgets aborted transactions below its start and where log compaction has purged them (case R4). A closed log notices neither.
     const isPurged = log.purgedEndOffset !== purgedEndOffset && offset < log.purgedEndOffset;
     if (signal.aborted || !log.isServing || offset < log.logStartOffset || isPurged || isReadCommitted !== this.#isReadCommitted) return 0;
-    // An empty read proves nothing.
+    // An empty read does not prove that the offsets have no records.
     if (slice.nextOffset <= offset) throw new Error(`nothing can be read at offset ${offset}, below the end ${limits.endOffset}`);
     const batches: Batch[] = [];
     let next = offset;
@@ -140,7 +143,7 @@ export class BatchReader {
   }
 }
 
-/** The garbage collector frees them, so any number of answers can share them. */
+/** The bytes of a loaded batch. The garbage collector frees them, so any number of responses can share them. */
 class LoadedBytes implements ByteSource {
   readonly sizeBytes: number;
   readonly #bytes: Uint8Array;

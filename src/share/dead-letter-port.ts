@@ -1,15 +1,18 @@
-/** The interface through which a share-partition writes to its dead-letter topic. It stores ARCHIVING before, and ARCHIVED after. */
+/**
+ * The interface through which a share-partition writes to its dead-letter topic. The share-partition stores the state ARCHIVING before the
+ * write, and ARCHIVED after it.
+ */
 import type { SharePartitionKey, StateRange } from "../coordinator/share-state-port.ts";
 
-/** "unknown": the state ARCHIVING was loaded, and does not say why. */
+/** The cause is "unknown" if the state ARCHIVING was loaded from the share coordinator, which stores no cause. */
 export type DeadLetterCause = "rejected" | "delivery-limit" | "unknown";
 
 export interface DeadLetterPort {
-  /** `share.version` is 2, and the group names a topic. Otherwise records are archived at once. */
+  /** Returns true if `share.version` is 2 and the group names a dead-letter topic. Otherwise records are archived at once. */
   isEnabled(groupId: string): boolean;
   /**
-   * Resolves when the letters are durable. Passing troubles are retried until `signal` aborts, which gives "aborted". "dropped": a setting is
-   * wrong, which has been logged and counted, and the records are archived all the same. Never rejects.
+   * Resolves when the dead letters are durable, and never rejects. Transient errors are retried until `signal` aborts, which gives
+   * "aborted". "dropped" means that a setting is wrong. That has been logged and counted, and the records are archived anyway.
    */
   send(key: SharePartitionKey, range: StateRange, cause: DeadLetterCause, signal: AbortSignal): Promise<"sent" | "dropped" | "aborted">;
 }

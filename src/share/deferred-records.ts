@@ -1,16 +1,19 @@
 /**
- * The records of a share-partition whose delayed delivery is not due yet, by time and by offset. Nothing of them is stored: the next owner
- * reads them again.
+ * The records of a share-partition whose delayed delivery is not due yet, indexed by time and by offset. They are not persisted. The next
+ * leader reads them from the log again.
  */
 
-/** Keeps a snapshot of the stored state, which has a range between any two of them, near 2 MB. */
+/**
+ * The maximum number of deferred records in a share-partition. The stored state has a range between any two of them, so this limit keeps
+ * its snapshot near 2 MB.
+ */
 export const MAX_DEFERRED = 100_000;
-/** About 60 MB. */
+/** The maximum number of deferred records in a broker. They take about 60 MB. */
 export const MAX_DEFERRED_OF_BROKER = 1_000_000;
 
 export interface DeferredRecord {
   readonly offset: number;
-  /** Wall time. */
+  /** The wall-clock time at which the record is due. */
   readonly dueMs: number;
 }
 
@@ -24,7 +27,7 @@ export class DeferredRecords {
   readonly #ofBroker: { count: number };
   /** A binary heap, the earliest first. */
   #byTime: Entry[] = [];
-  /** From `#head` on, in rising order. The entry at the head is not taken. */
+  /** The entries from `#head` on are in ascending order of offset. The entry at `#head` is never one that was taken. */
   #byOffset: Entry[] = [];
   #head = 0;
 
@@ -37,17 +40,17 @@ export class DeferredRecords {
     return this.#byTime.length;
   }
 
-  /** How many more may be added. */
+  /** The number of records that may still be added. */
   get room(): number {
     return Math.min(MAX_DEFERRED - this.size, MAX_DEFERRED_OF_BROKER - this.#ofBroker.count);
   }
 
-  /** Infinity if there is none. */
+  /** The lowest deferred offset, or Infinity if there is none. */
   get firstOffset(): number {
     return this.#byOffset[this.#head]?.offset ?? NONE;
   }
 
-  /** Infinity if there is none. */
+  /** The earliest due time, or Infinity if there is none. */
   get nextDueMs(): number {
     return this.#byTime[0]?.dueMs ?? NONE;
   }
@@ -63,7 +66,7 @@ export class DeferredRecords {
     this.#ofBroker.count += 1;
   }
 
-  /** The earliest. There must be one. */
+  /** Removes and returns the record that is due first. There must be one. */
   takeNext(): DeferredRecord {
     const heap = this.#byTime;
     const next = heap[0]!;
@@ -83,7 +86,7 @@ export class DeferredRecords {
     return next;
   }
 
-  /** Up to `most` of those that are due by then, the earliest first. */
+  /** Returns up to `most` records that are due by `wallMs`, the earliest first. */
   listDueBy(wallMs: number, most: number): DeferredRecord[] {
     const found: Entry[] = [];
     for (let indexes = [0], at = 0; at < indexes.length && found.length < most; at++) {
@@ -96,7 +99,7 @@ export class DeferredRecords {
     return found.sort((a, b) => a.dueMs - b.dueMs);
   }
 
-  /** Returns how many there were. */
+  /** Removes the records below `offset`, and returns their number. */
   dropBelow(offset: number): number {
     if (this.firstOffset >= offset) return 0;
     this.#keep(offset);

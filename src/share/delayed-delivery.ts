@@ -11,11 +11,11 @@ import { MAX_LOADED_BYTES } from "./loaded-memory.ts";
 import type { ShareParts } from "./share-parts.ts";
 import type { Window } from "./window.ts";
 
-/** Reading ahead lets other requests go first after so much. */
+/** The number of records or bytes after which the read-ahead yields to other requests. */
 const STRETCH = { records: 4_096, bytes: 2 * 1024 * 1024 };
-/** A batch is not decompressed again for fewer records than this. */
+/** The minimum room for deferred records at which the read-ahead continues a batch. A batch is not decompressed again for fewer records. */
 const MIN_ROOM = 1_024;
-/** The wall clock can jump, and another window can make room, so no wait is longer. */
+/** The longest polling interval. A poll is needed because the wall clock can jump, and another share-partition can free room. */
 const LOOK_EVERY_MS = 250;
 const PRELOAD = { aheadMs: 1_000, records: 4_096, bytes: MAX_LOADED_BYTES / 4, atOnce: 8 };
 
@@ -26,9 +26,9 @@ export interface DelayedDeliveryOptions {
   readonly deferred: DeferredRecords;
   readonly batches: BatchReader;
   readonly signal: AbortSignal;
-  /** The unread batch with this offset is needed, and is not in memory. */
+  /** Starts loading the unread batch with this offset, which is needed and is not in memory. */
   load(offset: number): void;
-  /** The share-partition must call `advance` and serve its members. */
+  /** Asks the share-partition to call `advance` and to serve its members. */
   wake(): void;
   onMalformed(records: number, reason?: string): void;
 }
@@ -104,7 +104,7 @@ export class DelayedDelivery {
     return lastOffset - baseOffset + 1;
   }
 
-  /** Only a batch in memory is delivered on time. */
+  /** Loads the batches of records that are available or due soon, because only a batch in memory is delivered on time. */
   async #preload(wallMs: number): Promise<void> {
     const { window, deferred, batches, signal, parts } = this.#options;
     this.#nextPreloadMs = Number.POSITIVE_INFINITY;

@@ -12,7 +12,10 @@ export const DELIVER_AT_HEADER = "weir.deliver-at";
 const NAME = new TextEncoder().encode(DELIVER_AT_HEADER);
 const ZERO = 0x30;
 
-/** By offset, for the records that have the header. NaN: its value is malformed. `source` must be in memory. Throws what `decompress` throws. */
+/**
+ * Returns the due times by offset, for the records that have the header. A malformed value gives NaN. `source` must be in memory. Errors of
+ * `decompress` are passed on.
+ */
 export function readDueTimes(source: ByteSource, decompress: Decompress): Map<number, number> {
   const bytes = new Uint8Array(source.sizeBytes);
   assert(source.tryCopy(0, bytes.length, bytes, 0), "a batch that was just found is in memory");

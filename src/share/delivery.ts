@@ -11,11 +11,11 @@ export class Delivery implements ByteSource {
   readonly acquired: AcquiredRange[] = [];
   sizeBytes = 0;
   readonly #batches: ByteSource[] = [];
-  /** Where the last copy ended. */
+  /** The index of the batch in which the last copy ended. */
   #index = 0;
   #indexStart = 0;
 
-  /** The delivery releases it. */
+  /** Adds a batch, which the delivery releases later. */
   addBatch(bytes: ByteSource): void {
     this.#batches.push(bytes);
     this.sizeBytes += bytes.sizeBytes;

@@ -26,11 +26,11 @@ export interface StateLoad {
   readonly signal: AbortSignal;
 }
 
-/** Tries until `signal` aborts. Only then is the result "not-now". */
+/** Retries until `signal` aborts. Only then is the result "not-now". */
 export async function loadState(parts: ShareParts, load: StateLoad): Promise<ShareState | ShareStateRefusal | "unreadable"> {
   const { state, clock, random, logger } = parts;
   const { key, holder, log, reset, signal } = load;
-  // The end as the first member found it, however long the stored state takes to answer.
+  // Take the log end as the first member found it, however long the share coordinator takes to respond.
   const endOffset = log.highWatermark;
   for (let failures = 1; !signal.aborted; failures++) {
     const stored = await state.read(key, holder);

@@ -1,21 +1,21 @@
-/** Limits the batches that all share-partitions of a broker have loaded. What is not used for a few seconds is dropped. */
+/** Limits the batches that all share-partitions of a broker have loaded. Batches that are unused for a few seconds are evicted. */
 import type { Timer, TimerQueue } from "../coordinator/timer-queue.ts";
 
 export const MAX_LOADED_BYTES = 64 * 1024 * 1024;
-/** Counted for each run besides its bytes. */
+/** The overhead that is counted for each run of batches, in addition to its bytes. */
 const RUN_BYTES = 256;
 const SWEEP_MS = 2_000;
 
 export interface LoadedRun {
   readonly sizeBytes: number;
-  /** Since the last sweep. */
+  /** True if the run was used since the last sweep. */
   isUsed: boolean;
-  /** Its owner must forget it. */
+  /** Tells the run's owner to drop its reference. */
   evict(): void;
 }
 
 export class LoadedMemory {
-  /** The oldest first. */
+  /** The loaded runs, the oldest first. */
   readonly #runs = new Set<LoadedRun>();
   readonly #sweep: Timer;
   #bytes = 0;
@@ -34,7 +34,7 @@ export class LoadedMemory {
     return this.#bytes;
   }
 
-  /** The newest run always stays. */
+  /** Adds a run, and evicts older runs above the limit. The new run is always kept. */
   add(run: LoadedRun): void {
     this.#bytes += run.sizeBytes + RUN_BYTES;
     for (const old of this.#runs) {

@@ -14,12 +14,12 @@ import type { SharePartition } from "./share-partition.ts";
 import type { ShareParts } from "./share-parts.ts";
 import type { Loss, Outcome } from "./window.ts";
 
-/** The limit for each metric, as for the lag of consumer groups. */
+/** The maximum number of series of each metric, as for the lag of consumer groups. */
 const MAX_SERIES = 5_000;
 const OUTCOMES: readonly Outcome[] = ["accepted", "released", "rejected", "expired", "abandoned", "gap"];
 const LOSSES: readonly Loss[] = ["delivery_limit", "retention"];
 const MAX_COUNTED = Math.floor(MAX_SERIES / OUTCOMES.length);
-/** The most reads of timestamps that are not in memory, in one scrape. */
+/** The maximum number of concurrent reads for timestamps that are not in memory. */
 const MAX_OPEN_READS = 8;
 
 type Counted = Outcome | Loss | "malformed";
@@ -33,7 +33,7 @@ interface Position {
   readonly key: SharePartitionKey;
   readonly log: PartitionLog;
   readonly oldest: { readonly offset: number; readonly dueMs: number };
-  /** False: the oldest record was not read yet, so with delayed delivery it may not be due. */
+  /** False if the oldest record was not read yet. With delayed delivery, it may then not be due. */
   readonly hasDue: boolean;
 }
 
@@ -49,7 +49,7 @@ const nameOf = ({ groupId, topicId, partition }: SharePartitionKey): string => `
 export class ShareMetrics {
   readonly #parts: ShareParts;
   readonly #sources: ShareMetricsSources;
-  /** By topic and group, the least recently opened first. */
+  /** The counts by topic and group, the least recently opened first. */
   readonly #counts = new BoundedMap<string, Counts>(MAX_COUNTED);
   readonly #unloaded = new Map<string, Position>();
   /** The time of each partition's oldest record, as last read. */
@@ -114,7 +114,9 @@ export class ShareMetrics {
     if (this.#unloaded.size > MAX_SERIES) this.forget(this.#unloaded.values().next().value!.key);
   }
 
-  /** For a share-partition without a window. False also if no further age can be remembered. */
+  /**
+   * Returns true if the age of an unloaded share-partition's oldest record is unknown. Returns false if no further age can be remembered.
+   */
   lacksAge(key: SharePartitionKey, log: PartitionLog, isDelayed: boolean): boolean {
     const position = this.#unloaded.get(nameOf(key));
     return position === undefined ? this.#unloaded.size < MAX_SERIES : position.log !== log || (isDelayed && !position.hasDue);
@@ -150,7 +152,10 @@ export class ShareMetrics {
     return topic && { group: groupId, topic: topic.name };
   }
 
-  /** By the newest timestamp of its batch. One that is not in memory is read for the next scrape, and this one uses the last that was read. */
+  /**
+   * Returns the age of the oldest record, by the newest timestamp of its batch. A timestamp that is not in memory is read for the next
+   * scrape, and this scrape uses the last one that was read.
+   */
   #findAgeS({ key, log, oldest }: Position): number | undefined {
     const offset = Math.max(oldest.offset, log.logStartOffset);
     if (offset >= log.highWatermark) {

@@ -8,7 +8,10 @@ import { type PeerCall, type PeerHandler, peerCall } from "../peer/peer-call.ts"
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { Shares } from "./shares.ts";
 
-/** With a group, the owner drops that group's window. Without one, it tells the high watermark. */
+/**
+ * A query to a partition's leader. With `groupId`, the leader unloads that group's share-partition. Without it, the leader returns the high
+ * watermark.
+ */
 interface Query {
   readonly topicId: string;
   readonly partition: number;
@@ -17,7 +20,10 @@ interface Query {
   readonly watchedGroupId?: string;
 }
 
-/** The reply is in the order of the request: 0 for a window, or the high watermark. -1: the broker does not serve the partition. */
+/**
+ * The reply is in the order of the request. Each entry is 0 for an unloaded share-partition, or else the high watermark. It is -1 if the
+ * broker does not serve the partition.
+ */
 export const SHARE_OWNER = peerCall<readonly Query[], readonly number[]>("share-owner");
 const NOT_SERVED = -1;
 const ANSWER_WITHIN_MS = 5_000;
@@ -34,7 +40,7 @@ export interface ShareOwnersOptions {
 
 export class ShareOwners implements ShareOwnersPort {
   readonly #options: ShareOwnersOptions;
-  /** By owner. The queries of one step share a request. */
+  /** The pending queries by leader. The queries of one synchronous step share a request. */
   readonly #gathered = new Map<number, { readonly queries: Query[]; readonly reply: Promise<readonly number[]> }>();
 
   constructor(options: ShareOwnersOptions) {

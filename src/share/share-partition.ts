@@ -1,6 +1,7 @@
 /**
  * One partition of one share group at its leader: the in-flight records (the window), their locks, and the waiting members. It lives from
- * the first fetch until its log closes, its state is fenced, or nobody uses it and all is stored. Locks end with it.
+ * the first fetch until its log closes, its state is fenced, or nobody uses it and all changes are stored. Its acquisition locks end with
+ * it.
  */
 import { assert } from "../base/assert.ts";
 import { messageOf } from "../base/trouble.ts";
@@ -20,17 +21,17 @@ import type { ShareSettings } from "./share-settings.ts";
 import { StateWriter, type WriteResult } from "./state-writer.ts";
 import { type Acknowledgement, type AcknowledgeRefusal, AcknowledgeType, type Loss, type Outcome, Window } from "./window.ts";
 
-/** "ended": the partition has moved, or its state was replaced. "unreadable": the records could not be read. */
+/** "ended" means that the partition has moved or its state was replaced. "unreadable" means that the records could not be read. */
 export type ShareFailure = "ended" | "gone" | "not-initialized" | "unreadable";
-/** "unchanged": there was nothing to store. */
+/** "unchanged" means that there was nothing to store. */
 export type AcknowledgeResult = WriteResult | AcknowledgeRefusal | "unchanged" | "renewal-disabled";
 
 export interface WaitingMember {
-  /** It only waits for a load. */
+  /** True if the fetch's maximum wait has passed, and it only waits for state or records that are being loaded. */
   readonly isOverdue: boolean;
   readonly memberId: string;
   look(first: SharePartition): void;
-  /** Its time is over at `dueMs` at the latest. */
+  /** Shortens the fetch's wait, so that it ends at `dueMs` at the latest. */
   shorten(dueMs: number, nowMs: number): void;
   fail(partition: SharePartition, failure: ShareFailure): void;
 }
@@ -42,30 +43,30 @@ export interface SharePartitionOptions {
   readonly deferredOfBroker: { count: number };
   readonly key: SharePartitionKey;
   readonly log: PartitionLog;
-  /** The last writes of the window before this one. */
+  /** Resolves when the previous instance of this share-partition has finished its last writes. */
   readonly after: Promise<void> | undefined;
   getSettings(): ShareSettings;
-  /** Asked when the state is loaded, so a group that does not exist has no metrics. */
+  /** Creates the counters. It is called only once the state is loaded, so a group that does not exist has no metrics. */
   makeCounter(): (what: Outcome | Loss | "malformed", records: number) => void;
-  /** `isUnused`: it ends only because nobody uses it. */
+  /** `isUnused` is true if the share-partition ends only because nobody uses it. */
   onEnded(lastWrites: Promise<void> | undefined, isUnused: boolean): void;
 }
 
 const READ_BYTES = 1024 * 1024;
-/** Ranges. Those that are open together share one read of their batch and one append. */
+/** The maximum number of ranges in flight to the dead-letter topic. Concurrent ranges share one read of their batch and one append. */
 const MAX_OPEN_LETTERS = 1_000;
-/** A log does not say when a freeze ends without a move. */
+/** The polling interval for a frozen log. The log sends no notification when a freeze ends without a move. */
 const FROZEN_LOOK_MS = 20;
 
 export class SharePartition implements FetchWaiter {
   readonly key: SharePartitionKey;
   readonly log: PartitionLog;
   readonly batches: BatchReader;
-  /** The longest waiting first. */
+  /** The members with a waiting fetch, the longest waiting first. */
   readonly waiting = new Set<WaitingMember>();
-  /** For the log: every release is of interest. */
+  /** This is false so that the log notifies this waiter of every batch that becomes readable, committed or not. */
   readonly isReadCommitted = false;
-  /** Set when it has ended. */
+  /** The reason why the share-partition has ended, or undefined while it is active. */
   failure: ShareFailure | undefined;
   readonly #options: SharePartitionOptions;
   readonly #place: WaiterPlace;
@@ -95,17 +96,17 @@ export class SharePartition implements FetchWaiter {
     this.#load().catch(options.parts.onBug);
   }
 
-  /** Undefined while the state loads. */
+  /** The in-flight records, or undefined while the state is being loaded. */
   get window(): Window | undefined {
     return this.#loaded?.window;
   }
 
-  /** It loads its state or records. */
+  /** True while the state or records are being loaded. */
   get isBusy(): boolean {
     return this.#loaded === undefined || this.#reads.size > 0;
   }
 
-  /** A share session lists it. */
+  /** Counts one more share session that lists this share-partition. */
   retain(): void {
     this.#sessionCount += 1;
   }
@@ -117,7 +118,7 @@ export class SharePartition implements FetchWaiter {
 
   // --- members ---
 
-  /** The offset that a member would get next. Undefined: there is none now. */
+  /** Returns the offset that a member would acquire next, or undefined if none is available now. */
   findWork(): number | undefined {
     const window = this.#update();
     if (window === undefined) return undefined;
@@ -125,14 +126,14 @@ export class SharePartition implements FetchWaiter {
     return offset !== undefined && offset < this.batches.endOffset ? offset : undefined;
   }
 
-  /** Only after `findWork` has found some, in the same step. */
+  /** Acquires records for a member. Call it only after `findWork` has returned an offset, in the same synchronous step. */
   take(memberId: string, room: Room): Delivery | undefined {
     assert(!this.log.isFrozen, "nothing is acquired from a frozen log");
     const { window, writer } = this.#loaded!;
     const { clock } = this.#options.parts;
     const { lockMs, deliveryLimit, isDelayed } = this.#settings;
     const lock = { memberId, deadlineMs: clock.monotonicMs() + lockMs, recordCount: 0 };
-    // Records that become due lie far apart.
+    // With delayed delivery only one batch is read, because records that become due together lie far apart.
     const load = (offset: number) => this.#read("deliver", offset, isDelayed ? 0 : READ_BYTES);
     const delivery = acquire({ window, batches: this.batches, deliveryLimit, load }, room, lock, clock.earliestWallMs());
     if (delivery !== undefined) this.#watchLock(lock.deadlineMs);
@@ -140,7 +141,7 @@ export class SharePartition implements FetchWaiter {
     return delivery;
   }
 
-  /** Also while the partition is frozen. Never rejects. */
+  /** Applies a member's acknowledgements, also while the partition is frozen. Never rejects. */
   acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): AcknowledgeResult | Promise<AcknowledgeResult> {
     this.#update();
     if (this.failure !== undefined) return "ended";
@@ -158,7 +159,7 @@ export class SharePartition implements FetchWaiter {
     return stored;
   }
 
-  /** The member's share session has ended. */
+  /** Releases the records of a member whose share session has ended. */
   abandon(memberId: string): void {
     this.#loaded?.window.abandon(memberId);
     this.#loaded?.writer.flush();
@@ -182,7 +183,7 @@ export class SharePartition implements FetchWaiter {
     if (this.waiting.size > 0) this.wake();
   }
 
-  /** Serves the waiting members after the present step. */
+  /** Serves the waiting members in a microtask. */
   wake(): void {
     if (this.#isWoken) return;
     this.#isWoken = true;
@@ -205,8 +206,9 @@ export class SharePartition implements FetchWaiter {
   }
 
   /**
-   * A member that fetches ahead cannot acknowledge until that fetch is answered. If the window is full, every member would wait for that.
-   * So its fetch waits only as long as it has held its records, which doubles the wait each time.
+   * Shortens the waiting fetches of members that hold locks while the in-flight window is full. A member that prefetches cannot acknowledge
+   * until that fetch returns, and every member would wait for that. So its fetch waits only as long as it has held its records, which
+   * doubles the wait each time.
    */
   shortenWaitsOfHolders(): void {
     const { window, waiting } = this;
@@ -221,7 +223,7 @@ export class SharePartition implements FetchWaiter {
     }
   }
 
-  /** Follows the log and the settings. Returns the window if records may be acquired now. */
+  /** Applies changes of the log and the settings. Returns the window if records may be acquired now. */
   #update(): Window | undefined {
     const { log } = this;
     if (!log.isServing && !this.#options.parts.partitions.isCurrent(log)) this.end("ended");

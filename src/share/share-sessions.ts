@@ -15,9 +15,9 @@ export interface SessionClient {
 export interface SessionPartition {
   readonly topicId: string;
   readonly partition: number;
-  /** Retained while the session lists it. */
+  /** The share-partition, which is retained while the session lists it. */
   shared: SharePartition | undefined;
-  /** The next answer names it even without records: it is new, or had an error. */
+  /** True if the next response must include the partition even without records, because it is new or had an error. */
   isOwed: boolean;
 }
 
@@ -27,9 +27,9 @@ export class ShareSession {
   readonly groupId: string;
   readonly memberId: string;
   readonly principal: string;
-  /** The next one expected. */
+  /** The share session epoch that the next request must have. */
   epoch = 1;
-  /** Rises with each request, and at the end. An earlier request acquires nothing any more. */
+  /** A counter that rises with each request and when the session ends. A request with an earlier value acquires no more records. */
   turn = 0;
   waiting: WaitingFetch | undefined;
   connection: AbortSignal | undefined;
@@ -67,7 +67,7 @@ export class ShareSession {
     return this.#partitions.values();
   }
 
-  /** Each call begins one partition later, so that none starves. */
+  /** Returns the partitions. Each call begins one partition later, so that none starves. */
   rotate(): SessionPartition[] {
     const partitions = [...this.#partitions.values()];
     if (partitions.length > 1) {

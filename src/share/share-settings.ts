@@ -7,13 +7,13 @@ export interface ShareSettings extends WindowRules {
   readonly lockMs: number;
   readonly isReadCommitted: boolean;
   readonly mayRenew: boolean;
-  /** A number: so many milliseconds before now. */
+  /** The value of `share.auto.offset.reset`. A number is the duration of `by_duration` in milliseconds. */
   readonly reset: "earliest" | "latest" | number;
 }
 
 const DURATION = /^by_duration:p(?:(\d+)d)?(?:t(?:(\d+)h)?(?:(\d+)m)?(?:([\d.]+)s)?)?$/;
 
-/** `own`: what is set for the group. It was checked when it was set. */
+/** `own` has the configs that are set for the group. They were validated when they were set. */
 export function readShareSettings(config: Config, own: ReadonlyMap<string, string>): ShareSettings {
   const get = (name: string): string => getEffectiveGroupSetting(config, own, name).toLowerCase();
   return {

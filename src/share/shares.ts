@@ -13,9 +13,9 @@ import { type ShareSession, ShareSessions } from "./share-sessions.ts";
 import { readShareSettings, type ShareSettings } from "./share-settings.ts";
 import { type Demand, type FetchResults, WaitingFetch } from "./waiting-fetch.ts";
 
-/** Windows that are open only to measure an age. */
+/** The maximum number of share-partitions that are loaded only to measure the age of their oldest record. */
 const MAX_WATCHED = 1_000;
-/** Longer than the pause between two rounds of the group coordinator. */
+/** The time for which such a share-partition stays loaded. It is longer than the pause between two rounds of the group coordinator. */
 const WATCH_MS = 120_000;
 
 export class Shares {
@@ -25,11 +25,11 @@ export class Shares {
   readonly #memory: LoadedMemory;
   readonly #metrics: ShareMetrics;
   readonly #deferred = { count: 0 };
-  /** By group, then by `streamKey`. */
+  /** The share-partitions by group, and then by `streamKey`. */
   readonly #groups = new Map<string, Map<string, SharePartition>>();
-  /** The last writes of windows that have ended. The next window reads the state after them. */
+  /** The last writes of share-partitions that have ended. The next instance waits for them before it reads the state. */
   readonly #lastWrites = new Map<string, Promise<void>>();
-  /** Each counts as used until its timer ends. */
+  /** The share-partitions that `watch` has loaded. Each counts as used until its timer expires. */
   readonly #watched = new Map<SharePartition, Timer>();
   readonly #settings = new WeakMap<object, ShareSettings>();
   #isClosed = false;
@@ -58,7 +58,7 @@ export class Shares {
     return this.#groups.get(key.groupId)?.get(streamKey(key));
   }
 
-  /** The caller releases it. Undefined: the broker stops. */
+  /** Returns the share-partition, which the caller must release. Returns undefined if the broker is shutting down. */
   retain(groupId: string, log: PartitionLog): SharePartition | undefined {
     if (this.#isClosed) return undefined;
     const key = { groupId, topicId: log.topicId, partition: log.partition };
@@ -69,8 +69,8 @@ export class Shares {
   }
 
   /**
-   * Makes the age of a queue known that no member has fetched since the log was opened. A window is opened until a later call finds the
-   * oldest record in it. With delayed delivery, that is when a record is due.
+   * Measures the age of the oldest record of a share-partition that no member has fetched since the log was opened. The share-partition
+   * stays loaded until a later call finds the oldest record in it. With delayed delivery, that is when a record is due.
    */
   watch(groupId: string, log: PartitionLog): void {
     const key = { groupId, topicId: log.topicId, partition: log.partition };
@@ -100,13 +100,16 @@ export class Shares {
     return session.waiting.results;
   }
 
-  /** The stored state was replaced or deleted. */
+  /** Unloads a share-partition whose stored state was replaced or deleted. */
   drop(key: SharePartitionKey): void {
     this.find(key)?.end("ended");
     this.#metrics.forget(key);
   }
 
-  /** Waiting members are sent to the next owner. Their records are not released, so a stop uses up no delivery count. */
+  /**
+   * Ends all share-partitions, which sends waiting members to the next leader. Their records are not released, so a shutdown uses up no
+   * delivery count.
+   */
   close(): void {
     this.#isClosed = true;
     for (const partition of this.#list()) partition.end("ended");

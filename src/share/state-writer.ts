@@ -1,6 +1,6 @@
 /**
- * Persists the changes to a share-partition's delivery state. Each write has all that is not known to be stored, so a write that fails is
- * replaced by the next one, and it does no harm if it lands later.
+ * Persists the changes to a share-partition's delivery state. Each write includes every change that is not known to be stored. So the next
+ * write replaces a failed one, and a failed write does no harm if it is applied later.
  */
 import { drawPauseMs } from "../base/backoff.ts";
 import type { ShareStateRefusal, StateChange } from "../coordinator/share-state-port.ts";
@@ -9,10 +9,10 @@ import { STATE_BACKOFF } from "./load-state.ts";
 import type { ShareParts } from "./share-parts.ts";
 import type { Window } from "./window.ts";
 
-/** Further changes share the next write. */
+/** The maximum number of writes in flight. Further changes share the next write. */
 const MAX_OPEN_WRITES = 3;
 
-/** "unconfirmed": it may still be stored. "ended": so it may, but by now the window is gone. */
+/** With "unconfirmed", the wait timed out. With "ended", the share-partition has ended. In both cases the change may still be stored. */
 export type WriteResult = "stored" | "unconfirmed" | "ended";
 
 export interface StateWriterOptions {
@@ -32,7 +32,7 @@ interface Waiting {
 
 export class StateWriter {
   readonly #options: StateWriterOptions;
-  /** In the order of their numbers and deadlines. Each is an open request. */
+  /** The requests that wait for their change to be stored, in the order of their change numbers and deadlines. */
   readonly #waiting: Waiting[] = [];
   readonly #retry: Timer;
   readonly #timeout: Timer;
@@ -56,7 +56,7 @@ export class StateWriter {
     if (this.#options.window.hasNews && this.#openWrites < MAX_OPEN_WRITES && !this.#retry.isStarted) this.#write();
   }
 
-  /** Call it in the step that made the change. */
+  /** Waits until the change with this number is stored. Call it in the synchronous step that made the change. */
   whenStored(number: number): Promise<WriteResult> {
     const { config, clock } = this.#options.parts;
     const timeoutMs = config.getNumber("share.coordinator.write.timeout.ms");
@@ -64,7 +64,7 @@ export class StateWriter {
     return new Promise((resolve) => this.#waiting.push({ number, deadlineMs: clock.monotonicMs() + timeoutMs, resolve }));
   }
 
-  /** What has changed is written once more at most. Resolves when no write is open. */
+  /** Makes at most one more write of the remaining changes. Resolves when no write is in flight. */
   close(): Promise<void> {
     this.#closed ??= Promise.withResolvers();
     if (this.#retry.isStarted || this.#options.window.hasNews) this.#write();

@@ -5,7 +5,7 @@ import type { Room } from "./acquisition.ts";
 import type { Delivery } from "./delivery.ts";
 import type { ShareFailure, SharePartition, WaitingMember } from "./share-partition.ts";
 
-/** A fetch whose time is over waits so much longer for state or records that are being loaded. */
+/** The extra time that an expired fetch waits for state or records that are being loaded. */
 const LOAD_GRACE_MS = 1_000;
 
 export interface Demand {
@@ -14,17 +14,17 @@ export interface Demand {
   readonly maxRecords: number;
   readonly minBytes: number;
   readonly maxWaitMs: number;
-  /** When it aborts, the time is over. */
+  /** When this signal aborts, the fetch behaves as if `maxWaitMs` had passed. */
   readonly stopWaiting?: Signal | undefined;
   readonly isRecordLimit: boolean;
   readonly batchSize: number;
-  /** Asked before records are acquired. Undefined: the member may have none now, and its wait ends. */
+  /** Returns the byte limit just before records are acquired. Undefined means that the member may acquire none now, which ends its wait. */
   getMaxBytes(): number | undefined;
-  /** Asked before records are acquired. */
+  /** Returns whether the member may read the partition. It is called just before records are acquired. */
   mayRead(partition: SharePartition): boolean;
 }
 
-/** Partitions without records or a failure are left out. "loading": the start offset may not be stored yet. */
+/** The results omit partitions without records or a failure. "loading" means that the start offset may not be stored yet. */
 export type FetchResults = Map<SharePartition, Delivery | ShareFailure | "forbidden" | "loading">;
 
 export class WaitingFetch implements WaitingMember {
@@ -57,7 +57,7 @@ export class WaitingFetch implements WaitingMember {
     }
   }
 
-  /** `first` has news, so it is asked first. */
+  /** Tries to complete the fetch. `first` is the partition that has changed, so it is tried first. */
   look(first?: SharePartition): void {
     const { partitions } = this.#demand;
     if (this.#hasEnough()) {

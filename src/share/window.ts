@@ -17,7 +17,7 @@ import { findRangeIndex } from "./sorted-ranges.ts";
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState;
 
-/** Kafka's numbers. GAP: the client found no record at the offset. */
+/** The acknowledge types, with Kafka's numbers. GAP means that the client found no record at the offset. */
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const;
 
 /** Both ends are included. */
@@ -30,7 +30,7 @@ export interface Acknowledgement extends Offsets {
   readonly type: number;
 }
 
-/** One acquisition. A renewal replaces it. */
+/** The acquisition lock of one delivery. A renewal replaces it. */
 export interface Lock {
   readonly memberId: string;
   readonly deadlineMs: number;
@@ -49,15 +49,15 @@ interface OpenRange {
   state: DeliveryState;
   deliveryCount: number;
   lock: Lock | undefined;
-  /** The number of the first change that has this state, or 0 once it is stored. */
+  /** The number of the first change that includes this state, or 0 once the state is stored. */
   change: number;
-  /** Wall time. It is not delivered earlier. */
+  /** The wall-clock time before which the range is not delivered. */
   dueMs: number;
-  /** Set for a dead letter that nobody is sending yet. */
+  /** The cause of a dead letter whose sending has not begun yet. */
   cause: DeadLetterCause | undefined;
 }
 
-/** How a delivery ended. "expired": its lock did. "abandoned": its share session did. */
+/** How a delivery ended. "expired" means that its lock expired. "abandoned" means that its share session ended. */
 export type Outcome = "accepted" | "released" | "rejected" | "expired" | "abandoned" | "gap";
 /** Why a record was finished without a member's decision. */
 export type Loss = "delivery_limit" | "retention";
@@ -74,7 +74,7 @@ export interface WindowHost {
   count(what: Outcome | Loss, records: number): void;
 }
 
-/** "begins-beyond", "ends-beyond": the acknowledgement has offsets above all that were delivered. */
+/** "begins-beyond" and "ends-beyond" mean that the acknowledgement has offsets above the highest delivered offset. */
 export type AcknowledgeRefusal = "not-acquired" | "other-member" | "begins-beyond" | "ends-beyond";
 
 const NONE = Number.POSITIVE_INFINITY;
@@ -89,10 +89,10 @@ function newRange(firstOffset: number, lastOffset: number, state: DeliveryState,
 export class Window {
   readonly #host: WindowHost;
   readonly #deferred: DeferredRecords;
-  /** Disjoint, in rising order. */
+  /** The open ranges. They are disjoint, and in ascending order. */
   #open: OpenRange[] = [];
   #openCount = 0;
-  /** In falling order, so that the next one is last. The first has no end. */
+  /** The unread ranges in descending order, so the next one to read is last. The first one has no upper bound. */
   readonly #unread: { firstOffset: number; readonly lastOffset: number }[] = [];
   #nextChange = 1;
   #hasNews = false;
@@ -123,17 +123,20 @@ export class Window {
     return this.#unread.at(-1)!.firstOffset;
   }
 
-  /** A group with delayed delivery limits the number of open records. The others limit the span of offsets, as in Kafka. */
+  /**
+   * True if more records may be open. A group with delayed delivery limits the number of open records. Other groups limit the span of
+   * offsets, as in Kafka.
+   */
   get hasRoom(): boolean {
     return this.#openCount < this.#host.rules.maxLocks;
   }
 
-  /** Nothing is lost if the window is dropped now. */
+  /** True if the window can be dropped now without losing state. */
   get isAtRest(): boolean {
     return !this.#hasNews && this.#open.every(isAvailable);
   }
 
-  /** Something has changed since the last `takeChange`. */
+  /** True if the state has changed since the last `takeChange`. */
   get hasNews(): boolean {
     return this.#hasNews;
   }
@@ -144,17 +147,17 @@ export class Window {
     return this.hasDue ? { offset: range.firstOffset, dueMs: range.dueMs } : { offset: this.nextUnread, dueMs: 0 };
   }
 
-  /** A record that was read is due and not finished. */
+  /** True if a record that was read is due and not finished. */
   get hasDue(): boolean {
     return this.#open.length > 0 && this.#open[0]!.firstOffset < this.nextUnread;
   }
 
-  /** Only an acknowledgement or an expiry lets new records in. */
+  /** Returns true if no new record can be delivered until an acknowledgement arrives or a lock expires. */
   isFull(endOffset: number): boolean {
     return this.#host.rules.isDelayed ? !this.hasRoom : this.nextUnread < endOffset && this.nextUnread >= this.spanEnd;
   }
 
-  /** By member: the lock of its lowest offset. */
+  /** Returns, for each member, the lock of its lowest acquired offset. */
   listLocks(): Map<string, Lock> {
     const locks = new Map<string, Lock>();
     for (const { state, lock } of this.#open) if (state === ACQUIRED && !locks.has(lock!.memberId)) locks.set(lock!.memberId, lock!);
@@ -180,12 +183,12 @@ export class Window {
     return { firstOffset: unread.firstOffset, lastOffset: unread.lastOffset, deliveryCount: 0, lock: undefined };
   }
 
-  /** No unread offset from here on begins a delivery. */
+  /** The end of the allowed span of offsets. No delivery begins at an unread offset at or above it. */
   get spanEnd(): number {
     return this.startOffset + this.#host.rules.maxLocks;
   }
 
-  /** The offsets begin a range that `findDeliverable` has just given. */
+  /** Acquires offsets at the beginning of a range that `findDeliverable` has just returned. */
   acquire(firstOffset: number, lastOffset: number, lock: Lock): void {
     const index = this.#claim(firstOffset, lastOffset);
     const range = this.#open[index]!;
@@ -227,12 +230,12 @@ export class Window {
 
   // --- delayed delivery ---
 
-  /** The end of the next unread range. */
+  /** The last offset of the next unread range. */
   get lastUnread(): number {
     return this.#unread.at(-1)!.lastOffset;
   }
 
-  /** The next unread offset is due at `dueMs`. */
+  /** Marks the next unread offset as read and due at `dueMs`. It is deferred if that time is still to come. */
   schedule(dueMs: number, wallMs: number): void {
     const offset = this.nextUnread;
     this.#read(offset);
@@ -261,8 +264,8 @@ export class Window {
   // --- the ends of deliveries ---
 
   /**
-   * All or nothing. `acknowledgements` rise. Those below the start have no effect. Returns the number of the change that must be stored
-   * before the member is answered, or 0.
+   * Applies all acknowledgements or none. They must be in ascending order, and those below the start offset have no effect. Returns the
+   * number of the change that must be stored before the member gets its response, or 0.
    */
   acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[], renewedUntilMs: number): number | AcknowledgeRefusal {
     const { startOffset } = this;
@@ -310,7 +313,7 @@ export class Window {
     }
   }
 
-  /** Returns the next deadline of a lock, or Infinity. */
+  /** Releases the records whose locks have expired. Returns the next deadline of a lock, or Infinity. */
   expire(nowMs: number): number {
     let nextMs = NONE;
     for (const range of this.#open) {
@@ -340,7 +343,7 @@ export class Window {
     this.#change(range, hasLetter ? ARCHIVING : ARCHIVED);
   }
 
-  /** Each is given once, when its state ARCHIVING is stored. */
+  /** Returns the next range for the dead-letter topic. Each range is returned once, after its state ARCHIVING is stored. */
   takeDeadLetter(): { readonly range: StateRange; readonly cause: DeadLetterCause } | undefined {
     const range = this.#open.find(({ cause, change }) => cause !== undefined && change === 0);
     if (range === undefined) return undefined;
@@ -350,12 +353,12 @@ export class Window {
   }
 
   finishDeadLetter({ firstOffset, lastOffset }: Offsets): void {
-    // Retention may have taken the range, or its beginning.
+    // Retention may have deleted the range, or its beginning.
     const range = this.#open[findRangeIndex(this.#open, firstOffset)];
     if (range?.lastOffset === lastOffset) this.#change(range, ARCHIVED);
   }
 
-  /** The records below are deleted. */
+  /** Raises the start offset, because the records below `offset` have been deleted from the log. */
   raiseStart(offset: number): void {
     if (offset <= this.startOffset) return;
     let lost = this.#deferred.dropBelow(offset);
@@ -374,7 +377,7 @@ export class Window {
 
   // --- storing ---
 
-  /** All that is not known to be stored, with the start offset that follows from it. So a later change replaces all earlier ones. */
+  /** Returns every change that is not known to be stored, with the resulting start offset. So a later change replaces all earlier ones. */
   takeChange(): { readonly number: number; readonly change: StateChange } {
     const ranges: { -readonly [Field in keyof StateRange]: StateRange[Field] }[] = [];
     let startOffset = Math.min(this.nextUnread, this.#deferred.firstOffset);
@@ -415,7 +418,7 @@ export class Window {
     return index;
   }
 
-  /** Afterwards no range has offsets on both sides of `offset - 0.5`. Returns the index of the first range above. */
+  /** Splits the range that contains both `offset - 1` and `offset`. Returns the index of the first range at or above `offset`. */
   #split(offset: number): number {
     const index = findRangeIndex(this.#open, offset);
     const range = this.#open[index];

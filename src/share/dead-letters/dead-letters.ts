@@ -1,12 +1,13 @@
 /**
  * Writes the records that a share group gives up (letters) to its dead-letter topic. Each share-partition has a queue, with one bundle in
- * flight. What arrives meanwhile shares the next bundle. The limit on in-flight records bounds the queue.
+ * flight. Letters that arrive meanwhile share the next bundle. The limit on in-flight records bounds the queue.
  *
  * Invariants
- * - "sent" is answered only when every letter of the range is durable. A bundle whose outcome is unknown is sent again, so letters can repeat.
+ * - "sent" is returned only when every letter of the range is durable. A bundle whose outcome is unknown is sent again, so letters can
+ *   repeat.
  * - A letter is dropped only for a wrong setting. Each one is counted, and the cause is logged.
  *
- * Neighbours: `letter-targets.ts` (where to), `source-copies.ts` (keys and values), `letter-appender.ts` (the append).
+ * Neighbours: `letter-targets.ts` (the target partition), `source-copies.ts` (keys and values), `letter-appender.ts` (the append).
  */
 import { drawPauseMs } from "../../base/backoff.ts";
 import type { Random } from "../../base/random.ts";
@@ -37,7 +38,7 @@ interface Job extends Pick<Letter, "deliveryCount" | "cause"> {
   nextOffset: number;
   readonly lastOffset: number;
   hasDropped: boolean;
-  /** Takes the job out of its queue. The first call counts. */
+  /** Removes the job from its queue and resolves it. Only the first call has an effect. */
   end(outcome: Outcome): void;
 }
 
@@ -50,12 +51,12 @@ interface Queue {
 type Bundle = readonly (readonly [Job, Letter])[];
 
 const RETRIES = { firstPauseMs: 50, maxPauseMs: 5_000, shares: [0.5, 1] } as const;
-/** A move of the target costs a few attempts, and is not worth a line. */
+/** The number of failures in a row that are not logged. A move of the target partition costs a few attempts. */
 const QUIET_FAILURES = 4;
 const MAX_BUNDLE_LETTERS = 1_000;
-/** A bundle ends with the copy that reaches it. */
+/** The size limit for the copied keys and values of a bundle. The copy that reaches it is the bundle's last. */
 const BUNDLE_COPY_BYTES = 1024 * 1024;
-/** Bundles with copies at the same time, because each holds memory that no budget counts. */
+/** The maximum number of concurrent bundles with copied records. Each holds memory that no budget counts. */
 const MAX_COPYING = 8;
 
 const REFUSALS: Partial<Record<LetterFate, string>> = {
@@ -88,7 +89,7 @@ export class DeadLetters implements DeadLetterPort {
     );
   }
 
-  /** Links are constructed later. */
+  /** Sets the function that forwards letters over a cluster link. Links are constructed after this object. */
   forwardWith(forward: ForwardLetters): void {
     this.#appender.forward = forward;
   }
@@ -129,7 +130,7 @@ export class DeadLetters implements DeadLetterPort {
     return { key, source: { groupId, topic, partition }, jobs: new Set() };
   }
 
-  /** As Kafka does after a load. */
+  /** Derives the cause from the delivery count, as Kafka does after it has loaded the state. */
   #guessCause(groupId: string, deliveryCount: number): Letter["cause"] {
     return deliveryCount >= Number(this.#targets.getSetting(groupId, "share.delivery.count.limit")) ? "delivery-limit" : "rejected";
   }
@@ -156,7 +157,7 @@ export class DeadLetters implements DeadLetterPort {
     this.#queues.delete(name);
   }
 
-  /** Rejects with a Trouble. */
+  /** Sends the next bundle of the queue. Rejects with a Trouble. */
   async #sendNext(queue: Queue): Promise<void> {
     const { key, source } = queue;
     const isCopied = this.#targets.getSetting(key.groupId, "errors.deadletterqueue.copy.record.enable").toLowerCase() === "true";

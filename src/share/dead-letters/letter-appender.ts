@@ -18,7 +18,10 @@ import type { Reservation } from "../../storage/types.ts";
 import { type Letter, type LetterSource, toLetterRecord } from "./letter-records.ts";
 import { type LetterTarget, notNow, takesLetters } from "./letter-targets.ts";
 
-/** For a topic that a link copies. Resolves with undefined when the copy has the batch durably, and otherwise with the reason. */
+/**
+ * Forwards dead letters for a topic that a cluster link copies. Resolves with undefined when the batch is durable in the copy, and
+ * otherwise with the reason for the failure.
+ */
 export type ForwardLetters = (topicName: string, log: PartitionLog, batch: CheckedBatch) => Promise<string | undefined>;
 
 export interface LetterAppenderOptions {
@@ -31,7 +34,7 @@ export interface LetterAppenderOptions {
   readonly topicRules: TopicRulesCache;
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
-  /** Absent: letters stay uncompressed, whatever the topic's `compression.type`. */
+  /** Without this function, letters stay uncompressed, whatever the topic's `compression.type` is. */
   readonly compress?: Compress | undefined;
 }
 
@@ -41,14 +44,17 @@ export interface LetterBundle {
   readonly letters: readonly Letter[];
 }
 
-/** "headers": the copy was too large. "no-key" and "too-large": the topic cannot take this letter. */
+/**
+ * The result for one letter. With "headers", the copy was too large, so only the headers were written. With "no-key" and "too-large", the
+ * topic cannot accept the letter.
+ */
 export type LetterFate = "whole" | "headers" | "no-key" | "too-large";
 
 /** The reply is in the order of the letters, and is sent when they are durable. */
 export const DEAD_LETTERS = peerCall<LetterBundle, readonly LetterFate[]>("dead-letters");
 
 const ANSWER_WITHIN_MS = 30_000;
-/** Below that deadline, so a bundle that waits for room is given up before its sender repeats it. */
+/** The maximum wait for space in the WAL. It is below `ANSWER_WITHIN_MS`, so a waiting bundle fails before its sender retries it. */
 const ROOM_WITHIN_MS = 10_000;
 
 export class LetterAppender {

@@ -22,7 +22,7 @@ export interface Letter {
   readonly offset: number;
   readonly deliveryCount: number;
   readonly cause: Exclude<DeadLetterCause, "unknown">;
-  /** Absent: only headers. */
+  /** The key and value of the source record. Without them, the letter has only headers. */
   readonly copy?: RecordCopy;
 }
 
@@ -37,7 +37,9 @@ export function countCopyBytes(copy: RecordCopy | undefined): number {
 
 const HEADER_PREFIX = "__dlq.errors.";
 
-/** The letters of a tenant's group have short names, because its applications read them. */
+/**
+ * Builds the record of a dead letter. For a tenant's group the names lack the tenant's prefix, because the tenant's applications read them.
+ */
 export function toLetterRecord(
   { groupId, topic, partition }: LetterSource,
   { offset, deliveryCount, cause, copy }: Letter,

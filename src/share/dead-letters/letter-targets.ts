@@ -19,7 +19,7 @@ import { isSharedForReading } from "../../security/tenants/shared-topics.ts";
 export interface LetterTargetsOptions {
   readonly config: Config;
   readonly metadata: Pick<ClusterMetadata, "image" | "readOn" | "createTopics">;
-  /** The checks of CreateTopics, with the default numbers of partitions and replicas. A string says what is wrong. */
+  /** Applies the checks of CreateTopics, with the default numbers of partitions and replicas. A string result says what is wrong. */
   planTopic(name: string, configs: Readonly<Record<string, string>>): NewTopic | string;
 }
 
@@ -60,18 +60,18 @@ export class LetterTargets {
     return getEffectiveGroupSetting(config, metadata.image.getConfigs(ConfigResourceType.GROUP, groupId), name);
   }
 
-  /** Empty: the group has no dead letters. */
+  /** Returns the name of the group's dead-letter topic, or an empty string if it has none. */
   getTopicName(groupId: string): string {
     const { image } = this.#options.metadata;
     return getShareLevel(image) < DEAD_LETTERS_LEVEL ? "" : toLetterTopic(image, groupId, this.getSetting(groupId, NAME_SETTING));
   }
 
-  /** A string says which setting is wrong. Rejects with a Trouble that may pass. */
+  /** Returns the target partition, or a string that says which setting is wrong. Rejects with a Trouble that may be transient. */
   async find(key: SharePartitionKey): Promise<LetterTarget | string> {
     const { config, metadata } = this.#options;
     const known = this.#check(key);
     if (typeof known === "object") return known;
-    // Letters are not dropped for a setting that another broker has just corrected.
+    // Refresh the metadata first, so that letters are not dropped for a setting that another broker has just corrected.
     if ((await metadata.readOn()) === false) throw notNow("the metadata log cannot be read");
     const current = this.#check(key);
     if (current !== undefined) return current;
@@ -86,7 +86,7 @@ export class LetterTargets {
     return created;
   }
 
-  /** Undefined: the name is allowed, and no topic has it. */
+  /** Returns undefined if the topic name is allowed but the topic does not exist. */
   #check({ groupId, topicId, partition }: SharePartitionKey): LetterTarget | string | undefined {
     const { config, metadata } = this.#options;
     const name = this.getTopicName(groupId);

@@ -10,7 +10,7 @@ import { DecodeError } from "../../protocol/codec-error.ts";
 import { iterateRecords } from "../../protocol/records.ts";
 import { countCopyBytes, type RecordCopy } from "./letter-records.ts";
 
-/** In base64, a letter with a larger copy would come close to the largest frame between brokers. */
+/** The maximum size of a copied key and value. In base64, a larger copy would come close to the largest frame between brokers. */
 export const MAX_COPY_BYTES = 8 * 1024 * 1024;
 export const MAX_CONTENT_BYTES = 32 * 1024 * 1024;
 
@@ -27,7 +27,7 @@ export class SourceCopies {
     this.#decompress = decompress;
   }
 
-  /** Undefined: the record is gone, damaged or too large. Rejects with a Trouble that may pass. */
+  /** Returns undefined if the record is deleted, corrupt or too large. Rejects with a Trouble that may be transient. */
   async read(offset: number): Promise<RecordCopy | undefined> {
     if (offset < this.#fromOffset || offset >= this.#nextOffset) await this.#load(offset);
     const record = this.#records.get(offset);

@@ -1,6 +1,6 @@
 /**
  * Routes reads and writes of share-partition state to the share coordinator that stores it. A local one gets a function call. The calls of
- * one event loop turn for another broker share one request.
+ * one event-loop iteration for another broker share one request.
  */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
@@ -42,9 +42,9 @@ export interface ClusterShareStateOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** Callers repeat what was not answered. */
+/** The timeout of a request to another broker. Callers retry a call that got no response. */
 const ANSWER_WITHIN_MS = 10_000;
-/** Keeps a request far below the largest frame. */
+/** The weight, in ranges, at which a request takes no more calls. It keeps a request far below the largest frame. */
 const MAX_REQUEST_RANGES = 100_000;
 
 interface Outbox {
@@ -145,7 +145,7 @@ export class ClusterShareState implements ShareStatePort {
   }
 }
 
-/** In ranges of about 12 bytes. The size of a read's reply is not known, and can be several megabytes. */
+/** Estimates the size of a call in ranges of about 12 bytes. The size of a read's reply is not known, and can be several megabytes. */
 function weigh(call: StateCall): number {
   if (call.kind === "read") return MAX_REQUEST_RANGES / 3;
   return 20 + (call.key.groupId.length >> 1) + (call.kind === "write" ? call.ranges.length : 0);

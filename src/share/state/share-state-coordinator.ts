@@ -76,7 +76,10 @@ export class ShareStateCoordinator {
     });
   }
 
-  /** Node id of the broker that stores `group:topicId:partition`. Creates the topic if it is missing, and the format allows it. */
+  /**
+   * Returns the node id of the broker that stores `group:topicId:partition`. Creates the topic if it is missing and the cluster format
+   * allows it.
+   */
   async findCoordinator(name: string): Promise<number | "not-available"> {
     return allows(this.#options.metadata.image, "queues") ? this.#shards.findOwner(name) : "not-available";
   }
@@ -123,7 +126,7 @@ export class ShareStateCoordinator {
   }
 }
 
-/** As Kafka creates it. Updates are differences, so neither log compaction nor retention may remove one. */
+/** Describes the topic as Kafka creates it. Updates are deltas, so neither log compaction nor retention may remove one. */
 function describeTopic(config: Config): NewTopic {
   return {
     name: SHARE_STATE_TOPIC,

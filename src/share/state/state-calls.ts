@@ -62,7 +62,7 @@ function unpackRanges(numbers: readonly number[]): StateRange[] {
   return ranges;
 }
 
-/** Only the declared fields are sent. A caller's version is often a whole state. */
+/** Packs only the declared fields, because a caller often passes a whole state as the version. */
 export function packCall(call: StateCall): PackedCall {
   const key = { groupId: call.key.groupId, topicId: call.key.topicId, partition: call.key.partition };
   if (call.kind !== "read" && call.kind !== "write") return { ...call, key };

@@ -28,7 +28,7 @@ const BROKER_EPOCH_TAG = 10_000;
 const MAX_INT32 = 0x7fff_ffff;
 const MAX_INT16 = 0x7fff;
 
-/** Kafka's field is an int32, and the gap after a lost WAL has more offsets. */
+/** Limits the count to Kafka's int32 field. The offset gap after a lost WAL has more offsets than that. */
 export function clampFinishedCount(count: number): number {
   return Math.min(count, MAX_INT32);
 }
@@ -49,7 +49,7 @@ const STORED_STATES: readonly number[] = [
   DeliveryState.ARCHIVED,
 ];
 
-/** DecodeError for a range that no window can have. */
+/** Throws a DecodeError for a range that no share-partition can have. */
 export function toStateRange(batch: StateBatch): StateRange {
   const { deliveryState, deliveryCount } = batch;
   const firstOffset = Number(batch.firstOffset);
@@ -61,7 +61,7 @@ export function toStateRange(batch: StateBatch): StateRange {
   return { firstOffset, lastOffset, state: deliveryState as DeliveryState, deliveryCount };
 }
 
-/** DecodeError for an offset that no log can have. */
+/** Throws a DecodeError for an offset that no log can have. */
 export function toStartOffset(offset: bigint): number {
   if (offset > Number.MAX_SAFE_INTEGER) throw new DecodeError(`start offset ${offset} is too large`);
   return Math.max(-1, Number(offset));

@@ -2,7 +2,7 @@
  * The share coordinator's state for one partition of __share_group_state.
  *
  * Invariants
- * - Memory takes a change at once, so a fence holds from that moment. "done" and every state are answered only when they are durable.
+ * - A change is applied in memory at once, so fencing takes effect then. "done" and states are returned only when they are durable.
  * - Nothing is rolled back. When an append fails the shard ends, and the next load reads what the log has.
  *
  * Neighbours: `state-writer.ts` (the way to the log), `state-records.ts` (the formats), `share-state-coordinator.ts`.
@@ -56,7 +56,7 @@ export class StateShard implements LogShard {
   readonly #writer: StateWriter;
   readonly #rewrite: LogRewrite<StateRecord>;
   #state: ShardState = "loading";
-  /** A state that is deleted and created again within a millisecond must get another version. */
+  /** The latest creation time. A state that is deleted and created again within a millisecond must get another version. */
   #lastCreatedMs = 0;
 
   constructor(options: StateShardOptions, log: ShardLog) {
@@ -79,7 +79,7 @@ export class StateShard implements LogShard {
     return this.#states.size;
   }
 
-  /** None while it loads. */
+  /** Returns no states while the shard is loading. */
   listStates(): StoredState[] {
     return this.state === "active" ? [...this.#states.values()] : [];
   }
@@ -134,7 +134,7 @@ export class StateShard implements LogShard {
       state.holder = old.holder;
       state.snapshotEpoch = (old.snapshotEpoch + 1) | 0;
     }
-    // This throws if the group's name is no UTF-8 and has grown too long by decoding. Memory must not have such a state.
+    // This throws if the group id is not valid UTF-8 and has grown too long by decoding. Such a state must not be kept in memory.
     this.#writer.addSnapshot(state);
     this.#states.set(name, state);
     return this.#writer.commit();

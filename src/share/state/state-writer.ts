@@ -2,10 +2,10 @@
  * Appends changes to one partition of __share_group_state. Every acknowledgement passes here, so changes are batched. Those of one
  * share-partition share one record.
  *
- * An idle shard appends when the present request has been handled, and so joins the WAL commit of this turn. While a batch is on its way,
- * the next one is appended at the end of the turn.
+ * An idle shard appends when the present request has been handled, and so joins the WAL commit of this event-loop iteration. While a batch
+ * is in flight, the next one is appended at the end of the iteration.
  *
- * Invariant: the log takes initialisations, updates and removals in the order in which memory took them.
+ * Invariant: initialisations, updates and removals are appended in the order in which they were applied in memory.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -23,9 +23,9 @@ export interface StateWriterOptions {
   readonly clock: Clock;
   readonly timers: TimerQueue;
   readonly crc32c: Crc32c;
-  /** How long an answer waits for the WAL. */
+  /** The maximum time for which a response waits for the WAL. */
   readonly writeTimeoutMs: number;
-  /** Largest batch that the topic takes now. */
+  /** Returns the size of the largest batch that the topic accepts now. */
   maxBatchBytes(): number;
 }
 
@@ -37,7 +37,10 @@ interface Update {
 const MAX_RECORD_RANGES = 2_000;
 /** The size of a snapshot without its ranges and its group's name. */
 const SNAPSHOT_BYTES = 110;
-/** Owners repeat a write that has timed out. While the WAL is full, those writes must not pile up in memory. */
+/**
+ * The number of pending batches from which writes are rejected. Partition leaders retry a write that has timed out. While the WAL is full,
+ * those writes must not pile up in memory.
+ */
 const MAX_PENDING_BATCHES = 4_096;
 
 export class StateWriter implements StateRecords<StateRecord> {
@@ -46,7 +49,7 @@ export class StateWriter implements StateRecords<StateRecord> {
   readonly #states: ReadonlyMap<string, StoredState>;
   readonly #answers: PendingAnswers;
   #records: StateRecord[] = [];
-  /** They follow `#records`. */
+  /** The updates that are not encoded yet. They are appended after `#records`. */
   readonly #updates = new Map<StoredState, Update>();
   #answer: PendingAnswer<"done"> | undefined;
 
@@ -61,7 +64,7 @@ export class StateWriter implements StateRecords<StateRecord> {
     return this.#log.pendingCount >= MAX_PENDING_BATCHES;
   }
 
-  /** For a new state. */
+  /** Adds the snapshot of a new state. */
   addSnapshot(state: StoredState): void {
     this.#encodeUpdates();
     this.#records.push(encodeSnapshot(state, [], this.#options.clock.latestWallMs()));
@@ -82,7 +85,7 @@ export class StateWriter implements StateRecords<StateRecord> {
     update.isHolderNew ||= isHolderNew;
   }
 
-  /** Resolves when all that was added so far is durable. */
+  /** Resolves when all changes that were added so far are durable. */
   commit(): Promise<"done" | WaitFailure> {
     if (this.#answer !== undefined) return this.#answer.promise;
     this.#answer = this.#answers.create<"done">();
@@ -151,7 +154,10 @@ export class StateWriter implements StateRecords<StateRecord> {
     }
   }
 
-  /** The rewrite appends them in this step. What was gathered comes first, because it may belong to a version that they replace. */
+  /**
+   * Builds batches that the log rewrite appends in the same synchronous step. Pending changes are flushed first, because they may belong to
+   * a version that these records replace.
+   */
   build(records: readonly StateRecord[]): readonly CheckedBatch[] {
     this.#flush();
     return this.#toBatches(records);

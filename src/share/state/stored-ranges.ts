@@ -8,8 +8,8 @@ import { DeliveryState, NO_START, type StateRange } from "../../coordinator/shar
 import { findRangeIndex } from "../sorted-ranges.ts";
 
 /**
- * Only delayed delivery can have more ranges, because a deferred record holds the start offset while any number of others finish.
- * From here on, finished neighbours become one range with the higher count and state.
+ * The number of ranges from which adjacent finished ranges are merged into one, with the higher delivery count and state. Only delayed
+ * delivery can have more ranges, because a deferred record holds back the start offset while any number of others finish.
  */
 export const EXACT_RANGES = 10_000;
 
@@ -38,7 +38,7 @@ export class StoredRanges {
     return this.#startOffset;
   }
 
-  /** Offsets from the start on that are acknowledged or archived. */
+  /** The number of acknowledged or archived offsets from the start offset on. */
   get finishedCount(): number {
     return this.#finishedCount;
   }
@@ -68,7 +68,7 @@ export class StoredRanges {
     else if (index > 0) this.#replace(0, index, []);
   }
 
-  /** The ranges that `added` overlaps or touches are made again. */
+  /** Merges one range. The ranges that `added` overlaps or touches are rebuilt. */
   #mergeOne(added: StateRange, firstOffset: number): void {
     const from = findRangeIndex(this.#ranges, firstOffset - 1);
     const pieces: StateRange[] = [];

@@ -2,7 +2,7 @@
 import type { SharePartitionKey, StateVersion, WindowHolder } from "../../coordinator/share-state-port.ts";
 import { StoredRanges } from "./stored-ranges.ts";
 
-/** For a writer that is known only by its leader epoch, as in Kafka's requests. */
+/** The broker epoch of a writer that is known only by its leader epoch, as in Kafka's requests. */
 export const NO_BROKER_EPOCH = -1;
 export const FIRST_HOLDER: WindowHolder = { leaderEpoch: 0, brokerEpoch: NO_BROKER_EPOCH };
 
@@ -11,7 +11,7 @@ export function nameState({ groupId, topicId, partition }: SharePartitionKey): s
   return `${groupId}:${topicId}:${partition}`;
 }
 
-/** A new version is a new object. */
+/** One version of a share-partition's state. Each new version is a new object. */
 export class StoredState implements StateVersion {
   readonly key: SharePartitionKey;
   readonly stateEpoch: number;
