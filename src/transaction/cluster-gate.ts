@@ -24,11 +24,11 @@ export interface ClusterGateOptions {
 }
 
 interface VerifyBody extends VerificationRequest {
-  /** The highest coordinator epoch of the producer's markers in these partitions, or -1. Absent: the sender cannot tell. */
+  /** The highest coordinator epoch of the producer's markers in these partitions, or -1. It is absent if the sender does not know it. */
   readonly markerEpoch?: number;
   /**
-   * The sender verifies again if a marker voids its guard while the request is held. A broker of release 0.2 does not, and would give the
-   * producer the fatal INVALID_TXN_STATE for its offsets.
+   * True if the coordinator may hold the request. The sender then verifies again if a marker invalidates its verification guard meanwhile.
+   * A broker of release 0.2 does not, and would give the producer the fatal INVALID_TXN_STATE for its offsets.
    */
   readonly mayBeHeld?: boolean;
 }
@@ -36,10 +36,16 @@ interface VerifyBody extends VerificationRequest {
 /** The reply has a Kafka error code for each partition, in the order of the request. */
 export const VERIFY = peerCall<VerifyBody, readonly number[]>("verify");
 
-/** Producers wait behind the answer. They repeat what was refused for the lack of one. */
+/**
+ * The timeout of a verification at another broker. Producers wait for the response, and retry a batch that was rejected for the lack of
+ * one.
+ */
 const ANSWER_WITHIN_MS = 5_000;
 const MOVING_CODES: readonly number[] = [ErrorCodes.NOT_COORDINATOR, ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS];
-/** With a WAL in a bucket, a hand-over and the load at the next coordinator can take seconds. */
+/**
+ * The maximum wait for a coordinator that is moving. With a WAL in a bucket, a hand-over and the load at the next coordinator can take
+ * seconds.
+ */
 const MOVE_WITHIN_MS = 3_000;
 const ASK_AGAIN_MS = 20;
 
@@ -63,7 +69,7 @@ export class ClusterGate implements TransactionGate {
     );
   }
 
-  /** While the coordinator moves, it is asked again here. A refused producer would back off, and then send each partition by itself. */
+  /** Retries here while the coordinator moves. A producer that got the error would back off, and then send each partition separately. */
   async verify(request: VerificationRequest): Promise<readonly number[]> {
     const { clock, metadata } = this.options;
     const endMs = clock.monotonicMs() + MOVE_WITHIN_MS;
@@ -76,10 +82,10 @@ export class ClusterGate implements TransactionGate {
     }
   }
 
-  /** Undefined: the coordinator cannot be reached. */
+  /** Returns undefined if the coordinator cannot be reached. */
   async #ask(request: VerificationRequest): Promise<readonly number[] | undefined> {
     const { local, metadata, peers, nodeId } = this.options;
-    // Nothing is created for a verification.
+    // A verification does not create the topic __transaction_state.
     if (metadata.image.getTopic(TRANSACTIONS_TOPIC) === undefined) return local.verify(request);
     const coordinator = await local.findCoordinator(request.transactionalId);
     if (coordinator === nodeId || typeof coordinator !== "number") return local.verify(request);
@@ -99,10 +105,12 @@ export class ClusterGate implements TransactionGate {
   }
 
   /**
-   * An admission rests on a released record, so a successor of this coordinator ends the transaction with a marker in each admitted
-   * partition. That marker has a higher epoch. If none had arrived when the verification was sent, it comes later, and then it voids the
-   * verification or ends the batch's transaction. Producers that send a request for each partition would otherwise wait for as many
-   * confirmations, one after the other.
+   * Returns whether a successful reply is safe without a confirmation that this broker was not taken over.
+   *
+   * A verification succeeds only because of a durable record, so a successor of this coordinator ends the transaction with a marker in each
+   * verified partition. That marker has a higher coordinator epoch. If none had arrived when the verification was sent, it comes later, and
+   * then it invalidates the verification or ends the batch's transaction. Without this rule, a producer that sends one request for each
+   * partition would wait for one confirmation after another.
    */
   #isSafeIfStale({ transactionalId, markerEpoch }: VerifyBody, codes: readonly number[]): boolean {
     const { metadata, nodeId } = this.options;

@@ -22,7 +22,9 @@ interface MarkersBody {
 /** Asks the owner of partitions to write a marker to each. The reply is in the order of the request. */
 export const MARKERS = peerCall<MarkersBody, readonly MarkerResult[]>("markers");
 
-/** The coordinator repeats what was not answered; a marker that is written twice does no harm. */
+/**
+ * The timeout of a request to a partition leader. The coordinator retries markers without a response, and a duplicate marker does no harm.
+ */
 const ANSWER_WITHIN_MS = 10_000;
 
 export class ClusterMarkerWriter implements MarkerWriter {
@@ -47,7 +49,7 @@ export class ClusterMarkerWriter implements MarkerWriter {
     return results;
   }
 
-  /** This broker for partitions that are gone: the local writer says so. */
+  /** Returns the partition's leader. For a deleted partition it returns this broker, whose local writer reports that it is gone. */
   private findOwner({ topic, partition }: TopicPartition): number {
     const { metadata, nodeId } = this.options;
     const topicId = metadata.image.getTopic(topic)?.topicId;

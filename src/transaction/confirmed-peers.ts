@@ -2,14 +2,14 @@
  * Delays replies to other brokers' transaction requests until this broker has confirmed that no failover has fenced it. A verification by a
  * replaced coordinator could admit a batch that never gets a marker.
  *
- * A verification of this broker to itself needs none, because the append that follows is released only if the WAL is not sealed.
+ * A local verification needs no confirmation, because the append that follows is released only if the WAL is not sealed.
  */
 import type { PeerCall, PeerHandler } from "../peer/peer-call.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import { answerConfirmed, type Confirmations } from "../storage/wal/confirmations.ts";
 
 export interface PeerCalls extends Pick<PeerNetwork, "request" | "getState"> {
-  /** `isSafeIfStale`: this reply does no harm even if the broker was taken over, so it is sent at once. */
+  /** `isSafeIfStale` returns true for a reply that does no harm even if the broker was taken over. Such a reply is sent at once. */
   handle<Request, Reply>(
     call: PeerCall<Request, Reply>,
     handler: NoInfer<PeerHandler<Request, Reply>>,

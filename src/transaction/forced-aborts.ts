@@ -13,7 +13,7 @@ export interface ForcedAbort {
   readonly atMs: number;
 }
 
-/** The last one of each transactional id, the oldest first. */
+/** The last forced abort of each transactional id, the oldest first. */
 export class ForcedAborts extends BoundedMap<string, ForcedAbort> {
   constructor() {
     super(MAX_ABORTS);

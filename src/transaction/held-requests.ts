@@ -8,16 +8,19 @@
 import type { Clock } from "../base/clock.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 
-/** Below the 5 s that a broker waits for another one, and that the documentation recommends for clients. */
+/**
+ * The maximum time for which a request is held. It is below the 5 s that a broker waits for another one, and that the documentation
+ * recommends for clients.
+ */
 export const HOLD_MS = 3_000;
 
 export class HeldRequests {
   readonly #clock: Clock;
   readonly #isBusy: (transactionalId: string) => boolean;
-  /** By transactional id. Each held request belongs to a connection, or is counted by `hold-limit.ts`. */
+  /** The promise of each transactional id's next change. Each held request belongs to a connection, or is counted by `hold-limit.ts`. */
   readonly #changes = new Map<string, PromiseWithResolvers<void>>();
 
-  /** `isBusy`: a change of the id is under way, after which `wake` is called. */
+  /** `isBusy` returns true while a change of the transactional id is in progress. `wake` is called after that change. */
   constructor(clock: Clock, isBusy: (transactionalId: string) => boolean) {
     this.#clock = clock;
     this.#isBusy = isBusy;

@@ -1,5 +1,5 @@
 /**
- * Limits the verifications between this broker and each other one that a coordinator may hold (`held-requests.ts`), in one direction.
+ * Limits the number of verifications that a coordinator may hold (`held-requests.ts`), for each other broker and direction.
  * The limit is half of what the connection allows, so the other half stays free for verifications that need not wait. Above the limit, a
  * busy transactional id gets CONCURRENT_TRANSACTIONS at once, as in Kafka.
  */
@@ -7,12 +7,12 @@ import { OPEN_TRANSACTION_CALLS_MAX } from "../peer/open-calls.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 
 export const HELD_MAX = OPEN_TRANSACTION_CALLS_MAX / 2;
-/** A broker of release 0.3 stops reading at 256 open requests of all kinds, and then responds to no ping. */
+/** The limit for a broker of release 0.3, which stops reading at 256 open requests of all kinds, and then responds to no ping. */
 export const HELD_WITH_SHARED_LIMIT_MAX = 128;
 
 export class HoldLimit {
   readonly #peers: Pick<PeerNetwork, "getState">;
-  /** By node id. */
+  /** The number of verifications in flight that may be held, by node id. */
   readonly #counts = new Map<number, number>();
 
   constructor(peers: Pick<PeerNetwork, "getState">) {

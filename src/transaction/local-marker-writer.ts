@@ -1,6 +1,6 @@
 /**
- * Writes transaction markers to the partitions that this broker leads. Those of __consumer_offsets go through the group coordinator, which
- * takes the offsets of the transaction into its groups in the same moment; all others straight into the partition log.
+ * Writes transaction markers to the partitions that this broker leads. Markers for __consumer_offsets go through the group coordinator,
+ * which applies the transaction's offsets to its groups at the same moment. All others are appended directly to the partition log.
  */
 import type { Clock } from "../base/clock.ts";
 import { messageOf } from "../base/trouble.ts";
@@ -48,7 +48,7 @@ export class LocalMarkerWriter implements MarkerWriter {
       const topicId = metadata.image.getTopic(topic)?.topicId;
       return topicId === undefined || metadata.image.getPartition(topicId, partition) === undefined ? undefined : topicId;
     };
-    // Another broker may have just created it: without its marker the transaction would stay open there for ever.
+    // Another broker may have just created the partition. Without its marker, the transaction would stay open there for ever.
     if (findTopicId() === undefined && (await metadata.readOn()) === false) return "not-now";
     const topicId = findTopicId();
     if (topicId === undefined) return "gone";

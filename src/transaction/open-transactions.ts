@@ -49,7 +49,9 @@ export interface OpenTransactionsOptions {
 }
 
 const PEER_DEADLINE_MS = 1_000;
-/** A coordinator that is asked just after a restart or a move may not have begun to load. */
+/**
+ * The minimum age of a transaction that is reported as hanging. Just after a restart or a move, its coordinator may not have begun to load.
+ */
 const HANGS_FROM_MS = 2_000;
 
 export class OpenTransactions {
@@ -60,7 +62,10 @@ export class OpenTransactions {
     options.peers.handle(FIND_TRANSACTIONS, async (_, { producerIds }) => this.#search(producerIds));
   }
 
-  /** Covers the open logs. It sends no request unless a transaction has been open in its partition for `leastAgeMs`. Nothing is hidden yet. */
+  /**
+   * Lists the open transactions of the open partition logs. It sends no request unless a transaction has been open in its partition for
+   * `leastAgeMs`. The caller must still hide producers that its user may not see.
+   */
   async list(isWanted: (topic: string) => boolean, leastAgeMs = 0): Promise<OpenTransactionFields[]> {
     const { partitions, metadata, clock } = this.#options;
     const found: { log: PartitionLog; topic: string; open: OpenTransaction; ageMs: number }[] = [];
@@ -77,7 +82,7 @@ export class OpenTransactions {
     }
     if (found.length === 0) return [];
     const { byProducer, isComplete } = await this.#askCoordinators([...new Set(found.map(({ open }) => open.producerId))]);
-    // One that has ended meanwhile is unknown to its coordinator too.
+    // A transaction that has ended meanwhile is unknown to its coordinator too, and must not be reported as hanging.
     const stillOpen = found.filter(({ log, open }) => log.isServing && log.getTransactionStartMs(open) !== undefined);
     return stillOpen.map(({ log, topic, open, ageMs }): OpenTransactionFields => {
       const { partition, highWatermark: endOffset } = log;

@@ -1,13 +1,14 @@
 /**
- * Ends the transactions that a lost WAL has left open in partitions of this broker. `weir restore` and `weir wal abandon` cannot do that, because the
- * coordinator's newest records may be in the WAL of a running broker. There are two cases:
+ * Ends the transactions that a lost WAL has left open in partitions of this broker. `weir restore` and `weir wal abandon` cannot do that,
+ * because the coordinator's newest records may be in the WAL of a running broker. There are two cases:
  *
- * - The partition has a gap behind the transaction's first record, so its marker may be lost. The partition accepts nothing from the producer or its
- *   coordinator until the transaction is ended here. Otherwise the marker of a later transaction would decide about it.
- * - The coordinator's log has a gap. The coordinator has forgotten its producers then (`transaction-shard.ts`), and will not end their transactions.
+ * - The partition has an offset gap after the transaction's first record, so its marker may be lost. The partition accepts nothing from the
+ *   producer or its coordinator until the transaction is ended here. Otherwise the marker of a later transaction would decide about it.
+ * - The coordinator's log has a gap. The coordinator has forgotten its producers then (`transaction-shard.ts`), and will not end their
+ *   transactions.
  *
- * A partition knows only the producer id, so all coordinators are asked. `transaction-history.ts` has the rules for the verdict. Nothing is stored but the
- * marker: after a restart or a move, the next owner finds the same open transactions.
+ * A partition knows only the producer id, so all coordinators are asked. `transaction-history.ts` has the rules for the verdict. Nothing is
+ * stored but the marker: after a restart or a move, the next owner finds the same open transactions.
  */
 
 import { longestPauseMs } from "../base/backoff.ts";
@@ -44,7 +45,7 @@ export interface ReconciliationOptions {
   readonly ranges: CommittedRangesPort;
   readonly peers: PeerCalls;
   readonly transactions: TransactionCoordinator;
-  /** For partitions of this broker. */
+  /** The marker writer for the partitions of this broker. */
   readonly markers: MarkerWriter;
   readonly onBug: (error: unknown) => void;
 }
@@ -59,17 +60,17 @@ interface Doubt {
 export const REVIEW = peerCall<ReviewRequest, ReviewAnswer>("review");
 
 const ANSWER_WITHIN_MS = 10_000;
-/** The default of transaction.max.timeout.ms. */
+/** The time after its newest record for which a partition counts as in use. It is the default of transaction.max.timeout.ms. */
 const IN_USE_MS = 900_000;
 const RETRIES = { firstPauseMs: 20, maxPauseMs: 1_000 } as const;
-/** After a start, coordinators need a moment to load. That is not worth a warning. */
+/** The number of failed attempts that are not logged. After a start, coordinators need a moment to load. */
 const QUIET_FAILURES = 10;
 
 export class Reconciliation {
   readonly #options: ReconciliationOptions;
   readonly #tasks: PeriodicTasks;
   readonly #resolving: PeriodicTask;
-  /** By partition and first offset. */
+  /** The transactions in doubt, by partition and first offset. */
   readonly #doubts = new Map<string, Doubt>();
   readonly #ended: Readonly<Record<"commit" | "abort", Counter>>;
   #image: ImageView;
@@ -105,7 +106,10 @@ export class Reconciliation {
     this.#tasks.close(new Trouble({ code: "closing", message: "the broker is closing", retryable: true }));
   }
 
-  /** These partitions do not wait for a client, because the coordinator's log loses its history when it is rewritten. */
+  /**
+   * Opens the partitions that may have a transaction at an offset gap. They do not wait for a client's request, because the coordinator's
+   * log loses its history when it is rewritten.
+   */
   async #openBehindGaps(ids: readonly StreamId[]): Promise<void> {
     const { clock, metadata, partitions, ranges } = this.#options;
     if (metadata.image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
@@ -118,7 +122,7 @@ export class Reconciliation {
       // A producer may be in a transaction whose records an earlier release has added to one that is open at the gap.
       const isInUse = clock.earliestWallMs() - newest.maxTimestampMs < IN_USE_MS;
       if (!isInUse && committedEnd - newest.baseOffset < SKIPPED_OFFSETS / 2) continue;
-      // The first request tries again, and says why it fails.
+      // If this fails, the first client request tries again and reports the cause.
       await partitions.open(id.topicId, id.partition).catch(ignoreTrouble);
     }
   }
@@ -132,7 +136,7 @@ export class Reconciliation {
     if (image.getTopic(TRANSACTIONS_TOPIC) === undefined) return;
     const lost: TopicPartition[] = [];
     for (const topicId of topicIds.has("*") ? Array.from(image.topics(), (topic) => topic.topicId) : topicIds) {
-      // The source's gaps and that of a failover may be uploaded after the switch.
+      // A linked topic can have gaps of its source or of a failover. Those may be uploaded after the switch, and are not from a lost WAL.
       const entry = LINKED_TOPICS.get(image, topicId) ?? LINKED_TOPICS.get(before, topicId);
       if (entry !== undefined && entry.hasLostWal !== true) continue;
       const { name: topic = "", partitionCount = 0 } = before.getTopicById(topicId) ?? {};
@@ -157,7 +161,7 @@ export class Reconciliation {
     this.#resolving.wake();
   }
 
-  /** Undefined: no transaction is in doubt. */
+  /** Returns the backoff before the next attempt, or undefined if no transaction is in doubt. */
   #getPauseMs(): number | undefined {
     if (this.#doubts.size === 0) return undefined;
     const failures = [...this.#doubts.values()].reduce((least, doubt) => Math.min(least, doubt.failures), Number.POSITIVE_INFINITY);
@@ -197,7 +201,7 @@ export class Reconciliation {
     const step = { log, open, ranges, wasCompacted: this.#image.getPartition(topicId, partition)?.compaction !== undefined };
     let candidates = await findCandidates(review?.endings ?? [], step);
     if (candidates.includes("ongoing")) {
-      // Its producer must not commit what is left of it.
+      // Abort the ongoing transaction, because its producer must not commit the records that remain.
       review = await this.#ask({ ...place, isAtGap, abortsOngoing: true });
       candidates = await findCandidates(review?.endings ?? [], step);
     }
@@ -217,7 +221,10 @@ export class Reconciliation {
     logger.warn("transaction.reconciled", `a transaction that a lost WAL had left open was ${reason}`, fields);
   }
 
-  /** Undefined: no coordinator knows the producer. Rejects with a Trouble if one that may know it has not answered. */
+  /**
+   * Asks all coordinators about the producer, and returns undefined if none knows it. Rejects with a Trouble if a coordinator that may know
+   * it has not responded.
+   */
   async #ask(request: ReviewRequest): Promise<ProducerReview | undefined> {
     const { nodeId, peers, transactions } = this.#options;
     const coordinators = this.#listCoordinators();

@@ -4,7 +4,7 @@
  */
 import type { Clock } from "../base/clock.ts";
 
-/** This allows about 1,000 retries a second. */
+/** The backoff that each waiting transaction adds. It allows about 1,000 retries a second. */
 const PAUSE_PER_WAITER_MS = 1;
 const MAX_PAUSE_MS = 2_000;
 

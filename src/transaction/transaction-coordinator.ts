@@ -106,7 +106,7 @@ export class TransactionCoordinator implements TransactionGate {
     );
   }
 
-  /** As Kafka creates it; what Weir gives no meaning is answered all the same. */
+  /** Describes the topic as Kafka creates it. It includes the configs that have no effect in Weir, so that clients see them. */
   #describeTopic() {
     const { config } = this.#options;
     return {
@@ -149,9 +149,9 @@ export class TransactionCoordinator implements TransactionGate {
     return level >= 2 ? 2 : level === 1 ? 1 : 0;
   }
 
-  // --- life ---
+  // --- lifecycle ---
 
-  /** Node id of the transactional id's coordinator. Creates the topic when it is not there yet. */
+  /** Returns the node id of the transactional id's coordinator. Creates the topic if it does not exist yet. */
   findCoordinator(transactionalId: string): Promise<number | "not-available"> {
     return this.#shards.findOwner(transactionalId);
   }
@@ -169,7 +169,7 @@ export class TransactionCoordinator implements TransactionGate {
     for (const shard of this.#shards.all()) if (shard.state === "active") shard.expire();
   }
 
-  /** Who waits is told to look for another coordinator; later requests are refused. */
+  /** Closes the coordinator. Waiting requests get NOT_COORDINATOR, and later requests are rejected. */
   close(): void {
     if (this.#shards.isClosed) return;
     this.#tasks.close();
@@ -191,7 +191,7 @@ export class TransactionCoordinator implements TransactionGate {
     return typeof shard === "string" ? shard : shard.init(request);
   }
 
-  /** "concurrent-transactions": the abort has begun, or must be repeated. */
+  /** Aborts a transaction for an operator. "concurrent-transactions" means that the abort has begun, or must be retried. */
   async abort(request: AbortRequest): Promise<TransactionError> {
     if (request.transactionalId === "") return "invalid-request";
     const shard = await this.#shards.shardOf(request.transactionalId);
@@ -204,14 +204,14 @@ export class TransactionCoordinator implements TransactionGate {
     return typeof shard === "string" ? shard : shard.addPartitions(request, mayBeHeld);
   }
 
-  /** Per partition, or for all of them: undefined when it is in the producer's transaction. */
+  /** Returns one error for the whole request, or a result for each partition, which is undefined if it is in the producer's transaction. */
   async verifyPartitions(request: AddPartitionsRequest): Promise<TransactionError | readonly (TransactionError | undefined)[]> {
     if (request.transactionalId === "") return "invalid-request";
     const shard = await this.#shards.shardOf(request.transactionalId);
     return typeof shard === "string" ? shard : shard.verify(request);
   }
 
-  /** What the producer goes on under; -1 twice before version 2. */
+  /** Handles EndTxn, and returns the producer id and epoch for the next transaction. Both are -1 before transaction version 2. */
   async end(request: EndRequest): Promise<ProducerAnswer> {
     if (request.transactionalId === "") return "invalid-request";
     const shard = await this.#shards.shardOf(request.transactionalId);
@@ -266,14 +266,14 @@ export class TransactionCoordinator implements TransactionGate {
     return { transactionalId, producerId, producerEpoch, state, timeoutMs, startTimestampMs, partitions: [...partitions.values()] };
   }
 
-  /** All transactional ids of this broker that pass the filter. */
+  /** Lists the transactional ids of this broker that match the filter. */
   async list(filter: ListFilter): Promise<TransactionListing | TransactionError> {
     if (this.#shards.isClosed) return "not-available";
     if (this.#countLoading() > 0) return "loading";
     const includes = makeFilter(filter, this.#options.clock.wallMs());
     if (includes === undefined) return "invalid-pattern";
     const transactions: ListedTransaction[] = [];
-    // The entries are taken at once, so that a shard that moves between two turns is listed completely.
+    // The entries are copied at once, so that a shard that moves between two event-loop iterations is listed completely.
     const entries = [...this.#shards.all()].flatMap((shard) => [...shard.entries()]);
     const steps = visitInSteps(entries, (entry) => {
       const { producerId, state } = entry.fields;
@@ -283,7 +283,7 @@ export class TransactionCoordinator implements TransactionGate {
     return { unknownStateNames: filter.stateNames.filter((name) => !isState(name)), transactions };
   }
 
-  /** Those that serve. */
+  /** Returns the shards that are serving, and whether the list may be incomplete. */
   listShards(): { readonly shards: readonly TransactionShard[]; readonly isLoading: boolean } {
     const shards = [...this.#shards.all()].filter(({ isServing }) => isServing);
     return { shards, isLoading: this.#shards.isClosed || this.#countLoading() > 0 };
@@ -306,7 +306,7 @@ function isState(name: string): boolean {
   return TRANSACTION_STATES.some((state) => state === name);
 }
 
-/** Undefined: the pattern is no regular expression of RE2's, or too large a one. */
+/** Returns undefined if the pattern is not a valid RE2 regular expression, or is too large. */
 function makeFilter(filter: ListFilter, nowMs: number): ((entry: TransactionEntry) => boolean) | undefined {
   const { producerIds, stateNames, durationMs, pattern, prefix = "" } = filter;
   const compiled = pattern === undefined || pattern === "" ? undefined : compilePattern(pattern);

@@ -1,5 +1,6 @@
 /**
- * One transactional id as the coordinator knows it: producer id, epoch, and the state of its transaction (KIP-98, KIP-360, KIP-890). No IO, no clock.
+ * One transactional id as the coordinator knows it: producer id, epoch, and the state of its transaction (KIP-98, KIP-360, KIP-890). No IO,
+ * no clock.
  *
  *     Empty ----add partitions----> Ongoing ----end---> PrepareCommit --markers written--> CompleteCommit
  *       ^                             ^   \---end, time up, fenced--> PrepareAbort --> CompleteAbort
@@ -9,26 +10,31 @@
  *                     Empty, CompleteX --abort of nothing (version 2)------+
  *     Empty, CompleteX --not used for long--> Dead (gone)
  *
- * A change has two steps: `prepare...` says what the id will be and blocks other changes; `complete` makes it so, once the log has it. What is not
- * named in a preparation stays as it was, and `previousProducerId` becomes the producer id of before, as in Kafka's TransactionMetadata of 4.4.
+ * A change has two steps: `prepare...` computes the next state and blocks other changes. `complete` applies that state once it is durable.
+ * Fields that a preparation does not name keep their values, and `previousProducerId` becomes the former producer id, as in Kafka's
+ * TransactionMetadata of 4.4.
  *
- * Only an addition may be prepared while another change is pending, and only if the log has been given that change (`takesAddition`). Both
- * records are in one partition, so whoever finds the second also finds the first.
+ * Only an addition of partitions may be prepared while another change is pending, and only if that change has been appended to the log
+ * (`takesAddition`). Both records are in one partition, so a load that finds the second also finds the first.
  *
- * Invariants: changes complete in the order in which they were prepared; an epoch of a producer id never falls; 32,767 is given to no client, so that one can always be fenced.
+ * Invariants: changes complete in the order in which they were prepared. The epoch of a producer id never decreases. No client is assigned
+ * epoch 32,767, so every client can be fenced.
  */
 
 import { assert } from "../base/assert.ts";
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { TRANSACTION_STATES } from "../protocol/transaction-states.ts";
 
-/** 0: classic; 1: classic, records in the newer format; 2: the epoch rises with each transaction (KIP-890). Feature "transaction.version". */
+/**
+ * The level of the feature "transaction.version". 0 is the classic protocol, and 1 adds the newer record format. With 2, the producer epoch
+ * is bumped with each transaction (KIP-890).
+ */
 export type TransactionVersion = 0 | 1 | 2;
 
 export const NO_PRODUCER_ID = -1;
 export const NO_EPOCH = -1;
 export const MAX_EPOCH = 32_767;
-/** The timeout of a transaction that another coordinator ends (KIP-939): none. */
+/** The value for "no timeout", for a transaction that an external coordinator ends (KIP-939). */
 export const NO_TIMEOUT_MS = 0x7fff_ffff;
 
 export type TransactionState = (typeof TRANSACTION_STATES)[number];
@@ -41,7 +47,7 @@ const PREVIOUS: Readonly<Record<TransactionState, readonly TransactionState[]>> 
   CompleteCommit: ["PrepareCommit"],
   CompleteAbort: ["PrepareAbort"],
   Dead: ["Empty", "CompleteCommit", "CompleteAbort"],
-  // Only on the way to PrepareAbort, never on the log and never seen here.
+  // Kafka has this state only on the way to PrepareAbort. It is never written to the log, and never occurs here.
   PrepareEpochFence: [],
 };
 
@@ -49,29 +55,32 @@ export interface TransactionFields {
   readonly state: TransactionState;
   readonly producerId: number;
   readonly previousProducerId: number;
-  /** The id after this one, chosen when the epochs ran out in the middle of an end; -1 otherwise. */
+  /** The next producer id, which is allocated if the epochs run out while a transaction ends. Otherwise -1. */
   readonly nextProducerId: number;
   readonly producerEpoch: number;
-  /** Epoch of the last change, to know a repeated request by; -1 after a load: it is not stored. */
+  /** The epoch before the last bump, by which a retried request is recognized. It is not stored, so it is -1 after a load. */
   readonly lastProducerEpoch: number;
   readonly timeoutMs: number;
-  /** By `partitionKey`. While markers are written: those that still lack one. */
+  /** The transaction's partitions, by `partitionKey`. While markers are being written, only those that still lack one. */
   readonly partitions: ReadonlyMap<string, TopicPartition>;
   /**
-   * Only while Ongoing: the partitions of the transaction before. The record in the log lists them too, so this transaction can take them
-   * without another write (decision 0049). After a load they count as `partitions`, and get a marker that ends nothing.
+   * The partitions of the previous transaction, set only in the state Ongoing. The record in the log lists them too, so this transaction
+   * can add them without another write (decision 0049). After a load they count as `partitions`, and get a marker that ends nothing.
    */
   readonly expected?: ReadonlyMap<string, TopicPartition> | undefined;
-  /** Wall clock, ms; -1: no transaction since the id was initialised. */
+  /** The wall-clock start of the transaction, or -1 if none has begun since the id was initialised. */
   readonly startTimestampMs: number;
   readonly lastUpdateTimestampMs: number;
-  /** What the client that made the last change speaks. */
+  /** The transaction version of the client that made the last change. */
   readonly clientVersion: TransactionVersion;
 }
 
-/** Each commit of an id has a later time than the one before, and is recognized by it. Only a clock that was set back further breaks that. */
+/**
+ * The maximum by which an update's timestamp is moved ahead of the clock. Each commit of an id has a later timestamp than the one before,
+ * and is identified by it. Only a clock that was set back by more than this breaks that rule.
+ */
 const MAX_AHEAD_MS = 10_000;
-/** A transaction with more partitions is no forecast for the next one. This bounds the memory and the size of records. */
+/** The maximum number of partitions that are carried over to the next transaction as `expected`. It bounds memory and record size. */
 const MAX_EXPECTED = 1_000;
 const NO_PARTITIONS: ReadonlyMap<string, TopicPartition> = new Map();
 
@@ -79,7 +88,7 @@ export function partitionKey({ topic, partition }: TopicPartition): string {
   return `${topic}/${partition}`;
 }
 
-/** Whether the record of these fields lists all of these partitions. */
+/** Returns whether the log record of these fields lists all partitions in `asked`. */
 export function listsAll({ partitions, expected }: TransactionFields, asked: readonly TopicPartition[]): boolean {
   return asked.map(partitionKey).every((key) => partitions.has(key) || expected?.has(key) === true);
 }
@@ -94,7 +103,7 @@ export function isEpochExhausted(epoch: number): boolean {
   return epoch >= MAX_EPOCH - 1;
 }
 
-/** An id that was never seen before. */
+/** Returns the initial state of a new transactional id. */
 export function newTransactionFields(producerId: number, timeoutMs: number, nowMs: number): TransactionFields {
   return {
     state: "Empty",
@@ -114,19 +123,19 @@ export function newTransactionFields(producerId: number, timeoutMs: number, nowM
 export interface EndOptions {
   readonly isCommit: boolean;
   readonly clientVersion: TransactionVersion;
-  /** Chosen when the epochs are used up; NO_PRODUCER_ID otherwise. */
+  /** The next producer id if the epochs are exhausted, and otherwise NO_PRODUCER_ID. */
   readonly nextProducerId: number;
   readonly nowMs: number;
-  /** Version 2 aborts what has no partitions too, to get a new epoch. */
+  /** True for the abort of a transaction without partitions, which version 2 allows in order to bump the epoch. */
   readonly hasNoPartitions: boolean;
-  /** The coordinator ends it, and the client that has it is to be fenced. Version 2 raises the epoch anyway. */
+  /** True if the coordinator ends the transaction and fences its producer. Version 2 bumps the epoch in any case. */
   readonly isFence: boolean;
 }
 
 export class TransactionEntry {
   readonly transactionalId: string;
   #fields: TransactionFields;
-  /** The prepared changes, the oldest first. The log has been given the first `#givenCount` of them. */
+  /** The prepared changes, the oldest first. The first `#givenCount` of them have been appended to the log. */
   readonly #pending: TransactionFields[] = [];
   #givenCount = 0;
   #beginCount = 0;
@@ -145,24 +154,27 @@ export class TransactionEntry {
     return this.#pending.length > 0;
   }
 
-  /** What the id will be when all pending changes are durable. */
+  /** The state after all pending changes are durable. */
   get latest(): TransactionFields {
     return this.#pending.at(-1) ?? this.#fields;
   }
 
-  /** The log has been given a change that is not durable yet. */
+  /** True if a change has been appended to the log and is not durable yet. */
   get isBeingWritten(): boolean {
     return this.#givenCount > 0;
   }
 
-  /** CompleteCommit is prepared with the decision, but is given to the log only when all markers are durable. */
+  /**
+   * True if partitions may be added now. CompleteCommit is prepared with the decision, but is appended to the log only when all markers are
+   * durable.
+   */
   get takesAddition(): boolean {
     if (!this.isPending) return true;
     const { state } = this.latest;
     return this.#givenCount === this.#pending.length && (state === "Ongoing" || state === "CompleteCommit" || state === "CompleteAbort");
   }
 
-  /** How many transactions have begun since the id was loaded. */
+  /** The number of transactions that have begun since the id was loaded. */
   get beginCount(): number {
     return this.#beginCount;
   }
@@ -171,7 +183,9 @@ export class TransactionEntry {
     return isEpochExhausted(this.#fields.producerEpoch);
   }
 
-  /** A producer takes the id over, or goes on: the next epoch. `repeats`: it did so before, and was not told. */
+  /**
+   * Prepares the epoch bump of InitProducerId. `repeats` is true for the retry of a request whose response was lost, which keeps the epoch.
+   */
   prepareInit(timeoutMs: number, expectedEpoch: number | undefined, repeats: boolean, nowMs: number): TransactionFields {
     const { producerEpoch, lastProducerEpoch } = this.#fields;
     assert(!this.isEpochExhausted, "a producer id whose epochs are used up gets no further one");
@@ -181,7 +195,7 @@ export class TransactionEntry {
     return this.#prepare({ ...epochs, state: "Empty", timeoutMs, ...this.#nothingBegun(nowMs) });
   }
 
-  /** Another producer id, because the epochs of this one are used up. */
+  /** Prepares the change to a new producer id, because the epochs of the current one are exhausted. */
   prepareRotation(producerId: number, timeoutMs: number, remembersEpoch: boolean, nowMs: number): TransactionFields {
     const lastProducerEpoch = remembersEpoch ? this.#fields.producerEpoch : NO_EPOCH;
     return this.#prepare({ state: "Empty", producerId, producerEpoch: 0, lastProducerEpoch, timeoutMs, ...this.#nothingBegun(nowMs) });
@@ -212,7 +226,7 @@ export class TransactionEntry {
     this.#fields = { ...this.#fields, partitions: withPartitions(partitions, added) };
   }
 
-  /** The next record lists no partitions of an earlier transaction. */
+  /** Forgets the previous transaction's partitions, so that the next record does not list them. */
   expectNothing(): void {
     this.#lastPartitions = undefined;
   }
@@ -235,7 +249,7 @@ export class TransactionEntry {
     });
   }
 
-  /** What the id will be when every partition has its marker. */
+  /** Prepares the state that follows when every partition has its marker. */
   prepareComplete(nowMs: number): TransactionFields {
     const { state, clientVersion, nextProducerId, producerId, producerEpoch } = this.#fields;
     const isRenewed = clientVersion === 2 && nextProducerId !== NO_PRODUCER_ID;
@@ -249,7 +263,7 @@ export class TransactionEntry {
     });
   }
 
-  /** The id is forgotten; its tombstone is on the way. */
+  /** Prepares the removal of the transactional id, whose tombstone is about to be written. */
   prepareDead(): void {
     this.#prepare({ state: "Dead", partitions: NO_PARTITIONS });
   }
@@ -268,26 +282,26 @@ export class TransactionEntry {
     return next;
   }
 
-  /** The log has been given the newest prepared change. */
+  /** Notes that the newest prepared change has been appended to the log. */
   noteGiven(): void {
     this.#givenCount++;
     assert(this.#givenCount === this.#pending.length, "changes are given to the log in order");
   }
 
-  /** The log has what was prepared. */
+  /** Applies the oldest prepared change, which is now durable. */
   complete(next: TransactionFields): void {
     assert(this.#pending.shift() === next && next.state !== "Dead", "what completes is what was prepared");
     this.#fields = next;
     this.#givenCount = Math.max(0, this.#givenCount - 1);
   }
 
-  /** What was prepared cannot be stored: as if nobody had asked. */
+  /** Discards the newest prepared change, because it cannot be stored. */
   giveUp(): void {
     assert(this.#pending.length > this.#givenCount, "something was prepared");
     this.#pending.pop();
   }
 
-  /** These have their markers. */
+  /** Removes the partitions whose markers have been written. */
   removePartitions(done: readonly TopicPartition[]): void {
     const { state } = this.#fields;
     assert(state === "PrepareCommit" || state === "PrepareAbort", "markers are written while a transaction ends");

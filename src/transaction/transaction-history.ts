@@ -32,7 +32,7 @@ export interface EarlierCount {
 export const NOT_COUNTED: EarlierCount = { atLeast: 0, atMost: Number.POSITIVE_INFINITY };
 
 const READ_BYTES = 4 * 1024 * 1024;
-/** Markers are not counted in a larger partition, because readers wait for the verdict. */
+/** The size of a partition above which its markers are not counted, because consumers wait for the verdict. */
 const MAX_COUNTED_BYTES = 256 * 1024 * 1024;
 
 /** Collects how the transactions of one producer and epoch in one partition ended, from the records of the coordinator's log in order. */
@@ -47,7 +47,7 @@ export class TransactionHistory {
     this.#place = place;
   }
 
-  /** Undefined: no record has named the producer. */
+  /** The producer's transactional id, or undefined if no record has named the producer. */
   get transactionalId(): string | undefined {
     return this.#transactionalId;
   }
@@ -73,7 +73,7 @@ export class TransactionHistory {
     this.#isComplete = producerEpoch > epoch;
   }
 
-  /** Records may be missing here. Later ones prove nothing, because an epoch may have been assigned twice. */
+  /** Notes that records may be missing at this position. Later records prove nothing, because an epoch may have been assigned twice. */
   noteGap(): void {
     if (this.#last === undefined || this.#isComplete) return;
     this.#endings.push("unknown");
@@ -99,7 +99,7 @@ export async function readHistories(log: PartitionLog, histories: readonly Trans
   }
 }
 
-/** The endings of all transactions that may be the open one. */
+/** Returns the outcomes of all transactions that may be the open one. */
 export function listCandidates(endings: readonly Ending[], { atLeast, atMost }: EarlierCount): readonly Ending[] {
   const knownCount = endings.includes("unknown") ? endings.indexOf("unknown") : endings.length;
   return atMost < knownCount ? endings.slice(atLeast, atMost + 1) : endings.slice(Math.min(atLeast, knownCount));
@@ -118,12 +118,18 @@ export async function findCandidates(endings: readonly Ending[], step: JudgeStep
   return listCandidates(endings, new Set(endings).size > 1 ? await countEarlier(step) : NOT_COUNTED);
 }
 
-/** An earlier release let a producer add records of its next transaction to the open one. No single marker is right for both, and only an abort is safe. */
+/**
+ * Returns whether the open transaction is proven to be committed. An earlier release let a producer add records of its next transaction to
+ * the open one. No single marker is right for both, so only an abort is safe then.
+ */
 export function isProvenCommit(candidates: readonly Ending[], { hasRecordsBehindGap }: OpenTransaction): boolean {
   return !hasRecordsBehindGap && candidates.length > 0 && candidates.every((ending) => ending === "commit");
 }
 
-/** A coordinator may write a marker twice, so markers give the upper limit. Only those that follow records of the producer give the lower one. */
+/**
+ * Counts the producer's earlier transactions in the partition. A coordinator may write a marker twice, so the number of markers is the
+ * upper limit. The markers that follow records of the producer give the lower limit.
+ */
 async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Promise<EarlierCount> {
   const { producerId, producerEpoch, firstOffset } = open;
   const startOffset = ranges.getForkedEnd(log) ?? 0;
@@ -149,7 +155,7 @@ async function countEarlier({ log, open, ranges, wasCompacted }: JudgeStep): Pro
   return hasGap || firstSequence === undefined || firstSequence > 0 ? NOT_COUNTED : count;
 }
 
-/** A page is judged by its members, so that paging out changes no verdict. */
+/** Returns whether the offsets have too many bytes to read. A page is measured by its member ranges, so that paging changes no verdict. */
 async function isTooLong(ranges: CommittedRangesPort, log: PartitionLog, startOffset: number, lastOffset: number): Promise<boolean> {
   let sizeBytes = 0;
   for (let at = startOffset; at <= lastOffset && sizeBytes <= MAX_COUNTED_BYTES; ) {
@@ -161,7 +167,7 @@ async function isTooLong(ranges: CommittedRangesPort, log: PartitionLog, startOf
   return sizeBytes > MAX_COUNTED_BYTES;
 }
 
-/** Whole batches, until `endOffset` is reached or passed. */
+/** Reads whole batches until `endOffset` is reached or passed. */
 async function* readFrom(log: PartitionLog, startOffset: number, endOffset: number): AsyncGenerator<Uint8Array> {
   const { logStartOffset } = log;
   for (let at = startOffset; at < endOffset; ) {

@@ -28,7 +28,7 @@ import { NO_EPOCH, NO_PRODUCER_ID, partitionKey, type TransactionFields } from "
 
 export interface TransactionRecord {
   readonly key: Uint8Array;
-  /** null: a tombstone. */
+  /** The value is null for a tombstone. */
   readonly value: Uint8Array | null;
 }
 
@@ -70,7 +70,7 @@ function byTopic(partitions: Iterable<TopicPartition>): PartitionsSchema[] {
   return Array.from(topics, ([topic, own]) => ({ topic, partitionIds: own.map(({ partition }) => partition) }));
 }
 
-/** Batches of at most `maxBatchBytes` with these records in order; undefined when one record alone is larger. */
+/** Builds batches of at most `maxBatchBytes` with these records in order. Returns undefined if a single record is larger. */
 export function buildTransactionBatches(
   records: readonly TransactionRecord[],
   nowMs: number,
@@ -86,7 +86,7 @@ export function buildTransactionBatches(
   return batches;
 }
 
-/** One batch with these records; undefined when it would be larger than the topic takes. */
+/** Builds one batch with these records. Returns undefined if it would be larger than `maxBatchBytes`. */
 export function buildTransactionBatch(
   records: readonly TransactionRecord[],
   nowMs: number,
@@ -100,17 +100,17 @@ export function buildTransactionBatch(
 // --- replay ---
 
 export interface TransactionVisitor {
-  /** undefined: forgotten. */
+  /** `fields` is undefined for a tombstone. */
   onTransaction(transactionalId: string, fields: TransactionFields | undefined): void;
-  /** Records may have been lost here with a WAL. */
+  /** Called at an offset gap, where records may have been lost with a WAL. */
   onGap?(): void;
-  /** A record of another type, or of a Kafka to come: left alone. */
+  /** Called for a record of an unknown type, such as one of a future Kafka version. The record is skipped. */
   onUnknown(recordType: number): void;
-  /** A record that is not in Kafka's format, or that says what cannot be. */
+  /** Called for a record that is not in Kafka's format, or that has impossible values. */
   readonly onUnreadable: SetAside;
 }
 
-/** Every record of whole batches, in order; those below `fromOffset` are left out. */
+/** Passes the records of whole batches to the visitor, in order. Records below `fromOffset` are skipped. */
 export function replayTransactions(bytes: Uint8Array, fromOffset: number, decompress: Decompress, visitor: TransactionVisitor): void {
   forEachBatch(bytes, viewOf(bytes), (batch) => {
     if (isGapBatch(batch)) visitor.onGap?.();
@@ -157,7 +157,9 @@ function toFields(value: TransactionLogValue): TransactionFields {
   };
 }
 
-/** What no coordinator writes, and the changes to come could not go on from (`TransactionEntry`). */
+/**
+ * Describes a value that no coordinator writes, and from which `TransactionEntry` could not continue. Returns undefined if there is none.
+ */
 function findContradiction({ state, producerId, nextProducerId, producerEpoch }: TransactionFields): string | undefined {
   if (state === "Dead" || state === "PrepareEpochFence") return `the state ${state} is never stored`;
   if (!Number.isSafeInteger(producerId) || producerId < 0) return `producer id ${producerId}`;

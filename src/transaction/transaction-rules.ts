@@ -1,6 +1,6 @@
 /**
- * What a request does to a transactional id: pure decisions, error for error those of Kafka 4.4's TransactionCoordinator. A decision that needs a fresh
- * producer id says so; it is made again when there is one.
+ * Pure functions that decide what a request does to a transactional id, with the same errors as Kafka 4.4's TransactionCoordinator. A
+ * decision that needs a new producer id says so, and is made again once the id is allocated.
  *
  *     version 2, end of what is not Ongoing      Abort              Commit
  *     epoch of the request is                  one below  same    one below  same
@@ -24,19 +24,19 @@ import type { AbortRequest, AddPartitionsRequest, EndRequest, ProducerIdentity, 
 
 export interface RuleContext {
   readonly nowMs: number;
-  /** A fresh producer id, when one was asked for. */
+  /** A newly allocated producer id, if an earlier decision has asked for one. */
   readonly freshProducerId: number | undefined;
-  /** True: the id is replaced as if its epochs were used up (`metadata/links/early-producer-ids.ts`). */
+  /** Returns true for a producer id that must be replaced as if its epochs were exhausted (`metadata/links/early-producer-ids.ts`). */
   readonly isRetired?: ((producerId: number) => boolean) | undefined;
 }
 
 export type Decision =
   | { readonly kind: "refused"; readonly error: TransactionError }
   | { readonly kind: "needs-producer-id" }
-  /** Nothing to do: it is so already. */
+  /** The request needs no write, because the state is already as requested. */
   | { readonly kind: "done" }
   | { readonly kind: "append"; readonly next: TransactionFields }
-  /** InitProducerId: the open transaction is aborted first, and the client asks again. */
+  /** For InitProducerId, the open transaction is aborted first, and the client retries. */
   | { readonly kind: "abort-first"; readonly next: TransactionFields };
 
 const DONE: Decision = { kind: "done" };
@@ -68,7 +68,10 @@ export function decideInit(entry: TransactionEntry, { timeoutMs, expected, serve
   return { kind: "append", next: entry.prepareInit(timeoutMs, expectedEpoch, repeats, context.nowMs) };
 }
 
-/** KIP-360: the id's own, one that was just created, or the one before when its epochs were used up: a repeated request. */
+/**
+ * Returns whether the producer that the request names is accepted (KIP-360). It is if it has the current producer id, or if the
+ * transactional id was just created. A retried request may also have the previous producer id, whose epochs were exhausted.
+ */
 function isKnownProducer(fields: TransactionFields, expected: ProducerIdentity): boolean {
   const { producerId, producerEpoch, previousProducerId } = fields;
   if (wasJustReplaced(fields, expected)) return true;
@@ -80,13 +83,15 @@ function needsNewId(entry: TransactionEntry, { isRetired }: RuleContext): boolea
   return entry.isEpochExhausted || isRetired?.(entry.fields.producerId) === true;
 }
 
-/** The last change was this producer's own request, and gave it another id. */
+/** Returns whether the last change was this producer's own request, and assigned it a new producer id. */
 function wasJustReplaced(fields: TransactionFields, { producerId, producerEpoch }: ProducerIdentity): boolean {
   const isPrevious = producerId !== fields.producerId && producerId === fields.previousProducerId;
   return isPrevious && producerEpoch !== NO_EPOCH && producerEpoch === fields.lastProducerEpoch;
 }
 
-/** The coordinator aborts an ongoing transaction, and whoever has it is fenced: another producer came, or its time is up. */
+/**
+ * Aborts an ongoing transaction and fences its producer, for example because a new producer has started or the transaction has timed out.
+ */
 export function decideFence(entry: TransactionEntry, serverVersion: TransactionVersion, { nowMs, freshProducerId }: RuleContext): Decision {
   let nextProducerId = NO_PRODUCER_ID;
   if (serverVersion === 2 && entry.isEpochExhausted) {
@@ -98,7 +103,7 @@ export function decideFence(entry: TransactionEntry, serverVersion: TransactionV
   return { kind: "abort-first", next };
 }
 
-/** Before version 2 a producer keeps its epoch, so only the start tells its transactions apart. */
+/** Decides on an operator's abort. Before version 2 a producer keeps its epoch, so only the start time tells its transactions apart. */
 export function decideAbort(
   entry: TransactionEntry,
   request: AbortRequest,
@@ -111,7 +116,7 @@ export function decideAbort(
   return entry.isPending ? refuse("concurrent-transactions") : decideFence(entry, serverVersion, context);
 }
 
-/** The partitions count at once if the durable record lists them. */
+/** Decides on AddPartitionsToTxn. If the durable record already lists the partitions, they are added without a write. */
 export function decideAdd(entry: TransactionEntry, request: AddPartitionsRequest, { nowMs }: RuleContext): Decision {
   const { state, producerId, producerEpoch } = entry.latest;
   if (!entry.takesAddition) return refuse("concurrent-transactions");
@@ -126,7 +131,10 @@ export function decideAdd(entry: TransactionEntry, request: AddPartitionsRequest
   return DONE;
 }
 
-/** What is pending does not matter: the append in the partition looks again. Per partition, or for all of them. */
+/**
+ * Verifies that partitions are in the transaction. Returns one error for the whole request, or a result for each partition. Pending changes
+ * are ignored, because the append to the partition checks again.
+ */
 export function verifyPartitions(
   { fields }: TransactionEntry,
   request: AddPartitionsRequest,
@@ -137,7 +145,7 @@ export function verifyPartitions(
   return request.partitions.map((partition) => (fields.partitions.has(partitionKey(partition)) ? undefined : "transaction-abortable"));
 }
 
-/** EndTxn from a client. */
+/** Decides on a client's EndTxn. */
 export function decideEnd(entry: TransactionEntry, request: EndRequest, context: RuleContext): Decision {
   return request.transactionVersion === 2 ? decideEndV2(entry, request, context) : decideEndV1(entry, request, context);
 }

@@ -2,19 +2,20 @@
  * Coordinates the transactional ids of one partition of __transaction_state. Their state is in memory and is rebuilt from the log. Every
  * change is written to the log before it counts.
  *
- * The end of a transaction: PrepareX is durable (the decision: from here on it is never taken back) -> the client is answered -> every partition has
- * its marker, durably -> CompleteX is durable. After a crash in between, the load finds PrepareX and writes the markers again; a partition that
- * had its marker takes another one as the end of nothing. The first record of the next transaction shares a write with CompleteX. Decision 0049
- * says which of these waits safety needs.
+ * A transaction ends in four steps. PrepareX becomes durable, which makes the decision final. The client gets its response. The markers
+ * become durable in all partitions. CompleteX becomes durable. After a crash in between, the load finds PrepareX and writes the markers
+ * again. A duplicate marker in a partition has no effect. The first record of the next transaction shares a write with CompleteX. Decision
+ * 0049 says which of these waits safety needs.
  *
  * Invariants
- * - State = what the records in the log say. A change is made in memory when it is durable, and until then only an addition may follow it.
+ * - The state in memory matches the log. A change is applied when it is durable. Until then, only an addition of partitions may follow it.
  * - A load ends at the log end as it was when it began (case M18).
- * - At a gap in the log (a lost WAL) all ids are forgotten. Their state may be outdated: its markers could end later transactions, and its epochs could be
- *   assigned twice. Each id continues with a new producer id, and `reconciliation.ts` ends the transactions of the old one.
- * - When an append fails, or the partition goes away, the whole shard ends: who waits is told "not-coordinator", and the next load reads the log.
+ * - At a gap in the log (a lost WAL) all ids are forgotten. Their state may be outdated: its markers could end later transactions, and its
+ *   epochs could be assigned twice. Each id continues with a new producer id, and `reconciliation.ts` ends the transactions of the old one.
+ * - If an append fails or the partition moves away, the shard closes. Waiting requests get "not-coordinator". The next load reads the log.
  *
- * Neighbours: `coordinator/shard-log.ts` (the log), `transaction-rules.ts` (the decisions), `coordinator/marker-writer.ts`, `transaction-coordinator.ts`.
+ * Neighbours: `coordinator/shard-log.ts` (the log), `transaction-rules.ts` (the decisions), `coordinator/marker-writer.ts`,
+ * `transaction-coordinator.ts`.
  */
 
 import type { Clock } from "../base/clock.ts";
@@ -82,7 +83,7 @@ import type {
 export interface TransactionShardSettings {
   readonly loadBufferBytes: number;
   readonly idExpirationMs: number;
-  /** How long an answer waits for what it needs to be durable. */
+  /** The maximum time for which a response waits for its write to be durable. */
   readonly answerTimeoutMs: number;
 }
 
@@ -99,20 +100,20 @@ export interface TransactionShardOptions {
   readonly decompress: Decompress;
   readonly rewrites: LogRewrites;
   readonly forcedAborts: ForcedAborts;
-  /** Largest batch that the topic takes now. */
+  /** Returns the size of the largest batch that the topic accepts now. */
   maxBatchBytes(): number;
-  /** transaction.version of the cluster now. */
+  /** Returns the cluster's current transaction.version. */
   serverVersion(): TransactionVersion;
-  /** A fresh producer id; rejects with a Trouble. */
+  /** Allocates a new producer id. Rejects with a Trouble. */
   allocateProducerId(): Promise<number>;
   readonly isRetired?: RuleContext["isRetired"];
 }
 
 export type ProducerAnswer = ProducerIdentity | TransactionError;
 
-/** Between two tries to write the markers that could not be written. */
+/** The minimum backoff before markers that could not be written are retried. */
 const MARKER_RETRY_MS = 100;
-/** Between two looks at whether a change of a transactional id is durable. */
+/** The interval for polling whether a change of a transactional id is durable. */
 const PENDING_RETRY_MS = 2;
 
 export class TransactionShard implements LogShard {
@@ -127,7 +128,7 @@ export class TransactionShard implements LogShard {
   readonly #answers: PendingAnswers;
   readonly #timeouts: TransactionTimeouts;
   readonly #held: HeldRequests;
-  /** Markers that are being written stop with the shard. */
+  /** Aborts the marker writes in progress when the shard closes. */
   readonly #closing = new AbortController();
 
   constructor(options: TransactionShardOptions, log: ShardLog) {
@@ -225,7 +226,7 @@ export class TransactionShard implements LogShard {
 
   // --- requests ---
 
-  /** The producer id and epoch to work under, when they are durable. */
+  /** Handles InitProducerId. Resolves with the producer id and epoch when they are durable. */
   init(request: InitRequest): Promise<ProducerAnswer> {
     return this.#hold(request, () => this.#tryInit(request));
   }
@@ -256,7 +257,7 @@ export class TransactionShard implements LogShard {
     return failure ?? { producerId: decided.next.producerId, producerEpoch: decided.next.producerEpoch };
   }
 
-  /** As `init` while that transaction is ongoing. Otherwise it changes nothing. */
+  /** If the named transaction is ongoing, aborts it and fences its producer, as `init` does. Otherwise it changes nothing. */
   async abort(request: AbortRequest): Promise<TransactionError> {
     const entry = this.#entries.get(request.transactionalId);
     if (entry === undefined) return "invalid-transaction-state";
@@ -285,13 +286,18 @@ export class TransactionShard implements LogShard {
     return this.#tryAdd(request);
   }
 
-  /** Per partition, or for all: are they in the producer's transaction? */
+  /**
+   * Verifies that partitions are in the producer's transaction. Returns one error for the whole request, or a result for each partition.
+   */
   verify(request: AddPartitionsRequest): TransactionError | readonly (TransactionError | undefined)[] {
     const entry = this.#entries.get(request.transactionalId);
     return entry === undefined ? "invalid-producer-id-mapping" : verifyPartitions(entry, request);
   }
 
-  /** Resolves when the decision is durable, with what the producer goes on under; ids are -1 before version 2. */
+  /**
+   * Handles EndTxn. Resolves when the decision is durable, with the producer id and epoch for the next transaction. Both are -1 before
+   * version 2.
+   */
   end(request: EndRequest): Promise<ProducerAnswer> {
     // Before version 2 a request does not say which transaction it means. It must not end one that has begun while it was held.
     const countBegun = (): number | undefined => this.get(request.transactionalId)?.beginCount;
@@ -314,7 +320,7 @@ export class TransactionShard implements LogShard {
     return isNew || typeof ended === "string" ? ended : NOBODY;
   }
 
-  /** Decides, again when there is a fresh producer id that the first decision wanted. */
+  /** Runs a decision. If it needs a new producer id, allocates one and runs the decision again. */
   async #decide(decide: (context: RuleContext) => Decision): Promise<Exclude<Decision, { kind: "needs-producer-id" }> | TransactionError> {
     const { clock, logger } = this.#options;
     let freshProducerId: number | undefined;
@@ -345,7 +351,7 @@ export class TransactionShard implements LogShard {
     forcedAborts.set(transactionalId, { transactionalId, cause, producerEpoch, timeoutMs, atMs: clock.monotonicMs() });
   }
 
-  /** Stores PrepareX; resolves when it is durable. The markers are on their way then. */
+  /** Stores PrepareX, and resolves when it is durable. The writing of the markers has begun by then. */
   async #end(entry: TransactionEntry, next: TransactionFields): Promise<ProducerAnswer> {
     const { promise, resolve } = this.#answers.create<ProducerAnswer>();
     const failure = this.#append(entry, next, () => {
@@ -357,7 +363,7 @@ export class TransactionShard implements LogShard {
     return promise;
   }
 
-  /** Writes the markers of what is decided, however long it takes, then CompleteX. Does not reject. */
+  /** Writes the markers of a decided transaction, however long that takes, and then CompleteX. Never rejects. */
   async #finish(entry: TransactionEntry, complete: TransactionFields): Promise<void> {
     const { markers, markerRetries, metrics } = this.#options;
     const { producerId, producerEpoch, clientVersion, state, lastUpdateTimestampMs } = entry.fields;
@@ -391,7 +397,10 @@ export class TransactionShard implements LogShard {
       });
   }
 
-  /** As Kafka: somebody else ends this id's transactions now; the next load finds out who. Until then it stays as it is. */
+  /**
+   * Logs a rejected marker. As in Kafka, it means that another coordinator or producer now ends this id's transactions. The id stays
+   * unchanged until the next load.
+   */
   #reportRefusal(entry: TransactionEntry, { topic, partition }: TopicPartition, why: string): void {
     const { transactionalId, fields } = entry;
     const message = `a transaction marker was rejected (${why}): a newer producer epoch or coordinator epoch has written to the partition`;
@@ -400,7 +409,7 @@ export class TransactionShard implements LogShard {
 
   // --- after a lost WAL ---
 
-  /** Undefined: the producer is not known here. Rejects with a Trouble if the request must be repeated. */
+  /** Returns undefined if the producer is not known here. Rejects with a Trouble if the request must be retried. */
   async review(request: ReviewRequest): Promise<ProducerReview | undefined> {
     const { producerId, isAtGap, abortsOngoing } = request;
     const entry = this.#entries.values().find(({ fields }) => fields.producerId === producerId || fields.previousProducerId === producerId);
@@ -457,7 +466,7 @@ export class TransactionShard implements LogShard {
 
   // --- housekeeping ---
 
-  /** Aborts what has been open for longer than its producer said. */
+  /** Aborts the transactions that have been open for longer than their producer's timeout. */
   async abortTimedOut(): Promise<void> {
     const { logger, metrics } = this.#options;
     for (const entry of [...this.#entries.values()]) {
@@ -518,7 +527,7 @@ export class TransactionShard implements LogShard {
     }
   }
 
-  /** Nothing is answered after it but "not-coordinator". */
+  /** Closes the shard. After that, every request gets "not-coordinator". */
   close(): void {
     if (this.#state === "closed") return;
     this.#state = "closed";
@@ -530,7 +539,7 @@ export class TransactionShard implements LogShard {
 
   // --- appends ---
 
-  /** Resolves with undefined when `next` is durable and so, or with why it is not. */
+  /** Resolves with undefined when `next` is durable and applied, or otherwise with the error. */
   #store(entry: TransactionEntry, next: TransactionFields): Promise<TransactionError | undefined> {
     const { promise, resolve } = this.#answers.create<TransactionError | undefined>();
     const failure = this.#append(entry, next, () => resolve(undefined));
@@ -538,7 +547,7 @@ export class TransactionShard implements LogShard {
     return promise;
   }
 
-  /** `done` runs when `next` is durable, and after the entry has become it. */
+  /** `done` runs when `next` is durable and has been applied to the entry. */
   #append(entry: TransactionEntry, next: TransactionFields, done: () => void): TransactionError | undefined {
     const record = encodeTransaction(entry.transactionalId, next, this.#options.serverVersion());
     const failure = this.#appendRecords([record], () => {

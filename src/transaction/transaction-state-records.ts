@@ -1,9 +1,10 @@
 /**
  * Turns the transactional ids of a __transaction_state partition back into records, to compact its log.
  *
- * A change counts in memory when it is durable, so the log may be ahead of memory: an id whose change is on its way is left out, for what would be written is
- * older than that. Nothing is lost by it: what is not durable when a slice is made lies above where the log will begin. An id whose markers are being written is
- * pending too, but its last record may lie far below: it is written. One that was never stored (its first producer is on its way) is not.
+ * A change is applied in memory only when it is durable, so the log may be ahead of memory. An id with a write in flight is skipped,
+ * because its state in memory is older than that write. This loses nothing, because a write that is not durable when a slice is built lies
+ * above the future log start offset. An id whose markers are being written is pending too, but its last record may lie far below, so it is
+ * rewritten. An id that was never stored is skipped, because its first InitProducerId is still in progress.
  */
 
 import type { Clock } from "../base/clock.ts";
@@ -26,7 +27,7 @@ export interface TransactionStateOptions {
   serverVersion(): TransactionVersion;
 }
 
-/** For estimates: records that are made to see how large they are. */
+/** The number of records that are encoded to estimate the size of the state. */
 const SAMPLES = 64;
 
 export class TransactionStateRecords implements StateRecords<TransactionRecord> {
@@ -52,7 +53,7 @@ export class TransactionStateRecords implements StateRecords<TransactionRecord> 
     }
   }
 
-  /** What only the newer version can say was said in it. */
+  /** Encodes the id in record version 1 if it has fields that only that version can hold, whatever the cluster's version is. */
   #encode(transactionalId: string, fields: TransactionFields): TransactionRecord {
     const needsNewer = fields.clientVersion > 0 || fields.nextProducerId !== NO_PRODUCER_ID;
     const serverVersion = this.#options.serverVersion();

@@ -7,7 +7,7 @@ import { NO_TIMEOUT_MS, type TransactionEntry } from "./transaction-entry.ts";
 
 export class TransactionTimeouts {
   readonly #clock: Clock;
-  /** `sinceMs` is monotonic. */
+  /** The monotonic time (`sinceMs`) at which this coordinator first saw each transaction open. */
   readonly #seen = new WeakMap<TransactionEntry, { readonly startTimestampMs: number; readonly sinceMs: number }>();
 
   constructor(clock: Clock) {

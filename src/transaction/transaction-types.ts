@@ -3,13 +3,13 @@
 import type { TopicPartition } from "../coordinator/topic-partition.ts";
 import type { TransactionState, TransactionVersion } from "./transaction-entry.ts";
 
-/** Why a request about a transaction is not done. */
+/** The reason why a request about a transaction has failed. */
 export type TransactionError =
-  /** This broker does not own the transactional id's partition of __transaction_state (or no longer, or the topic is not there). */
+  /** This broker does not lead the transactional id's partition of __transaction_state, or the topic does not exist. */
   | "not-coordinator"
-  /** The partition is being read. */
+  /** The coordinator is loading the partition. */
   | "loading"
-  /** The broker is stopping, the topic cannot be created now, or the log has no room for too long. */
+  /** The broker is stopping, the topic cannot be created now, or the wait for space in the log has timed out. */
   | "not-available"
   | "invalid-request"
   | "invalid-timeout"
@@ -22,16 +22,19 @@ export type TransactionError =
   | "invalid-pattern"
   /** KIP-939: two-phase commit is not enabled on this cluster. */
   | "two-phase-commit-refused"
-  /** KIP-939: 4.4 does not keep prepared transactions either. */
+  /** KIP-939: Kafka 4.4 does not keep prepared transactions either. */
   | "keep-prepared-unsupported"
-  /** No producer id can be had now. */
+  /** No producer id can be allocated now. */
   | "no-producer-id"
-  /** An epoch below the last one of a producer id that has no further one: Kafka fails an internal check here, and answers UNKNOWN_SERVER_ERROR. */
+  /**
+   * The request has an earlier epoch of a producer id whose epochs are exhausted. Kafka fails an internal check here, and responds with
+   * UNKNOWN_SERVER_ERROR.
+   */
   | "epochs-exhausted"
   /** The transaction has more partitions than one batch of __transaction_state can name. */
   | "record-too-large";
 
-/** A producer as it names itself. */
+/** The producer id and epoch that a producer sends. */
 export interface ProducerIdentity {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -39,9 +42,9 @@ export interface ProducerIdentity {
 
 export interface InitRequest {
   readonly transactionalId: string;
-  /** Any int32. */
+  /** The transaction timeout as the client sent it, which can be any int32. */
   readonly timeoutMs: number;
-  /** KIP-360: who the producer was, when it goes on after an error. */
+  /** The producer's current id and epoch, which it sends to continue after an error (KIP-360). */
   readonly expected: ProducerIdentity | undefined;
   readonly enableTwoPhaseCommit: boolean;
   readonly keepPreparedTransaction: boolean;
@@ -63,7 +66,7 @@ export interface TransactionDescription extends ProducerIdentity {
   readonly transactionalId: string;
   readonly state: TransactionState;
   readonly timeoutMs: number;
-  /** Wall clock, ms; -1 when none has begun since the id was initialised. */
+  /** The wall-clock start of the transaction, or -1 if none has begun since the id was initialised. */
   readonly startTimestampMs: number;
   readonly partitions: readonly TopicPartition[];
 }
@@ -71,7 +74,7 @@ export interface TransactionDescription extends ProducerIdentity {
 /** The owner of a partition asks about a transaction that is open there (`reconciliation.ts`). */
 export interface ReviewRequest extends ProducerIdentity, TopicPartition {
   readonly isAtGap: boolean;
-  /** An ongoing transaction of the producer that includes the partition is aborted before the answer. */
+  /** If true, an ongoing transaction of the producer that includes the partition is aborted before the response. */
   readonly abortsOngoing: boolean;
 }
 
@@ -82,7 +85,10 @@ export interface ProducerReview {
   readonly transactionalId: string;
   /** The coordinator will send a marker of the producer to the partition. */
   readonly isActive: boolean;
-  /** How this epoch's transactions in that partition ended, in order. Not read for an active transaction that is not at a gap. */
+  /**
+   * The outcomes of this epoch's transactions in that partition, in order. They are not read for an active transaction that is not at a
+   * gap.
+   */
   readonly endings: readonly Ending[];
 }
 
@@ -94,13 +100,13 @@ export interface ReviewAnswer {
 
 export interface ListFilter {
   readonly producerIds: ReadonlySet<number>;
-  /** By Kafka's names; those that nobody knows are told, and match nothing. */
+  /** The states to list, by Kafka's names. Unknown names match nothing, and are reported in the response. */
   readonly stateNames: readonly string[];
-  /** Only transactions that began longer ago than this, ms; negative: all. */
+  /** Only transactions that began longer ago than this are listed. A negative value lists all. */
   readonly durationMs: number;
-  /** A regular expression that the whole transactional id must match; undefined or "": all. */
+  /** A regular expression that the whole transactional id must match. Undefined or "" matches all. */
   readonly pattern: string | undefined;
-  /** Only ids that begin with it. The pattern must match the rest. */
+  /** Only ids with this prefix are listed. The pattern must match the rest of the id. */
   readonly prefix?: string | undefined;
 }
 
