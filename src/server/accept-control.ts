@@ -2,8 +2,8 @@
  * Enforces the limits on the number and the rate of connections, in total, per listener and per address. At a limit the listener pauses,
  * and new clients wait in the backlog. Only a connection above the limit of its address is rejected.
  *
- * A rate is kept as Kafka keeps it, on average over a window: after a quiet time so many may come at once, and later ones as fast as the
- * rate.
+ * As in Kafka, a rate is an average over a window. After a quiet time, a whole window's connections may arrive at once. Later ones are
+ * accepted at the rate.
  */
 import { assert } from "../base/assert.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
@@ -14,7 +14,7 @@ import type { AcceptLimits, ListenerAcceptLimits } from "../config/accept-limits
 /** A limit that is reached. */
 export interface FullLimit {
   readonly connections: number;
-  /** Undefined: the limit is that of the whole broker. */
+  /** The listener whose limit is reached, or undefined for the limit of the whole broker. */
   readonly listener?: string;
 }
 
@@ -22,14 +22,14 @@ interface ListenerState {
   connections: number;
   limits: ListenerAcceptLimits;
   readonly meter: RateMeter;
-  /** Whether it accepts nobody now: for as long as a bound is reached, or for a moment. */
+  /** Whether the listener is paused. "full" lasts while a connection limit is reached. "fast" is a brief pause for the rate limit. */
   held: "no" | "full" | "fast";
 }
 
 export interface AcceptControlOptions {
   readonly clock: Clock;
   readonly limits: AcceptLimits;
-  /** `reason` undefined: it accepts again. `isBrief`: by the rate, for a moment. */
+  /** Called when a listener must pause, or may resume (`reason` is undefined). `isBrief` is true for a short pause by the rate limit. */
   readonly onHold: (listener: string, reason: string | undefined, isBrief: boolean) => void;
 }
 
@@ -59,7 +59,7 @@ export class AcceptControl {
     this.#weigh();
   }
 
-  /** A connection has come. False: its address has as many as it may have; it is not counted, and must be closed. */
+  /** Counts a new connection. Returns false if its address is at its limit. The connection is then not counted, and must be closed. */
   opened(listenerName: string, remoteAddress: string): boolean {
     const listener = this.#listenerOf(listenerName);
     const nowMs = this.#options.clock.monotonicMs();
@@ -94,7 +94,7 @@ export class AcceptControl {
     this.#weigh();
   }
 
-  /** Connections above `max.connections`, after it was lowered. */
+  /** The number of connections above `max.connections`, after that limit was lowered. */
   get excess(): number {
     return Math.max(0, this.#connections - this.#limits.maxConnections);
   }
@@ -106,7 +106,7 @@ export class AcceptControl {
     return held === "full" ? { connections, listener } : undefined;
   }
 
-  /** Nobody is held any more, nor let go. */
+  /** Stops pausing and resuming listeners. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -118,7 +118,7 @@ export class AcceptControl {
     return listener;
   }
 
-  /** Holds and frees listeners as the bounds say, and looks again when a rate allows the next one. */
+  /** Pauses and resumes listeners according to the limits. Runs again when the rate limit allows the next connection. */
   #weigh(): void {
     if (this.#isClosed) return;
     this.#timer?.cancel();

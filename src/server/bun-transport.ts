@@ -2,9 +2,9 @@
  * The `Transport` interface on Bun's TCP sockets. As measured, each `data` event brings a fresh chunk that is safe to keep, and `write`
  * returns the bytes taken and keeps nothing.
  *
- * Running out of descriptors: the runtime accepts until accept(2) fails with EMFILE, which leaves none for files and the bucket. So accepting
- * pauses before that: the kernel gives the lowest free number, hence a new socket's number tells how many descriptors are open. While
- * paused, a duplicate keeps the listening socket, and the kernel goes on filling its backlog; a resumed listener adopts the duplicate.
+ * The runtime accepts until accept(2) fails with EMFILE, which leaves no descriptors for files and the bucket. So accepting pauses before
+ * that. The kernel assigns the lowest free number, so a new socket's number shows how many descriptors are open. During the pause, a
+ * duplicate descriptor keeps the listening socket open, and the kernel keeps filling its backlog. A resumed listener adopts the duplicate.
  */
 
 import { readFileSync } from "node:fs";
@@ -38,17 +38,20 @@ import { describeFailure, HANDSHAKE_MS, TlsConnection } from "./tls-sockets.ts";
 /** Descriptors kept free for object store requests (the runtime makes at most 256 at once), the WAL, files. */
 const RESERVED_DESCRIPTORS_MAX = 320;
 const KEEP_ALIVE_DELAY_MS = 60_000;
-/** A TLS connection is accepted with its first message, or after this time. Late messages of many would start their handshakes together. */
+/**
+ * The maximum time for which the kernel defers a TLS connection until its first message arrives. Otherwise the late first messages of many
+ * connections would start their handshakes together.
+ */
 const FIRST_BYTES_S = 3;
-/** ApiVersions, SaslHandshake and the two messages of SCRAM. */
+/** The number of chunks in an authentication: ApiVersions, SaslHandshake and the two messages of SCRAM. */
 const LOGIN_CHUNKS = 4;
-/** A client that has left after so long in the backlog has run into its timeout. Its handshake would be wasted. */
+/** The time in the listen backlog from which a client that has disconnected counts as timed out. Its handshake would be wasted. */
 const GIVEN_UP_AFTER_MS = 5_000;
 
 interface SocketState {
   readonly events: ConnectionEvents;
   loginChunksLeft: number;
-  /** Set while the TLS handshake goes on. */
+  /** Set while the TLS handshake is in progress. */
   handshake?: { readonly connection: TlsConnection; readonly timer: TimerHandle } | undefined;
 }
 type ServerSocket = Socket<SocketState | undefined>;
@@ -66,7 +69,7 @@ export class BunTransport implements Transport {
   readonly #onBug: (error: unknown) => void;
   readonly clock: Clock;
 
-  /** `onBug`: something was thrown out of an event; the runtime would hand it to the socket's error handler, where nobody would see it. */
+  /** `onBug` receives exceptions from event handlers. The runtime would pass them to the socket's error handler, where nobody sees them. */
   constructor(onBug: (error: unknown) => void, descriptorLimit = readDescriptorLimit(), clock: Clock = new SystemClock()) {
     this.#onBug = onBug;
     this.clock = clock;
@@ -80,7 +83,7 @@ export class BunTransport implements Transport {
     return listener;
   }
 
-  /** Runs an event handler; what it throws is a bug. */
+  /** Runs an event handler, and reports an exception from it as a bug. */
   guard(handler: () => void): void {
     try {
       handler();
@@ -167,7 +170,7 @@ export class BunTransport implements Transport {
     return descriptor >= this.#highestDescriptor ? `descriptor ${descriptor} of ${this.#limit} is in use` : undefined;
   }
 
-  /** A connection has closed: there is room for another one. */
+  /** Resumes the listeners that lacked descriptors, because a connection has closed. */
   tryAgain(): void {
     for (const listener of this.#listeners) listener.endShortage();
   }
@@ -189,11 +192,11 @@ class BunListener implements TransportListener {
   #tls: TlsSettings | undefined;
   /** Holds the listening socket while accepting is paused; -1 otherwise. */
   #heldDescriptor = -1;
-  /** Why nothing is accepted: descriptors are short, or the owner says so. */
+  /** The two reasons for a pause: descriptors are running out, or the listener's owner has called `hold`. */
   #isShort = false;
   #isHeld = false;
   #isClosed = false;
-  /** What the socket had dropped when addresses were last ignored; undefined: none are. */
+  /** The socket's count of dropped packets when the filter was last set, or undefined if no address is filtered. */
   #dropsBefore: number | undefined;
 
   constructor(options: ListenOptions, events: AcceptEvents, transport: BunTransport) {
@@ -266,7 +269,7 @@ class BunListener implements TransportListener {
     }
     const connection = new TlsConnection(socket);
     const events = this.#events.accept(connection);
-    // Turned away: it is closed already, and nothing more comes of it.
+    // The connection was rejected and is already closed.
     if (connection.isTerminated) return;
     const isCrowded = this.#pace?.hasAcceptedAll === true;
     const reason = `no TLS handshake within ${HANDSHAKE_MS} ms${isCrowded ? ", because too many clients connected at once" : ""}`;
@@ -274,7 +277,7 @@ class BunListener implements TransportListener {
     socket.data = { events, loginChunksLeft: this.#pace === undefined ? 0 : LOGIN_CHUNKS, handshake: { connection, timer } };
   }
 
-  /** The TLS handshake has ended, well or not. */
+  /** Handles the end of a TLS handshake, successful or not. */
   readonly #shaken = (socket: ServerSocket, isDone: boolean, error: unknown): void =>
     this.#transport.guard(() => {
       const state = socket.data;
@@ -282,7 +285,7 @@ class BunListener implements TransportListener {
       const certificate = isDone ? readPeerCertificate(socket) : undefined;
       const isMissing = certificate === undefined && this.#tls?.clientAuth === "required";
       if (!isDone || isMissing || (certificate !== undefined && error !== null)) {
-        // A client that has gone by itself knows why.
+        // A client that has disconnected by itself is not reported.
         if (codeOf(error) !== "ECONNRESET") this.#refuse(socket, describeFailure(error));
         return;
       }
@@ -327,7 +330,7 @@ class BunListener implements TransportListener {
   renewTls(tls: TlsSettings): void {
     const former = this.#tls;
     this.#tls = tls;
-    // Who waits in the backlog of a held listener meets the new certificate when accepting goes on.
+    // If the listener is paused, the connections in its backlog get the new certificate when it resumes.
     if (this.#active === undefined || this.#isClosed) return;
     const descriptor = duplicateDescriptor(this.#getDescriptor());
     try {
@@ -365,7 +368,10 @@ class BunListener implements TransportListener {
     return isDone ? ignored : undefined;
   }
 
-  /** False when it cannot be: without a duplicate the listening socket would be lost, so accepting goes on. */
+  /**
+   * Pauses accepting. Returns false if the descriptor cannot be duplicated. The listening socket would be lost then, so accepting
+   * continues.
+   */
   #stopAccepting(): boolean {
     if (this.#active === undefined || this.#isClosed) return true;
     this.#heldDescriptor = duplicateDescriptor(this.#getDescriptor());
@@ -382,7 +388,7 @@ class BunListener implements TransportListener {
     this.#active = this.#adopt(descriptor);
   }
 
-  /** Goes on with a listening socket that is open already. */
+  /** Listens on a socket that is already open. */
   #adopt(descriptor: number): TCPSocketListener<SocketState | undefined> {
     const adopted = this.#bind({ hostname: this.#options.host === "" ? "::" : this.#options.host, port: this.port, fd: descriptor });
     setBacklog(descriptor, this.#options.backlog);
@@ -400,7 +406,7 @@ class BunListener implements TransportListener {
   }
 }
 
-/** DER; undefined when the client has sent none. */
+/** Returns the client's certificate in DER, or undefined if it has sent none. */
 function readPeerCertificate(socket: ServerSocket): Uint8Array | undefined {
   const certificate = socket.getPeerX509Certificate() as { readonly raw: Uint8Array } | undefined;
   return certificate?.raw;
@@ -412,5 +418,5 @@ function isAcceptable({ verify }: ClientTls, isDone: boolean, error: unknown): b
   return code === undefined ? isDone : verify === "chain" && code === "ERR_TLS_CERT_ALTNAME_INVALID";
 }
 
-/** The handshake is complete, and the certificate is not what was asked for. */
+/** Matches the error codes of a completed handshake whose certificate fails verification. */
 const CERTIFICATE_ERROR = /CERT|UNABLE_TO_/;

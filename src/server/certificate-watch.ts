@@ -18,7 +18,7 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 const LOOK_MS = 5_000;
 type Files = ReadonlyMap<string, Uint8Array | Error>;
 
-/** What a listener opens with, and what its files held then. */
+/** The TLS settings with which a listener opens, and a digest of the files that they were read from. */
 export interface LoadedTls {
   readonly config: TlsConfig;
   readonly tls: TlsSettings;
@@ -31,7 +31,7 @@ interface Watched {
   readonly listenerName: string;
   readonly config: TlsConfig;
   readonly listener: Renewable;
-  /** The files at the last check, valid or not. */
+  /** The digest of the files at the last check, valid or not. */
   content: string;
   dates: ChainDates;
   hasFailed: boolean;
@@ -47,9 +47,9 @@ export interface CertificateWatchOptions {
 export class CertificateWatch {
   private readonly options: CertificateWatchOptions;
   private readonly watched: Watched[] = [];
-  /** By settings, until the first look: a start needs the same files several times, and a PKCS12 file is slow to read. */
+  /** A cache by TLS config, kept until the first poll. A start needs the same files several times, and a PKCS12 file is slow to read. */
   private readonly loaded = new Map<string, LoadedTls>();
-  /** Idle while nothing is watched. */
+  /** The task that polls the files. It is idle while no listener is watched. */
   readonly #checks: PeriodicTask;
 
   constructor(options: CertificateWatchOptions) {
@@ -81,7 +81,7 @@ export class CertificateWatch {
     );
   }
 
-  /** What to open a listener with. Throws Trouble "tls-bad-certificate". */
+  /** Loads the TLS settings for a listener. Throws the Trouble "tls-bad-certificate". */
   load(config: TlsConfig): LoadedTls {
     const key = JSON.stringify(config);
     const known = this.loaded.get(key);
@@ -105,7 +105,9 @@ export class CertificateWatch {
     this.#checks.wake();
   }
 
-  /** For /readyz. Brokers mostly share a certificate, and some clients do not check it, so they stay ready. */
+  /**
+   * Lists expired certificates for /readyz. Brokers mostly share a certificate, and some clients do not check it, so brokers stay ready.
+   */
   listWarnings(): readonly string[] {
     const expired = this.watched.filter(({ dates }) => dates.expiresMs <= this.options.clock.wallMs());
     return expired.map(
@@ -170,7 +172,7 @@ export class CertificateWatch {
   }
 }
 
-/** Another text whenever a file has another content, or cannot be read for another reason. */
+/** Returns a digest that changes whenever a file's content or its read error changes. */
 function digest(files: Files): string {
   return Array.from(files, ([path, bytes]) => `${path}:${Bun.hash(bytes instanceof Error ? messageOf(bytes) : bytes)}`).join("\n");
 }

@@ -7,13 +7,13 @@
 import { assert } from "../base/assert.ts";
 import { allocateUnfilled, POISON_BYTE } from "../base/buffer-pool.ts";
 
-/** Larger chunks are few, and the transport frees them at once. */
+/** The size of the largest pooled chunk. Larger chunks are few, and the transport frees them at once. */
 export const POOLED_CHUNK_BYTES = 16 * 1024;
 const SMALLEST_BYTES = 128;
-/** So little that it is never released. */
+/** The maximum free memory in the pool. It is small, so it is never released. */
 const RETAINED_BYTES = 1024 * 1024;
 
-/** Lengths are powers of two. */
+/** Returns the size class for a length. The lengths of pooled buffers are powers of two. */
 const exponentOf = (lengthBytes: number): number => 32 - Math.clz32(Math.max(lengthBytes, SMALLEST_BYTES) - 1);
 
 export class ChunkPool {
@@ -21,7 +21,7 @@ export class ChunkPool {
   readonly #poisonReleased: boolean;
   #freeBytes = 0;
 
-  /** `poisonReleased`: for tests. */
+  /** With `poisonReleased`, which is for tests, returned memory is overwritten. */
   constructor(poisonReleased = false) {
     this.#poisonReleased = poisonReleased;
   }
@@ -30,7 +30,7 @@ export class ChunkPool {
     return this.#freeBytes;
   }
 
-  /** Memory that begins with a copy of `chunk`. */
+  /** Returns a pooled buffer that begins with a copy of `chunk`. */
   copy(chunk: Uint8Array): Uint8Array {
     assert(chunk.length <= POOLED_CHUNK_BYTES, "only small chunks are pooled");
     const exponent = exponentOf(chunk.length);
@@ -41,7 +41,7 @@ export class ChunkPool {
     return memory;
   }
 
-  /** `memory` came from `copy`. */
+  /** Returns a buffer from `copy` to the pool. */
   readonly give = (memory: Uint8Array): void => {
     if (this.#poisonReleased) memory.fill(POISON_BYTE);
     if (this.#freeBytes + memory.length > RETAINED_BYTES) return;

@@ -1,13 +1,16 @@
 /**
  * One client connection: receives chunks, splits them into requests, and sends the responses in order.
  *
- * The connection stops reading while it waits for request memory, has too many unanswered requests or too much unsent output, is above a client quota, or is closing.
+ * The connection stops reading while it waits for request memory, has too many unanswered requests or too much unsent output, is above a
+ * client quota, or is closing.
  *
- * Above a quota only the socket is paused. Requests that have arrived are served, and one whose bytes have begun to be gathered may end. What is left then is less than a chunk:
- * the beginning of a request, kept outside of the request memory, so that throttled clients take nothing from their neighbours.
- * The requests of a tenant with limits are all gathered, each in its turn, so the rest of their chunk waits there too.
+ * Above a quota only the socket is paused. Requests that have arrived are served, and a request that is being gathered from several chunks
+ * may complete. Less than a chunk remains then. It is the beginning of a request, and is kept outside the request memory, so that throttled
+ * clients take no memory from other clients. The requests of a tenant with limits are all gathered, each when the tenant's rate limiter
+ * admits it, so the rest of their chunk waits there too.
  *
- * Neighbours: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-line` (order of requests), `output-queue` (bytes to send).
+ * Neighbours: `frame-cutter` (bytes to frames), `memory-gate` (memory for frames), `request-line` (order of requests), `output-queue`
+ * (bytes to send).
  */
 
 import { ClientActivity } from "../api/applications/client-activity.ts";
@@ -34,20 +37,20 @@ import { RequestLine } from "./request-line.ts";
 import type { CloseCause, ServerShared } from "./server-shared.ts";
 import { Throttle } from "./throttle.ts";
 
-/** Unsent private bytes above which a connection is not read. */
+/** The number of unsent bytes in the connection's own buffers above which it is not read. */
 const OUTPUT_HIGH_WATER_BYTES = 1024 * 1024;
 
-/** All connections share it, because a stack trace for each would be much of the cost of closing one. */
+/** All connections share this error, because a stack trace for each would be much of the cost of closing one. */
 const CLOSED = new Error("the connection was closed");
 
-/** Why the socket is not read; bits. */
+/** The reasons why the socket is not read, as bit flags. */
 const PAUSE_PARKED = 1;
 const PAUSE_PRESSURE = 2;
 const PAUSE_ENDING = 4;
 const PAUSE_STARTING = 8;
 const PAUSE_QUOTA = 16;
 
-/** How a listener knows its clients: by a login, or else by their certificates. */
+/** How a listener identifies its clients: by SASL authentication, or else by their certificates. */
 export interface ListenerIdentity {
   readonly login?: ListenerLogin;
   readonly toName?: PrincipalMapping;
@@ -67,11 +70,11 @@ export class Connection implements ConnectionEvents, ConnectionView {
   groups: readonly string[] | undefined;
   readonly login: Login | undefined;
   readonly activity: ClientActivity;
-  /** The first login is over, one way or the other. */
+  /** Tells `LoginFailures` that the first authentication has ended, successfully or not. */
   private readonly endAttempt: (() => void) | undefined;
   clientSoftwareName = "unknown";
   clientSoftwareVersion = "unknown";
-  /** The last one that a request has named. */
+  /** The client id of the latest request that had one. */
   clientId: string | null = null;
   rack: string | undefined;
   usesStoredNames: boolean;
@@ -82,23 +85,29 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private readonly isHttpUser: boolean;
   private readonly meter: ConnectionMeter | undefined;
   private readonly shared: ServerShared<Connection>;
-  /** Until the client has authenticated, it is the gate for unauthenticated clients. */
+  /** The limiter of request memory. Until the client has authenticated, it is the one for unauthenticated clients. */
   private gate: MemoryGate;
-  /** Names clients by their certificates. Undefined where they log in otherwise. */
+  /** Maps a client certificate to a principal name. It is undefined on a listener with SASL. */
   private readonly toName: PrincipalMapping | undefined;
   private readonly cutter: FrameCutter;
   private readonly line: RequestLine;
   private readonly output: OutputQueue;
-  /** Most connections never need it (`base/waits/plain-signal.ts`). */
+  /**
+   * The controller of the signal `closed`. It is created on first use, because most connections never need it
+   * (`base/waits/plain-signal.ts`).
+   */
   private closing: AbortController | undefined;
-  /** Chunks not cut yet, the first from `cutter.position` on. More than one only when the transport delivers after `pause`. */
+  /**
+   * The chunks that are not yet split into frames, the first one from `cutter.position` on. There are several only if the transport
+   * delivers after `pause`.
+   */
   private readonly chunks: Uint8Array[] = [];
   private chunkLease: MemoryLease | undefined;
-  /** A frame of the first chunk may be referred to after its answer. */
+  /** True if a frame of the first chunk may still be referenced after its response. */
   private isChunkKept = false;
   /** Pooled memory, if the first chunk is a copy. */
   private chunkMemory: Uint8Array | undefined;
-  /** The last request has left nothing, so the next chunk will probably come back to the pool. */
+  /** True if the last request keeps no reference to its frame. The next chunk will then probably return to the pool too. */
   private isRecycling = false;
   private gatheringLease: MemoryLease | undefined;
   private budgetWait: BudgetWait | undefined;
@@ -107,7 +116,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private readonly throttle: Throttle;
   private isFlushScheduled = false;
   private isCutting = false;
-  /** No more requests are taken; the connection ends when all output is sent. */
+  /** True if no more requests are accepted. The connection ends when all output is sent. */
   private isEnding = false;
   private isDrained = false;
   private endTimer: TimerHandle | undefined;
@@ -181,7 +190,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (this.gate.isPressing) this.setPressure(true);
   }
 
-  /** The broker serves from now on. */
+  /** Begins to serve requests, because the broker is ready. */
   startServing(): void {
     // The client may have shown its certificate before the broker knew the tenants.
     this.setPrincipal(this.principal);
@@ -205,7 +214,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     return this.closing.signal;
   }
 
-  /** The client's certificate is known. */
+  /** Sets the principal from the client's certificate, after the TLS handshake. */
   secured(): void {
     if (this.login !== undefined) return;
     const { failures } = this.shared.logins;
@@ -249,7 +258,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.flush();
   }
 
-  /** When bytes last went either way, by the monotonic clock. */
+  /** The monotonic time at which bytes were last received or sent. */
   get lastActiveMs(): number {
     return this.lastActivityMs;
   }
@@ -272,8 +281,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   /**
-   * Takes no more requests, and resets the connection when the last answer is delivered. franz-go does not watch an idle connection, and
-   * uses it again when this node id returns. It reconnects at once if its write fails, and backs off for up to a second if its read does.
+   * Accepts no more requests, and resets the connection after the last response is delivered. franz-go does not watch an idle connection,
+   * and uses it again when this node id returns. It reconnects at once if its write fails, and backs off for up to a second if its read
+   * does.
    */
   drain(): void {
     this.isDrained = true;
@@ -290,13 +300,13 @@ export class Connection implements ConnectionEvents, ConnectionView {
     if (!this.isClosed) this.transport.terminate();
   }
 
-  /** The user was deleted. A client that has deleted itself still gets the answer to that. */
+  /** Ends the connection because its user was deleted. A client that has deleted its own user still gets that response. */
   endInvalidLogin(): void {
     if (this.line.mayEndOwnLogin) this.login?.end();
     else this.terminate();
   }
 
-  /** Called now and then: closes a connection that is idle, or whose frame makes no progress. */
+  /** Closes the connection if it is idle, or if its frame makes no progress. It is called periodically. */
   checkDeadlines(nowMs: number): void {
     if (this.isClosed) return;
     if (this.login?.isDone === false && this.shared.isServing && nowMs - this.servedSinceMs > LOGIN_MS) {
@@ -324,7 +334,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.isCutting = true;
     try {
       while (this.cutOne()) {
-        // goes on until a chunk ends, memory is short, or the line is full
+        // The loop ends when the chunks are used up, memory is short, or the request queue is full.
       }
     } finally {
       this.isCutting = false;
@@ -332,7 +342,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.settleParking();
   }
 
-  /** One step. False when nothing more can be done now. */
+  /** Runs one step of splitting chunks into frames. Returns false if no progress is possible now. */
   private cutOne(): boolean {
     const chunk = this.chunks[0];
     if (chunk === undefined || this.isHeldUp() || !this.mayTakeMore()) return false;
@@ -399,7 +409,9 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.line.add(request, lease);
   }
 
-  /** True when claimed at once; else the connection waits its turn and goes on by itself. */
+  /**
+   * Reserves request memory. Returns true if that succeeded at once. Otherwise the connection queues for the memory, and resumes by itself.
+   */
   private claim(bytes: number, use: (lease: MemoryLease) => void): boolean {
     const { budget } = this.gate;
     if (budget.tryClaim(bytes) || (this.leaveChunk() && budget.tryClaim(bytes))) {
@@ -417,8 +429,8 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 
   /**
-   * Who waits for memory holds none, or connections could wait for each other for ever: the rest of a chunk moves to memory of its own, and the chunk goes when the
-   * requests in it are done. False when there is nothing to leave.
+   * Copies the rest of the current chunk, so that the chunk's memory is released when its requests are done. A connection that waits for
+   * memory must hold none, or connections could deadlock. Returns false if the connection holds no chunk's memory.
    */
   private leaveChunk(): boolean {
     const chunk = this.chunks[0];
@@ -441,7 +453,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
     return this.line.length < this.shared.limits.maxPendingRequests && this.output.privateBytes < OUTPUT_HIGH_WATER_BYTES;
   }
 
-  /** The chunk's memory goes back at once when no frame lies in it, or when all that do are done with; else to the garbage collector. */
+  /**
+   * Removes the first chunk. Its memory is recycled as soon as no frame in it is in use. If a frame may stay referenced, the memory is left
+   * to the garbage collector.
+   */
   private dropChunk(): void {
     const chunk = this.chunks.shift();
     this.cutter.position = 0;
@@ -461,7 +476,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
   private readonly recycleChunk = (chunk: Uint8Array): void => this.transport.recycle?.(chunk);
   private readonly recycleFrame = (buffer: Uint8Array): void => this.shared.frameBuffers.give(buffer);
 
-  /** Parked: chunks are held that cannot be cut now. Those without a lease count as held memory, except for what a throttled client has begun to send. */
+  /**
+   * Pauses the socket while the connection is parked, which means that it holds chunks that cannot be split now. Chunks without a lease
+   * count as held memory, except for the beginning of a throttled client's request.
+   */
   private settleParking(): void {
     if (this.isClosed) return;
     const isParked = this.chunks.length > 0;
@@ -486,7 +504,10 @@ export class Connection implements ConnectionEvents, ConnectionView {
     }
   }
 
-  /** Answers of one event-loop turn leave in one write. If no other answer can follow, that write need not wait for the end of the turn. */
+  /**
+   * Responses of one event-loop iteration are sent in one write. If no other response can follow, the write does not wait for the end of
+   * the iteration.
+   */
   private send(output: Output): void {
     const isAlone = this.line.length === 0 && this.chunks.length === 0 && !this.isFlushScheduled;
     const writtenBytes = isAlone ? this.output.tryWrite(output.pieces) : undefined;
@@ -555,7 +576,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     return refusal && { kind: "rejected", reason: "login", message: refusal.reason, fault: refusal.fault, clientId, api: handler.api.name };
   }
 
-  /** From here on the connection is like any other. */
+  /** Switches the connection to the limits and the request memory of authenticated clients. */
   private loggedIn(principal: string): void {
     this.setPrincipal(principal);
     this.cutter.maxFrameBytes = this.shared.limits.maxFrameBytes;
@@ -576,14 +597,14 @@ export class Connection implements ConnectionEvents, ConnectionView {
     return this.login?.takesBareTokens === true ? dispatcher.routeToken(frame) : dispatcher.route(frame);
   }
 
-  /** The last answer is on its way, and says why. */
+  /** Ends the connection after a failed authentication. The last response, which gives the reason, is already queued. */
   private endLogin(): void {
     this.isEnding = true;
     this.setPause(PAUSE_ENDING, true);
     this.line.close();
   }
 
-  /** One log line; then the connection ends when what was answered before is sent. */
+  /** Logs the cause, and ends the connection once the earlier responses are sent. */
   private endBecause(cause: CloseCause): void {
     if (this.isEnding || this.isClosed) return;
     this.shared.logClosed(this, cause);
@@ -593,7 +614,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
     this.shared.clock.defer(() => this.flush());
   }
 
-  /** The transport says that the connection is gone: everything it held is given back. */
+  /** Releases everything that the connection holds, after the transport has reported its end. */
   ended(): void {
     if (this.isClosed) return;
     this.isClosed = true;
@@ -619,7 +640,7 @@ export class Connection implements ConnectionEvents, ConnectionView {
   }
 }
 
-/** Nothing of the request's frame is referred to once its answer has settled. */
+/** Returns true if nothing references the request's frame once its response is ready. */
 function leavesNothing(request: RoutedRequest | Rejection): boolean {
   return request.kind === "routed" && request.handler.isFrameFreeAfterAnswer === true;
 }

@@ -38,21 +38,21 @@ export interface RoutedRequest {
   readonly clientId: string | null;
   readonly frame: Uint8Array;
   readonly bodyAt: number;
-  /** Version that body and answer are coded in: `apiVersion`, or 0 for ApiVersions in a version that is not served. */
+  /** The version in which the request and its response are encoded. It is `apiVersion`, or 0 for an unsupported version of ApiVersions. */
   readonly codedVersion: number;
   readonly receivedMs: number;
   readonly arrival?: Arrival | undefined;
-  /** A message of a login without a header, and answered without one. */
+  /** True for a raw SASL token, which has no header and gets a response without one. */
   readonly isBare?: boolean;
-  /** What `decode` has added to its names, and `encode` removes. */
+  /** The tenant prefix that `decode` has added to the request's names, and that `encode` removes. */
   namePrefix: string;
-  /** Set by `decode`. */
+  /** The decoded request, set by `decode`. */
   message: unknown;
-  /** Set by `encode`, if the response has any. */
+  /** The errors in the response, set by `encode` if there are any. */
   errors: readonly WrittenError[] | undefined;
 }
 
-/** Why a connection must be closed; `message` names API and version, `clientId` the client. */
+/** The reason why a connection must be closed. `message` names the API and the version, and `clientId` names the client. */
 export interface Rejection {
   readonly kind: "rejected";
   readonly reason: "unserved" | "malformed" | "login";
@@ -79,7 +79,7 @@ export class Dispatcher {
     this.#metrics = metrics;
   }
 
-  /** Before it, every API is unserved. */
+  /** Registers the handlers. Until this call, every API is unsupported. */
   setHandlers(handlers: readonly ApiHandler[]): void {
     const metrics = this.#metrics;
     for (const handler of handlers) {
@@ -99,7 +99,7 @@ export class Dispatcher {
     }
   }
 
-  /** The requests of one API since the start, in each bucket of their latency. */
+  /** Returns the counts of one API's latency histogram since the start. */
   countLatencies(apiKey: number): ArrayLike<number> {
     return this.#handlers.get(apiKey)?.metrics.seconds.counts ?? [];
   }
@@ -145,7 +145,7 @@ export class Dispatcher {
     }
   }
 
-  /** What comes after SaslHandshake 0: the messages of SaslAuthenticate without anything around them. */
+  /** Routes a raw SASL token, which follows SaslHandshake version 0, to the handler of SaslAuthenticate. */
   routeToken(frame: Uint8Array): RoutedRequest | Rejection {
     const handler = this.#handlers.get(saslAuthenticateApi.key)?.handler;
     if (handler === undefined) return unserved("SASL authentication is not supported", saslAuthenticateApi.name, frame);
@@ -181,7 +181,7 @@ export class Dispatcher {
     }
   }
 
-  /** Whether the request needs `decodeInTurns` in the place of `decode`. */
+  /** Returns whether the request is large enough to need `decodeInTurns` instead of `decode`. */
   isLarge({ frame, bodyAt, handler }: RoutedRequest): boolean {
     return frame.length - bodyAt >= READ_IN_STEPS_FROM_BYTES && handler.kind === "serial" && handler.api.readRequestInSteps !== undefined;
   }
@@ -219,7 +219,10 @@ export class Dispatcher {
     };
   }
 
-  /** The whole frame of the answer. Undefined: none is sent. A promise: the lists take several turns, and its result is to be passed here. */
+  /**
+   * Encodes the whole response frame, or returns undefined if no response is sent. If encoding its lists takes several event-loop
+   * iterations, it returns a promise, whose result must be passed to this method again.
+   */
   encode(request: RoutedRequest, response: unknown, context: RequestContext): Output | undefined | Promise<EncodedResponse> {
     const { api } = request.handler;
     const writer = this.#scratch.take();
@@ -249,7 +252,9 @@ export class Dispatcher {
     return isReused ? writer.finishCopy() : writer.finish();
   }
 
-  /** `openCount`: the connection's requests without a sent response, with this one. */
+  /**
+   * Records the metrics of a response. `openCount` is the number of the connection's requests without a sent response, including this one.
+   */
   recordAnswered(request: RoutedRequest, response: unknown, connection: ConnectionView, openCount: number): void {
     const metrics = this.#handlers.get(request.handler.api.key)?.metrics;
     if (metrics === undefined) return;

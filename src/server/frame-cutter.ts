@@ -1,24 +1,24 @@
 /**
- * Cuts Kafka's frames (4-byte big-endian length, then as many bytes) out of the chunks that a socket brings. Frames that lie whole in a
- * chunk are views of it; those that span chunks are gathered in a buffer of their own, which the caller lets grow only after it has claimed
- * the frame's bytes. Memory follows what has arrived: the announced size alone allocates little. These buffers come from a pool, and
- * whoever knows that a frame is not needed any more may give its buffer back.
+ * Splits the chunks from a socket into Kafka's frames, each a 4-byte big-endian length and that number of bytes. A frame that lies within
+ * one chunk is a view of it. A frame that spans chunks is gathered in its own buffer, after the caller has reserved memory for the frame.
+ * The buffer grows with the bytes that arrive, so the announced size alone allocates little. These buffers come from a pool, and the caller
+ * may return one when its frame is no longer needed.
  */
 import { assert } from "../base/assert.ts";
 import type { BufferPool } from "../base/buffer-pool.ts";
 
-/** Buffers up to here are allocated whole; beyond, they grow with what arrives. */
+/** The size up to which a frame's buffer is allocated at once. A larger buffer grows as bytes arrive. */
 const WHOLE_BUFFER_BYTES = 1024 * 1024;
 const GROWTH_FACTOR = 4;
 
 export type CutStep =
-  /** A frame. `gatheredIn`: the pool's buffer that it lies in; undefined: it is a view of the chunk. */
+  /** A complete frame. `gatheredIn` is the pooled buffer that contains it, or undefined if the frame is a view of the chunk. */
   | { readonly kind: "frame"; readonly frame: Uint8Array; readonly gatheredIn: Uint8Array | undefined }
   /** The chunk is used up. */
   | { readonly kind: "more" }
   /** The frame spans chunks: claim `bytes`, call `beginGathering`, then step again. */
   | { readonly kind: "claim"; readonly bytes: number }
-  /** The stream cannot be understood any more. */
+  /** The frame length is invalid, so the stream cannot be parsed any further. */
   | { readonly kind: "bad"; readonly sizeBytes: number };
 
 const MORE: CutStep = { kind: "more" };
@@ -40,7 +40,7 @@ export class FrameCutter {
     this.#buffers = buffers;
   }
 
-  /** A frame has begun and is not complete. */
+  /** True if a frame has begun and is not complete. */
   get isInsideFrame(): boolean {
     return this.#headerBytes > 0 || this.#frameBytes >= 0;
   }
@@ -50,7 +50,7 @@ export class FrameCutter {
     return Math.max(this.#frameBytes, 0);
   }
 
-  /** `gathersAll`: also a frame that lies whole in the chunk. Its claim then comes when its first byte is there. */
+  /** With `gathersAll`, a frame that lies within the chunk is gathered too. Its "claim" step comes when its first byte has arrived. */
   step(chunk: Uint8Array, gathersAll = false): CutStep {
     if (this.#gathered !== undefined) return this.#gather(chunk);
     if (this.#frameBytes < 0) {

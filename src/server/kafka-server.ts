@@ -64,22 +64,22 @@ export interface KafkaServerOptions {
   readonly logins: { readonly maxFrameBytes: number; readonly failureDelayMs: number };
   readonly requestMemoryBytes: number;
   readonly backlog: number;
-  /** Until `limitAccepting` says otherwise. */
+  /** The limits that apply until `limitAccepting` replaces them. */
   readonly acceptLimits: AcceptLimits;
-  /** A bug was found (an assertion failed in a handler): ends the process. */
+  /** Ends the process after a bug, such as a failed assertion in a handler. */
   readonly onBug: (error: unknown) => void;
 }
 
 /** Reasons for closing a client that has sent no valid request. */
 const NO_REQUEST: ReadonlySet<CloseReason> = new Set(["frame-size", "malformed"]);
-/** Connections are looked at this often for idleness and stalled frames. */
+/** The interval at which connections are checked for idleness and stalled frames. */
 const SWEEP_MS = 1000;
-/** Connections above the quota of their address wait so long at most before they are closed: longer would cost descriptors and help nobody. */
+/** The maximum delay before a connection above its address's quota is closed. A longer delay would cost descriptors and help nobody. */
 const MAX_REFUSAL_DELAY_MS = 1000;
-/** Free frame buffers kept at most; and for how long nobody must have used one before they are given up. */
+/** The maximum size of the free frame buffers, and the idle time after which they are released. */
 const RETAINED_FRAME_BYTES = 32 * 1024 * 1024;
 const FRAME_BUFFERS_IDLE_MS = 2_000;
-/** Request memory of all connections that have not logged in yet: a quarter of that of the others, and at most this. */
+/** The maximum request memory of all unauthenticated connections. They also get at most a quarter of the memory of the others. */
 const STRANGERS_MEMORY_BYTES = 16 * 1024 * 1024;
 
 export class KafkaServer {
@@ -93,14 +93,14 @@ export class KafkaServer {
   /** The certificates of all TLS listeners; the HTTP listener's may be added. */
   readonly certificates: CertificateWatch;
   readonly applications: Applications;
-  /** Also of logins by HTTP. */
+  /** The failed authentications, including those of the HTTP API. */
   readonly failures: LoginFailures;
-  /** For listeners with TLS or logins. */
+  /** The bans on listeners with TLS or SASL. */
   private readonly bans: BanFilter;
-  /** For the others. */
+  /** The bans on listeners without TLS and SASL. */
   private readonly openBans: BanFilter;
   private readonly strangers: StrangerWatch;
-  /** How clients may log in, where listeners ask for it. Set before `startServing`. */
+  /** The SASL mechanisms for listeners that require authentication. Set it before `startServing`. */
   mechanisms: Mechanisms = new Map();
   /** Why a principal may not log in. Set before `startServing`. */
   findObjection: (principal: string) => LoginRefusal | undefined = () => undefined;
@@ -113,7 +113,7 @@ export class KafkaServer {
   private readonly pausedListeners = new Set<string>();
   private readonly pauseCount: Counter;
   private readonly standstill: Standstill;
-  /** By address: how long before its quota a new connection has come, in ms. */
+  /** Returns by how many milliseconds a new connection from this address is too early for its quota. */
   private measureAddress: (host: string) => number = () => 0;
   private catchUp: (() => Promise<void>) | undefined;
   readonly #tasks: PeriodicTasks;
@@ -219,7 +219,7 @@ export class KafkaServer {
     return warnings;
   }
 
-  /** Finds out whether the listeners could be opened now, without answering anyone. Throws the Trouble that `open` would. */
+  /** Checks that the listeners could be opened now, without serving any client. Throws the Trouble that `open` would. */
   check(listeners: readonly ListenerConfig[]): void {
     const silent: AcceptEvents = { accept: refuse, paused: () => {}, resumed: () => {} };
     const { transport, backlog } = this.options;
@@ -231,8 +231,8 @@ export class KafkaServer {
   }
 
   /**
-   * Opens the listeners; answers them with their real ports. Connections are accepted and wait for `startServing`.
-   * Throws a Trouble, and then none is open.
+   * Opens the listeners, and returns them with their actual ports. Connections are accepted, and wait for `startServing`. If it throws a
+   * Trouble, no listener is open.
    */
   open(listeners: readonly ListenerConfig[]): readonly ListenerConfig[] {
     try {
@@ -249,8 +249,8 @@ export class KafkaServer {
   }
 
   /**
-   * New bounds for connections: who waits in the backlog comes in when there is room now. When more are open than `max.connections` allows, those that were silent for
-   * longest are closed, as in Kafka.
+   * Applies new connection limits. Clients in the backlog are accepted if there is room now. If more connections are open than
+   * `max.connections` allows, those that have been idle for longest are closed, as in Kafka.
    */
   limitAccepting(limits: AcceptLimits): void {
     this.accepting.setLimits(limits);
@@ -269,12 +269,12 @@ export class KafkaServer {
     });
   }
 
-  /** Quotas for new connections of an address; `measure` counts each of them. */
+  /** Sets the quota on new connections for each address. `measure` is called for each new connection. */
   limitAddresses(measure: (host: string) => number): void {
     this.measureAddress = measure;
   }
 
-  /** Before `startServing`. The Kafka clients of members use short names. */
+  /** Sets how tenant prefixes are found, because a tenant's Kafka clients use names without them. Call it before `startServing`. */
   renameForTenants(findPrefix: ServerShared<Connection>["findNamePrefix"]): void {
     this.shared.findNamePrefix = findPrefix;
   }
@@ -283,14 +283,16 @@ export class KafkaServer {
     this.shared.tenants = tenants;
   }
 
-  /** `catchUp` resolves when this broker knows what others have changed. After a standstill of this process, requests wait for it. */
+  /**
+   * `catchUp` resolves when this broker has read the other brokers' metadata changes. After a pause of this process, requests wait for it.
+   */
   startServing(handlers: readonly ApiHandler[], catchUp?: () => Promise<void>): void {
     this.dispatcher.setHandlers(handlers);
     this.catchUp = catchUp;
     this.serve();
   }
 
-  /** A connection of the HTTP API, whose user has logged in there. The HTTP listener bounds their number. */
+  /** Accepts an internal connection for a user who has authenticated at the HTTP API. The HTTP listener limits their number. */
   acceptHttpUser(socket: TransportConnection, principal: string, groups?: readonly string[]): ConnectionEvents {
     const connection = new Connection(this.nextConnectionId++, HTTP_USER_LISTENER, socket, this.shared, { principal, groups });
     this.connections.add(connection);
@@ -298,12 +300,12 @@ export class KafkaServer {
     return connection;
   }
 
-  /** No more connections are accepted. */
+  /** Aborts when the server stops accepting connections. */
   get closed(): AbortSignal {
     return this.closing.signal;
   }
 
-  /** Users or delegation tokens are gone, perhaps: their connections end. */
+  /** Ends the connections whose user or delegation token no longer exists. */
   endInvalidLogins(): void {
     const ended = [...this.connections].filter(({ login }) => login?.isValid === false);
     if (ended.length === 0) return;
@@ -320,7 +322,10 @@ export class KafkaServer {
     );
   }
 
-  /** Tenants have changed. Ends the connections that may not log in now, and those of new members, whose names have another meaning now. */
+  /**
+   * Applies a change of tenants. Ends the connections that may no longer authenticate, and those of a new tenant's users, whose names now
+   * have a prefix.
+   */
   endMemberLogins(createdTenants: ReadonlySet<string>): void {
     const ended = [...this.connections].filter(
       ({ principal, tenantName }) => createdTenants.has(tenantName) || this.findObjection(principal) !== undefined,
@@ -338,7 +343,7 @@ export class KafkaServer {
     for (const connection of [...this.connections]) connection.terminate();
   }
 
-  /** Ends everything at once: the broker is fenced or could not start. */
+  /** Closes all listeners and connections at once, because the broker is fenced or could not start. */
   abort(): void {
     this.isDraining = true;
     this.closeListeners();
@@ -350,12 +355,12 @@ export class KafkaServer {
     return this.dispatcher.countLatencies(apiKey);
   }
 
-  /** The listeners that clients have used after that time. Default: within the last seconds. */
+  /** Returns the listeners that clients have used since `sinceMs`, by default within the last seconds. */
   listReached(sinceMs?: number): readonly string[] {
     return this.shared.reached.list(sinceMs);
   }
 
-  /** The connections of the HTTP API's users are left out. */
+  /** Counts the connections, without those of the HTTP API's users. */
   countClients(): number {
     return [...this.connections].filter(({ listenerName }) => listenerName !== HTTP_USER_LISTENER).length;
   }
@@ -364,7 +369,7 @@ export class KafkaServer {
     return this.connections.size;
   }
 
-  /** Accepts no more, answers what has come, and closes; after `deadlineMs` whatever is left is cut off. */
+  /** Stops accepting, responds to the requests that have arrived, and closes. Connections that remain after `deadlineMs` are terminated. */
   async drain(deadlineMs: number): Promise<void> {
     this.isDraining = true;
     this.closeListeners();
@@ -459,7 +464,7 @@ export class KafkaServer {
     return refuse(socket);
   }
 
-  /** As Kafka: the client waits before it is refused, so that it does not come again at once. */
+  /** Closes the connection after a delay, as Kafka does, so that the client does not reconnect at once. */
   private refuseLater(listener: string, socket: TransportConnection, delayMs: number): ConnectionEvents {
     const { clock, logger } = this.options;
     this.closes.get("quota")?.add(1);
@@ -488,7 +493,7 @@ export class KafkaServer {
     if (isBrief) this.pauseCount.add(1);
   }
 
-  /** One line when a listener stops accepting for one kind of reason, one when it goes on. */
+  /** Logs when a listener pauses accepting for one kind of reason, and when it resumes. */
   private noteAccepting(what: string, listener: string, reason: string | undefined): void {
     const { logger } = this.options;
     const connections = this.connections.size;
@@ -512,7 +517,7 @@ export class KafkaServer {
     this.listeners.clear();
   }
 
-  /** Returns the pause before the next sweep. A sweep that comes much later shows that the process stood still. */
+  /** Returns the pause before the next sweep. A sweep that comes much later shows that the process was paused. */
   #planSweep(): number {
     const pauseMs = Math.min(SWEEP_MS, this.options.limits.progressTimeoutMs);
     this.standstill.expectTurn(pauseMs);
@@ -521,13 +526,16 @@ export class KafkaServer {
 
   #sweep(): void {
     const nowMs = this.options.clock.monotonicMs();
-    // Requests that arrived while this process stood still have not been read yet.
+    // Requests that arrived while this process was paused have not been read yet.
     if (this.standstill.measure(nowMs) !== undefined) this.noteStandstill(nowMs);
     else if (!this.#isCheckingDeadlines) this.#checkDeadlines(nowMs).catch(this.options.onBug);
     this.failures.sweep();
   }
 
-  /** All connections are judged by the time of the sweep's beginning, so a standstill between two turns closes none. */
+  /**
+   * Checks all connections against the time at which the sweep began. So a pause of the process between two event-loop iterations closes
+   * none.
+   */
   async #checkDeadlines(nowMs: number): Promise<void> {
     this.#isCheckingDeadlines = true;
     const turns = new Turns(this.options.clock, "the deadlines of connections");

@@ -27,7 +27,7 @@ export const replaceDescriptor = (descriptor: number, source: number): boolean =
 
 export const closeDescriptor = (descriptor: number): void => void symbols.close(descriptor);
 
-/** listen(2) on a socket that listens already sets its backlog. */
+/** Sets the backlog by calling listen(2) on a socket that is already listening. */
 export const setBacklog = (descriptor: number, backlog: number): boolean => symbols.listen(descriptor, backlog) === 0;
 
 const AF_UNIX = 1;
@@ -66,8 +66,8 @@ const SO_MEMINFO = 55;
 const DROPS_INDEX = 8;
 
 /**
- * The kernel runs the program (classic BPF, 8 bytes an instruction) for each packet that comes to the socket, in place of a former one.
- * False: it refuses.
+ * Attaches a classic BPF program (8 bytes an instruction), which replaces any former one. The kernel runs it for each packet that arrives
+ * at the socket. Returns false if the kernel rejects it.
  */
 export function attachFilter(descriptor: number, program: Uint8Array): boolean {
   // struct sock_fprog
@@ -91,6 +91,8 @@ export function countDrops(descriptor: number): number {
 const PR_SET_PDEATHSIG = 1;
 const SIGKILL = 9;
 
-/** From now on the kernel ends this process when `parentId` ends, however that ends. False: it has ended already, or the kernel refuses. */
+/**
+ * Makes the kernel kill this process when `parentId` ends in any way. Returns false if the parent has already ended, or if the call fails.
+ */
 export const dieWithParent = (parentId: number): boolean =>
   symbols.prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) === 0 && symbols.getppid() === parentId;

@@ -3,12 +3,12 @@
  * short time, because each attempt costs a handshake.
  *
  * A client that opens a thousand connections a second would have hundreds of handshakes and password checks begun before twenty of them
- * have failed. So authentications that are under way count too, once more of the address have failed than succeeded. All clients of an
- * address can come back at once, also with a broken one among them.
+ * have failed. So authentications that are under way count too, once the address has more failures than successes. All clients of an
+ * address can reconnect at once, even with a broken one among them.
  *
  * After a ban the address is a suspect for a while: a few failures are enough for the next ban, and only a few of its clients authenticate
- * at the same time. Each that succeeds makes room for another one. Bans never grow. Behind one address (NAT, a proxy) may be many clients
- * with one that is broken. They share the few attempts of each second with it, and would wait for half a minute if a ban did.
+ * at the same time. Each success makes room for another one. Bans never grow. Many clients may share an address (NAT, a proxy) with one
+ * broken client. They share the few attempts of each second with it, and would wait for half a minute if a ban lasted that long.
  */
 import type { Clock } from "../base/clock.ts";
 import { hostOf } from "../base/ip-address.ts";
@@ -17,33 +17,35 @@ import type { Counter, Logger, Metrics } from "../telemetry/telemetry.ts";
 
 const BAN_MS = 1000;
 const MAX_FAILURES = 20;
-/** For so long after a ban, an address has fewer attempts. */
+/** The time after a ban in which an address is a suspect, and gets fewer attempts. */
 const SUSPECT_MS = 10_000;
-/** After a ban: the failures in a second that cause the next one, and the limit on concurrent authentications. */
+/**
+ * For a suspect address, the number of failures in a second that causes the next ban. It is also the limit on concurrent authentications.
+ */
 const SUSPECT_ATTEMPTS = 3;
-/** Clients of a suspect that come while others of it log in wait for so long. */
+/** The duration of the short ban that delays new clients of a suspect address while it is at its limit of concurrent authentications. */
 const QUEUE_MS = 100;
-/** From so many failures on, logins under way are taken for further ones. */
+/** The number of failures from which authentications in progress count as further failures. */
 const TELLING_FAILURES = 3;
-/** Addresses that are remembered; further ones are not banned. */
+/** The maximum number of addresses that are tracked. Further addresses are not banned. */
 const MAX_REMEMBERED = 10_000;
 
 export interface LoginFailure extends Partial<LoginAdvice> {
   readonly remote: string;
   readonly listener: string;
-  /** One of few texts. */
+  /** The reason, from a small set of texts. */
   readonly reason: string;
-  /** Only the name of a user that exists. */
+  /** The user's name, which is set only if that user exists. */
   readonly user?: string | undefined;
   readonly message?: string;
 }
 
-/** What an address has done in a second. */
+/** The failures and successes of an address within one second. */
 interface Recent {
   beganMs: number;
   count: number;
   successes: number;
-  /** -Infinity: it was not banned lately. */
+  /** The end of the last ban, or -Infinity if the address was not banned recently. */
   bannedUntilMs: number;
 }
 
@@ -51,7 +53,7 @@ export interface LoginFailuresOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** New connections of the host are not wanted until then, by the monotonic clock. Also when a ban becomes longer. */
+  /** Called when a host's ban begins or is extended. `untilMs` is its end, by the monotonic clock. */
   readonly onBan?: (host: string, untilMs: number) => void;
 }
 
@@ -61,7 +63,7 @@ export class LoginFailures {
   readonly #onBan: (host: string, untilMs: number) => void;
   readonly #succeeded: Counter;
   readonly #failed: Counter;
-  /** By address: logins that have neither succeeded nor ended. */
+  /** The number of authentications in progress, by address. */
   readonly #unfinished = new Map<string, number>();
   readonly #recent = new Map<string, Recent>();
 
@@ -75,8 +77,8 @@ export class LoginFailures {
   }
 
   /**
-   * A client of the address begins to log in, or its TLS handshake where no login follows. The answer is called when it has, or when its
-   * connection ends: once.
+   * Counts the start of an authentication, or of a TLS handshake on a listener without SASL. The caller calls the returned function when
+   * the attempt or its connection ends. Only the first call has an effect.
    */
   begin(host: string): () => void {
     this.#unfinished.set(host, (this.#unfinished.get(host) ?? 0) + 1);
@@ -95,12 +97,12 @@ export class LoginFailures {
     this.rememberSuccess(host);
   }
 
-  /** Also by a TLS handshake, where no login follows. */
+  /** Records a successful authentication, or a successful TLS handshake on a listener without SASL. */
   rememberSuccess(host: string): void {
     const recent = this.#recent.get(host);
     if (recent === undefined) return;
     recent.successes++;
-    // Most of its clients are honest, and may all come.
+    // Most clients of this address are honest, so it is no longer a suspect.
     if (recent.successes - recent.count >= SUSPECT_ATTEMPTS) recent.bannedUntilMs = Number.NEGATIVE_INFINITY;
   }
 
@@ -114,7 +116,7 @@ export class LoginFailures {
     this.#logger.warn("login.failed", message, fields);
   }
 
-  /** Whether connections from there to the listener are closed now. */
+  /** Returns whether new connections from this address to the listener must be closed now. */
   isBanned(remote: string, listener: string): boolean {
     const host = hostOf(remote);
     const recent = this.#recent.get(host);
@@ -133,7 +135,7 @@ export class LoginFailures {
     return true;
   }
 
-  /** Called now and then: forgets what is over. */
+  /** Removes expired entries. It is called periodically. */
   sweep(): void {
     const nowMs = this.#clock.monotonicMs();
     for (const [host, recent] of this.#recent) {
@@ -141,7 +143,7 @@ export class LoginFailures {
     }
   }
 
-  /** A connection from there has failed. */
+  /** Records a failed attempt from this address, and bans the address after too many. */
   remember(remote: string, listener: string): void {
     const host = hostOf(remote);
     const nowMs = this.#clock.monotonicMs();
@@ -157,7 +159,7 @@ export class LoginFailures {
     if (isTooMuch) this.#ban(host, recent, BAN_MS, { remote, listener });
   }
 
-  /** A client of a banned address is turned away. */
+  /** Logs that a client of a banned address is rejected. */
   logBan(place: { readonly remote: string; readonly listener: string }): void {
     const message =
       "a client's address has failed authentication or TLS handshakes too often; its new connections are ignored for a second";

@@ -11,32 +11,32 @@ import type { LoginAdvice, LoginPlace, LoginRefusal, Mechanisms, SaslExchange, S
 import type { LoginFailures } from "./login-failures.ts";
 import type { MemoryGate } from "./memory-gate.ts";
 
-/** For the whole login, from the moment the connection is served. */
+/** The timeout of the whole authentication, from the moment at which the connection is served. */
 export const LOGIN_MS = 10_000;
-/** Between the beginnings of two re-authentications, as in Kafka. The first one may follow the login at once. */
+/** The minimum time between the starts of two re-authentications, as in Kafka. The first one may follow the authentication at once. */
 const REAUTHENTICATION_PAUSE_MS = 1000;
 const ANSWERED_TO_STRANGERS: ReadonlySet<number> = new Set([17, 18, 36]);
 
-/** What the logins of a server have in common. */
+/** The settings and state that all authentications of a server share. */
 export interface LoginRules {
   readonly clock: Clock;
   /** Request memory of all connections that have not logged in. */
   readonly gate: MemoryGate;
   /** sasl.server.max.receive.size */
   readonly maxFrameBytes: number;
-  /** connection.failed.authentication.delay.ms: how long a refused client waits for its answer. */
+  /** connection.failed.authentication.delay.ms, the delay of the response to a failed authentication. */
   readonly failureDelayMs: number;
   readonly failures: LoginFailures;
   readonly mechanisms: Mechanisms;
-  /** Why a client that has proved who it is may not log in. Also for certificates. */
+  /** Returns why an authenticated principal is not admitted. It also applies to client certificates. */
   findObjection?(principal: string): LoginRefusal | undefined;
 }
 
-/** What a listener asks for. */
+/** The authentication that a listener requires. */
 export interface ListenerLogin {
   readonly isTls: boolean;
   readonly mechanisms: readonly string[];
-  /** connections.max.reauth.ms by mechanism; 0: a login lasts as long as the connection, or as the client's token. */
+  /** connections.max.reauth.ms by mechanism. With 0, a session lasts as long as the connection or the client's token. */
   readonly maxSessionMs: Readonly<Record<string, number>>;
 }
 
@@ -46,11 +46,11 @@ interface FailedLogin extends LoginRefusal {
 }
 
 export interface LoginEvents {
-  /** The first login of the connection. */
+  /** Called after the connection's first successful authentication. */
   done(principal: string): void;
-  /** Before the first login: why this connection is rejected, although its user may log in. */
+  /** Returns why this connection is rejected although its user may log in. It is called only for the first authentication. */
   findObjection?(principal: string): LoginRefusal | undefined;
-  /** With each login, before `done`. A new token may have other groups. */
+  /** Called after each authentication, before `done`. A new token may have other groups. */
   setGroups(groups: readonly string[] | undefined): void;
   failed(failure: FailedLogin): void;
 }
@@ -60,7 +60,7 @@ interface Session {
   readonly principal: string;
   readonly isValid: () => boolean;
   readonly isByToken: boolean;
-  /** By the monotonic clock. */
+  /** The end of the session, by the monotonic clock. */
   readonly endsMs: number;
 }
 
@@ -92,7 +92,7 @@ export class Login implements LoginPort {
     return this.#session !== undefined;
   }
 
-  /** The connection ends as soon as the answer is sent. */
+  /** True if the connection must end as soon as the response is sent. */
   get hasFailed(): boolean {
     return this.#hasFailed;
   }
@@ -101,7 +101,7 @@ export class Login implements LoginPort {
     return this.#session?.isByToken === true;
   }
 
-  /** The log has the reason, whatever the client does now. */
+  /** True if the failure has been reported already, whatever the client does next. */
   get isFailureTold(): boolean {
     return this.#isTold;
   }
@@ -111,22 +111,22 @@ export class Login implements LoginPort {
     return this.#session?.isValid() ?? true;
   }
 
-  /** The connection ends with its next answer. */
+  /** Makes the connection end after its next response. */
   end(): void {
     this.#hasFailed = true;
   }
 
-  /** The connection is gone. */
+  /** Ends the SASL exchange, because the connection has closed. */
   close(): void {
     this.#exchange?.close?.();
   }
 
-  /** After SaslHandshake 0, until the login has ended. */
+  /** True while the client sends raw SASL tokens, which is from SaslHandshake version 0 until the authentication ends. */
   get takesBareTokens(): boolean {
     return this.#takesBareTokens && this.#exchange !== undefined;
   }
 
-  /** Why a request is refused now, for the log. */
+  /** Returns why a request is rejected now, for the log. */
   findRefusal(apiKey: number): LoginRefusal | undefined {
     if (ANSWERED_TO_STRANGERS.has(apiKey)) return undefined;
     if (this.#session === undefined) return { reason: "the client sent a request before it had authenticated", fault: "not-authenticated" };
@@ -178,7 +178,7 @@ export class Login implements LoginPort {
     return this.#fail({ kind: "failed", ...objection, user, answer: `Authentication failed: ${objection.reason}` });
   }
 
-  /** False: the session has no end, or was renewed a moment ago. The handshake is refused then, and the session goes on. */
+  /** Returns false if the session never expires or was renewed a moment ago. The handshake is then rejected, and the session continues. */
   #tryBeginReauthentication({ endsMs }: Session): boolean {
     const nowMs = this.#rules.clock.monotonicMs();
     if (endsMs === Number.POSITIVE_INFINITY || nowMs - this.#reauthenticatedMs < REAUTHENTICATION_PAUSE_MS) return false;
@@ -218,7 +218,7 @@ export class Login implements LoginPort {
     this.#reportFailure(failure);
   }
 
-  /** Once, and at once: the client may leave, or go on as if it had logged in, instead of answering. */
+  /** Reports a failure once, and immediately. Instead of replying, the client may disconnect or continue as if it had authenticated. */
   #reportFailure(failure: FailedLogin): void {
     if (!this.#isTold) this.#events.failed(failure);
     this.#isTold = true;

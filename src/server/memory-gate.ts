@@ -8,7 +8,7 @@ import { LastingCondition } from "../base/waits/lasting-condition.ts";
 import { LARGE_BATCH_BYTES } from "../config/limits.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
-/** Frames with a large batch take so much of the budget together: small ones come and go in milliseconds, and always find room. */
+/** The share of the budget that frames with a large batch may use together. Small frames are done in milliseconds, and always find room. */
 const LARGE_FRAMES_SHARE = 3 / 4;
 const REPORTED_AFTER_MS = 5_000;
 
@@ -68,7 +68,7 @@ export function watchMemoryWaits({ budget }: MemoryGate, clock: Clock, logger: L
   });
 }
 
-/** A claim on the budget shared by the frames of one chunk; given back when the last of them is done. */
+/** Reserved request memory that the frames of one chunk share. It is released when the last of them is done. */
 export class MemoryLease {
   readonly #budget: ByteBudget;
   readonly #bytes: number;
@@ -76,7 +76,7 @@ export class MemoryLease {
   #memory: Uint8Array | undefined;
   #recycle: ((memory: Uint8Array) => void) | undefined;
 
-  /** `bytes` are claimed already. */
+  /** The caller has already reserved `bytes` in the budget. */
   constructor(budget: ByteBudget, bytes: number) {
     this.#budget = budget;
     this.#bytes = bytes;

@@ -9,12 +9,15 @@ import type { ByteSource } from "../base/byte-source.ts";
 import type { OutputPiece } from "../protocol/writer.ts";
 
 export const STAGING_BYTES = 256 * 1024;
-/** Pieces from here on are written from where they lie. */
+/** The size from which a piece is written in place, without a copy to the staging buffer. */
 const DIRECT_WRITE_BYTES = 64 * 1024;
-/** Popped pieces are dropped from the array in runs of this many. */
+/** The number of sent pieces at which they are removed from the front of the array. */
 const COMPACT_AT = 256;
 
-/** "empty": all was taken. "blocked": the socket is full. "loading": a source's bytes are being read. "paused": flush again in the next turn. */
+/**
+ * The result of a flush. "empty": everything was written. "blocked": the socket is full. "loading": a source's bytes are being read.
+ * "paused": the caller must flush again in the next event-loop iteration.
+ */
 export type FlushOutcome = "empty" | "blocked" | "loading" | "paused";
 
 export interface OutputSink {
@@ -34,7 +37,7 @@ export class OutputQueue {
   #isDisposed = false;
   #heldBytes = 0;
 
-  /** `onLoaded` is called when a load has settled: with undefined, flush again; with an error, close the connection. */
+  /** `onLoaded` is called when a load has ended. With undefined, the caller flushes again. With an error, it closes the connection. */
   constructor(sink: OutputSink, staging: Uint8Array, onLoaded: (error: unknown) => void) {
     this.#sink = sink;
     this.#staging = staging;
@@ -45,7 +48,7 @@ export class OutputQueue {
     return this.#first === this.#pieces.length;
   }
 
-  /** Private memory that waits here; byte sources hold none. */
+  /** The queued bytes in the connection's own buffers. Byte sources do not count. */
   get privateBytes(): number {
     return this.#heldBytes;
   }
@@ -58,7 +61,10 @@ export class OutputQueue {
     }
   }
 
-  /** Writes a response of one small piece past the empty queue, and queues what the socket has not taken. Undefined: use `push`. */
+  /**
+   * Writes a response of one small piece directly if the queue is empty, and queues what the socket does not accept. Returns the bytes
+   * written, or undefined if the caller must use `push`.
+   */
   tryWrite(pieces: readonly OutputPiece[]): number | undefined {
     const piece = pieces[0];
     if (pieces.length !== 1 || !(piece instanceof Uint8Array) || piece.length > DIRECT_WRITE_BYTES || !this.isEmpty) return undefined;
@@ -67,7 +73,10 @@ export class OutputQueue {
     return taken;
   }
 
-  /** Hands the socket what it takes, up to about `turnBytes`. So other connections are served while a fast consumer receives a long answer. */
+  /**
+   * Writes what the socket accepts, up to about `turnBytes`. So other connections are served while a fast consumer receives a long
+   * response.
+   */
   flush(turnBytes: number): { readonly outcome: FlushOutcome; readonly writtenBytes: number } {
     // The margin is for the headers around that many bytes of records.
     const maxBytes = turnBytes + DIRECT_WRITE_BYTES;
@@ -99,7 +108,9 @@ export class OutputQueue {
     this.#heldBytes = 0;
   }
 
-  /** Copies what fits, from the head on, up to the first piece that is not in memory or is better written directly. */
+  /**
+   * Copies queued pieces into the staging buffer while they fit. It stops at a piece that is not in memory or is better written in place.
+   */
   #stage(): Uint8Array {
     let filled = 0;
     let offset = this.#firstOffset;
@@ -164,14 +175,14 @@ export class OutputQueue {
   }
 }
 
-/** What is written from where it lies, from `offset` of the piece on. */
+/** Returns the piece's bytes from `offset` on, if they are to be written in place. */
 function directBytes(piece: OutputPiece, offset: number): Uint8Array | undefined {
   if (sizeOf(piece) - offset < DIRECT_WRITE_BYTES) return undefined;
   const bytes = piece instanceof Uint8Array ? piece.subarray(offset) : piece.tryView?.(offset);
   return bytes !== undefined && bytes.length >= DIRECT_WRITE_BYTES ? bytes : undefined;
 }
 
-/** Gives back what a piece refers to; for answers that will not be sent. */
+/** Releases the memory that a piece refers to. It is for responses that will not be sent. */
 export function releasePiece(piece: OutputPiece | undefined): void {
   if (piece !== undefined && !(piece instanceof Uint8Array)) piece.release();
 }

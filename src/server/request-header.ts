@@ -12,19 +12,19 @@ export interface RequestPrefix {
   readonly correlationId: number;
 }
 
-/** Throws DecodeError. Leaves the reader behind the prefix. */
+/** Reads the API key, version and correlation id, and leaves the reader after them. Throws DecodeError. */
 export function readRequestPrefix(reader: Reader): RequestPrefix {
   return { apiKey: reader.readInt16(), apiVersion: reader.readInt16(), correlationId: reader.readInt32() };
 }
 
-/** The rest of the header. Throws DecodeError. Leaves the reader at the body. */
+/** Reads the rest of the header, and leaves the reader at the body. Throws DecodeError. */
 export function readClientId(reader: Reader, headerVersion: number): string | null {
   const clientId = reader.readNullableString("clientId");
   if (headerVersion >= 2) reader.readUnknownTags();
   return clientId;
 }
 
-/** For log lines about requests that are not understood further. */
+/** Reads the client id of a request that cannot be decoded further, for the log. */
 export function tryReadClientId(frame: Uint8Array): string | null {
   try {
     const reader = new Reader(frame);

@@ -31,20 +31,20 @@ interface Turn {
   request: RoutedRequest | Rejection;
   readonly lease: MemoryLease;
   state: "waiting" | "running" | "answered";
-  /** undefined when none is sent. */
+  /** The encoded response, or undefined if none is sent. */
   output: Output | undefined;
 }
 
 export interface RequestLineEvents {
-  /** Whether the connection may ask this now: it may have to log in first. */
+  /** Returns why the request is not allowed now, for example because the client must authenticate first. */
   findRefusal(request: RoutedRequest): Rejection | undefined;
-  /** An answer, in request order. */
+  /** Sends a response. The calls are in request order. */
   send(output: Output): void;
-  /** All before it is answered and sent; this one ends the connection. */
+  /** Ends the connection because of a rejected request. All earlier responses have been sent. */
   rejected(rejection: Rejection): void;
-  /** A handler failed: the connection ends. */
+  /** Ends the connection because a handler has failed. */
   failed(request: RoutedRequest, error: unknown): void;
-  /** The line has become shorter, or is no longer held up. */
+  /** Called when the request queue has become shorter, or is no longer blocked. */
   shortened(): void;
 }
 
@@ -53,7 +53,7 @@ export class RequestLine {
   readonly #view: ConnectionView;
   readonly #events: RequestLineEvents;
   readonly #turns: Turn[] = [];
-  /** Index of the first slot that has not begun. */
+  /** The index of the first queued request that has not begun. */
   #nextToBegin = 0;
   /** The serial request that has begun, and is neither applied nor answered. Nothing begins behind it. */
   #unapplied: Turn | undefined;
@@ -73,25 +73,25 @@ export class RequestLine {
     return this.#turns.length;
   }
 
-  /** A request waits for its admission, and the next one has arrived. */
+  /** True if a request waits for its admission, and the next one has already arrived. */
   get isHeldUp(): boolean {
     return this.#isAdmissionPending && this.#turns.length > this.#nextToBegin;
   }
 
-  /** A request runs that may delete the user of this connection. Nothing else runs then. */
+  /** True while a request runs that may delete the user of this connection. No other request runs then. */
   get mayEndOwnLogin(): boolean {
     const request = this.#unapplied?.request;
     return request?.kind === "routed" && request.handler.kind === "serial" && request.handler.mayEndOwnLogin === true;
   }
 
-  /** The lease is given back when the request is done. */
+  /** Queues a request. The lease is released when the request is done. */
   add(request: RoutedRequest | Rejection, lease: MemoryLease): void {
     this.#turns.push({ request, lease, state: "waiting", output: undefined });
     if (isFindCoordinator(request)) this.#endLongPoll();
     this.#advance();
   }
 
-  /** The connection is gone: nothing begins or is sent any more; what runs gives its memory back when it ends. */
+  /** Closes the queue, so that no request begins and no response is sent any more. Running requests release their memory when they end. */
   close(): void {
     this.#isClosed = true;
     this.#endLongPoll();
@@ -108,7 +108,7 @@ export class RequestLine {
     this.#stopWaiting = undefined;
   }
 
-  /** For a Fetch that begins now. */
+  /** Returns the signal that ends the long poll of a Fetch that begins now. */
   #getStopWaiting(): Signal {
     if (this.#turns.length > 1 && this.#turns.some(({ request }) => isFindCoordinator(request))) return AbortSignal.abort();
     this.#stopWaiting ??= new PlainSignal();
@@ -202,7 +202,7 @@ export class RequestLine {
     }
   }
 
-  /** The handler is in the middle of a step, so the next request begins after that step. */
+  /** Notes that a request is applied. Its handler is still in a synchronous step, so the next request begins after that step. */
   #applied(turn: Turn): void {
     if (this.#unapplied !== turn) return;
     this.#unapplied = undefined;

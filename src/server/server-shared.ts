@@ -20,7 +20,7 @@ export interface ConnectionLimits {
   /** socket.request.max.bytes */
   readonly maxFrameBytes: number;
   readonly maxPendingRequests: number;
-  /** connections.max.idle.ms; negative: never. */
+  /** connections.max.idle.ms. With a negative value, idle connections are never closed. */
   readonly idleMs: number;
   readonly progressTimeoutMs: number;
 }
@@ -52,19 +52,19 @@ export interface CloseCause {
   readonly reason: CloseReason;
   readonly message: string;
   readonly fault?: ConnectionFault | undefined;
-  /** Null when no request has named it. */
+  /** The client id, or null if no request had one. */
   readonly clientId: string | null;
-  /** Name, or else number, of the API that was asked for. */
+  /** The name of the requested API, or else its key. */
   readonly api?: string;
 }
 
 /** `Connection` is a parameter, because `connection.ts` imports this file. */
 export interface ServerShared<Connection> {
-  /** False while the broker starts, or catches up after a standstill: connections are accepted and wait. */
+  /** False while the broker starts, or catches up after a pause of its process. Connections are accepted then, and wait. */
   readonly isServing: boolean;
-  /** Something has arrived, and was not looked at yet. */
+  /** Called when bytes arrive, before they are parsed. */
   noteArrival(nowMs: number): void;
-  /** A connection begins to wait for request memory. */
+  /** Called when a connection begins to wait for request memory. */
   noteMemoryWait(): void;
   readonly clock: Clock;
   readonly dispatcher: Dispatcher;
@@ -78,10 +78,10 @@ export interface ServerShared<Connection> {
   tenants?: Pick<TenantQuotas, "findPacer"> | undefined;
   /** The prefix of the user's tenant, or empty. Undefined until the broker has read the metadata log. */
   findNamePrefix?: ((user: User) => string) | undefined;
-  /** For frames that span chunks. */
+  /** The buffers for frames that span chunks. */
   readonly frameBuffers: BufferPool;
   readonly chunkPool: ChunkPool;
-  /** Where answers are gathered before a write; holds nothing between calls. */
+  /** The buffer in which responses are collected for a write. It holds nothing between calls. */
   readonly staging: Uint8Array;
   readonly flusher: TurnFlusher;
   readonly metrics: {
@@ -89,11 +89,11 @@ export interface ServerShared<Connection> {
     readonly sentBytes: Counter;
     countClose(reason: CloseReason): void;
   };
-  /** The connection's principal is known. This may close it, or another one, for the limits of tenants. */
+  /** Applies the tenants' connection limits once the principal is known. This may close this connection or another one. */
   admit?(connection: Connection): void;
   /** Why `admit` would close a connection of this principal. */
   findCrowding?(principal: string, listener: string): LoginRefusal | undefined;
-  /** One log line and the metric. */
+  /** Logs the closing of a connection, and counts it in the metric. */
   logClosed(connection: Connection, cause: CloseCause): void;
   /** Logs, or ends the process when the error is a bug. */
   handlerFailed(connection: Connection, request: RoutedRequest, error: unknown): void;

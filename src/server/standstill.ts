@@ -2,14 +2,14 @@
  * Detects that this process was paused: by SIGSTOP, a frozen container, a suspended machine or overload. The cluster may have changed
  * meanwhile, and clients may know of it. So later requests wait until this broker has caught up with the metadata log.
  *
- * Both clocks are looked at, because a machine that sleeps may stop one of them. A paused virtual machine may stop both, and is not
+ * Both clocks are checked, because a machine that sleeps may stop one of them. A paused virtual machine may stop both, and is not
  * noticed.
  */
 import type { Clock } from "../base/clock.ts";
 
 /**
- * How late a turn may be. On a machine with far too much to do, some are late by a second, and nobody shall wait for the object store too
- * then.
+ * The delay of an event-loop iteration that counts as a pause of the process. On a heavily overloaded machine, some iterations are a second
+ * late. Requests should not have to wait for the object store too in that case.
  */
 const LATE_MS = 2_000;
 
@@ -24,13 +24,13 @@ export class Standstill {
     this.#dueWallMs = clock.wallMs();
   }
 
-  /** The event loop takes its turns, and should take another one within `withinMs`. */
+  /** Notes that the event loop is running, and that the next check is due within `withinMs`. */
   expectTurn(withinMs: number): void {
     this.#dueMs = this.#clock.monotonicMs() + withinMs;
     this.#dueWallMs = this.#clock.wallMs() + withinMs;
   }
 
-  /** How long the turn was overdue, when that is a standstill; undefined after `expectTurn`. */
+  /** Returns by how much the time set by `expectTurn` is overdue, if that shows a pause of the process. Otherwise it returns undefined. */
   measure(nowMs: number): number | undefined {
     const lateMs = Math.max(nowMs - this.#dueMs, this.#clock.wallMs() - this.#dueWallMs);
     return lateMs > LATE_MS ? lateMs : undefined;

@@ -40,7 +40,7 @@ export class TenantConnections<Connection extends Counted> {
     return full !== undefined && this.#holdsMost(name, full, 1) ? describeCrowding(name) : undefined;
   }
 
-  /** For each connection whose principal is known. Returns the connection to close, which may be this one. */
+  /** Counts a connection whose principal is known. Returns the connection to close, if any, which may be this one. */
   admit(connection: Connection): (LoginRefusal & { readonly closed: Connection }) | undefined {
     const { tenantName, listenerName } = connection;
     const refusal = this.findRefusal(tenantName, listenerName);

@@ -15,11 +15,11 @@ type Shared = Pick<ServerShared<unknown>, "clock" | "tenants">;
 export class Throttle {
   readonly #shared: Shared;
   readonly #readOn: () => void;
-  /** By the monotonic clock; 0: not paused. */
+  /** The end of the throttle time by the monotonic clock, or 0 if the connection is not throttled. */
   #pausedUntilMs = 0;
   #timer: TimerHandle | undefined;
   #waitsAt: TenantPacer | undefined;
-  /** The pacer has admitted the next request. */
+  /** True if the tenant's rate limiter has admitted the next request. */
   #hasTurn = false;
 
   /** `readOn` is called when `isWaiting` has become false. */
@@ -36,7 +36,7 @@ export class Throttle {
     return this.isPaused || this.#waitsAt !== undefined;
   }
 
-  /** Each request must then pass `mayBegin`. */
+  /** Returns whether the tenant's rate limiter applies. Each request must then pass `mayBegin`. */
   isPaced(user: User): boolean {
     return this.#hasTurn || this.#waitsAt !== undefined || this.#shared.tenants?.findPacer(user) !== undefined;
   }
@@ -54,7 +54,7 @@ export class Throttle {
     });
   }
 
-  /** For a frame of `bytes`, which begins with its API key at `chunk[at]`. After true, the frame must be taken. */
+  /** Returns whether a frame of `bytes` may be read now. Its API key begins at `chunk[at]`. After true, the caller must take the frame. */
   mayBegin(user: User, bytes: number, chunk: Uint8Array, at: number): boolean {
     if (this.isWaiting) return false;
     const pacer = this.#hasTurn ? undefined : this.#shared.tenants?.findPacer(user);
@@ -78,7 +78,7 @@ export class Throttle {
   };
 }
 
-/** Logins never wait. */
+/** Returns the tenant quota that applies to an API. SASL requests have none, so they never wait. */
 function findQuota(apiKey: number): TenantQuota | undefined {
   if (apiKey === produceApi.key) return "produce";
   if (apiKey === fetchApi.key || apiKey === shareFetchApi.key) return "fetch";

@@ -1,9 +1,10 @@
 /**
  * TLS on Bun's sockets: the handshake of an accepted connection, and the reasons why one fails.
  *
- * What was measured of these sockets: `open` runs when the connection is accepted, `handshake` when it is secured. A handshake has no time
- * limit of its own. An invalid certificate of a client is reported as an error of a handshake that went well. After `end()` the data of a
- * rejected client would still arrive, after `terminate()` it does not. A paused socket does not shake hands.
+ * These sockets were measured to behave as follows. `open` runs when the connection is accepted, `handshake` when it is secured. A
+ * handshake has no time limit of its own. An invalid certificate of a client is reported as an error of a successful handshake. After
+ * `end()` the data of a rejected client would still arrive, after `terminate()` it does not. A paused socket does not complete its
+ * handshake.
  */
 
 import { SocketConnection } from "../base/socket-connection.ts";
@@ -12,7 +13,7 @@ import { codeOf, messageOf } from "../base/trouble.ts";
 
 export const HANDSHAKE_MS = 10_000;
 
-/** An accepted connection. Its owner may pause it at once, and the handshake goes on all the same. */
+/** An accepted TLS connection. Its owner may pause it at once, and the handshake still continues. */
 export class TlsConnection extends SocketConnection {
   peerSubject: string | undefined;
   isTerminated = false;
@@ -66,7 +67,7 @@ const PROTOCOL_FAILURES: readonly (readonly [pattern: RegExp, failure: Handshake
     /ALERT_(UNKNOWN_CA|CERTIFICATE_UNKNOWN|BAD_CERTIFICATE)/,
     { reason: "the client does not accept this broker's certificate", fault: "distrusts-broker" },
   ],
-  // In TLS 1.3 some clients send their last words unencrypted.
+  // In TLS 1.3 some clients send their final alert unencrypted.
   [
     /BAD_PACKET_LENGTH/,
     {

@@ -1,4 +1,4 @@
-/** Batches the responses of one event loop turn: one write for each connection, and one deferred call for all of them. */
+/** Batches the responses of one event-loop iteration: one write for each connection, and one deferred call for all of them. */
 
 import type { Clock } from "../base/clock.ts";
 import { noteWork } from "../base/work/loop-work.ts";
@@ -15,7 +15,7 @@ export class TurnFlusher {
     this.#clock = clock;
   }
 
-  /** `connection` is not waiting already. */
+  /** Schedules a flush of `connection`, which must not be scheduled already. */
   add(connection: Flushable): void {
     if (this.#waiting.push(connection) === 1) this.#clock.defer(this.#flushAll);
   }

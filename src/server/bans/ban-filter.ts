@@ -1,7 +1,7 @@
 /**
- * Makes the kernel drop connection attempts of banned addresses, because accepting and closing one costs more than many a request. A change
- * costs about 0.2 ms for each listener. So the number of addresses is bounded, and bans that end at about the same time end together.
- * Connections of further addresses are accepted and closed.
+ * Makes the kernel drop connection attempts of banned addresses, because accepting and closing one costs more than many requests do. A
+ * change costs about 0.2 ms for each listener. So the number of addresses is bounded, and bans that end at about the same time end
+ * together. Connections of further addresses are accepted and closed.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { TransportListener } from "../../base/transport.ts";
@@ -15,7 +15,7 @@ export class BanFilter {
   readonly #logger: Logger;
   readonly #ignored: Counter;
   readonly #listeners: TransportListener[] = [];
-  /** By host: the end of its ban, by the monotonic clock. */
+  /** The end of each host's ban, by the monotonic clock. */
   readonly #ends = new Map<string, number>();
   #timer: TimerHandle | undefined;
   #wakesMs = Number.POSITIVE_INFINITY;
@@ -30,7 +30,7 @@ export class BanFilter {
     );
   }
 
-  /** Bans are for this one, too. */
+  /** Applies the bans to this listener too. */
   addListener(listener: TransportListener): void {
     this.#listeners.push(listener);
   }
@@ -71,7 +71,7 @@ export class BanFilter {
     }
   }
 
-  /** Bans work all the same. */
+  /** Logs once that the socket filter is unavailable. Bans still work without it. */
   #noteMissing(): void {
     if (this.#isMissing) return;
     this.#isMissing = true;

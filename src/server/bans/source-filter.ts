@@ -22,14 +22,14 @@ const IPV6_SOURCE_AT = IP_HEADER + 8;
 const KEEP = 0xffffffff;
 const DROP = 0;
 
-/** struct sock_filter: what it does, how many instructions to skip when equal and when not, its number. */
+/** A struct sock_filter has the opcode, the numbers of instructions to skip if equal and if not equal, and the operand. */
 type Instruction = readonly [code: number, ifEqual: number, ifNot: number, value: number];
 const INSTRUCTION_BYTES = 8;
 
 const keep: Instruction = [RET, 0, 0, KEEP];
 const drop: Instruction = [RET, 0, 0, DROP];
 
-/** `hosts` as `canonicalAddress` writes them. Any other text is left out. */
+/** Builds the filter. `hosts` must be in the form of `canonicalAddress`, and any other text is skipped. */
 export function buildSourceFilter(hosts: readonly string[]): Uint8Array {
   const sources = hosts.filter((host) => canonicalAddress(host) === host).map(wordsOf);
   const ipv4 = sources.filter((words) => words.length === 1).flatMap(([word = 0]): Instruction[] => [[JEQ, 0, 1, word], drop]);
@@ -50,13 +50,13 @@ export function buildSourceFilter(hosts: readonly string[]): Uint8Array {
   ]);
 }
 
-/** Another source skips the words that are left and the `drop` behind them. */
+/** Compares one word of an IPv6 address. On a mismatch, it skips the remaining words and the `drop` after them. */
 const compareWord = (word: number, index: number): readonly Instruction[] => [
   [LD_W, 0, 0, IPV6_SOURCE_AT + 4 * index],
   [JEQ, 0, 2 * (3 - index) + 1, word],
 ];
 
-/** One word of an IPv4 address, four of an IPv6 address. */
+/** Returns the 32-bit words of an address, one for IPv4 and four for IPv6. */
 function wordsOf(host: string): readonly number[] {
   const bytes = Buffer.from(tryParseAddress(host) ?? []);
   return Array.from({ length: bytes.length / 4 }, (_, word) => bytes.readUInt32BE(4 * word));

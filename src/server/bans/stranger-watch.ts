@@ -6,9 +6,12 @@ import type { Clock } from "../../base/clock.ts";
 
 const WINDOW_MS = 1000;
 const BAN_MS = 1000;
-/** Far above what honest clients do that were given the wrong port, also when there are many behind one address. */
+/**
+ * The number of such connections in a second that causes a ban. It is far above what honest clients with the wrong port make, even many
+ * behind one address.
+ */
 const MAX_STRANGERS = 100;
-/** Addresses that are remembered; further ones are not ignored. */
+/** The maximum number of addresses that are tracked. Further addresses are not banned. */
 const MAX_REMEMBERED = 1000;
 
 export class StrangerWatch {
@@ -22,7 +25,7 @@ export class StrangerWatch {
     this.#onBan = onBan;
   }
 
-  /** A connection from there was closed before it had sent a request. True: once for each ban. */
+  /** Counts a connection from `host` that was closed before it sent a request. Returns true once for each ban. */
   note(host: string): boolean {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#beganMs >= WINDOW_MS) {

@@ -1,9 +1,9 @@
 /**
- * Limits how many connections a listener accepts in one turn of the event loop. The others wait in the kernel's backlog, where they cost
+ * Limits how many connections a listener accepts in one event-loop iteration. The others wait in the kernel's backlog, where they cost
  * nothing and no deadline of theirs has begun. That also spreads the TLS handshakes and the logins that follow (decision 0059).
  *
- * The runtime accepts until accept(2) fails. So until it may accept again, the listener's descriptor refers to a listening socket that never
- * has a connection. There accept(2) fails with EAGAIN. After any other error, the runtime would pause the listener for about 10 ms. A
+ * The runtime accepts until accept(2) fails. So until it may accept again, the listener's descriptor refers to a listening socket that
+ * never has a connection. There accept(2) fails with EAGAIN. After any other error, the runtime would pause the listener for about 10 ms. A
  * duplicate keeps the real socket open and in the runtime's epoll set. Stopping the listener instead would discard the keys of its TLS
  * session tickets.
  */
@@ -14,23 +14,33 @@ import { closeDescriptor, duplicateDescriptor, openEmptyListener, replaceDescrip
 import { HANDSHAKE_MS } from "../tls-sockets.ts";
 
 /**
- * A connection with TLS costs about 1 ms, so the next one is accepted after a turn that had nothing to do. The wait for such a turn outlasts
- * a garbage collection. If it was in vain, the loop is busy, and the following waits are short.
+ * The maximum length of an idle event-loop iteration, and the waits for one. A TLS connection costs about 1 ms, so the next one is accepted
+ * after an idle iteration. The first wait outlasts a garbage collection. If it times out, the loop is busy, and the following waits are
+ * short.
  */
 const IDLE = { turnMs: 0.1, awaitedMs: 30, awaitedAgainMs: 4 } as const;
-/** A listener without TLS takes more connections for each such time that its last turn lasted. One with TLS does after a long turn. */
+/**
+ * The iteration time for which a plaintext listener's limit grows by one step. A TLS listener's limit grows only after a long iteration.
+ */
 const TURN_MS_FOR_ONE_MORE = 4;
 const MAX_GROWTH = 5;
 /**
- * The runtime reads five handshake messages in a turn, the newest first, and a handshake has two. With more new connections in each turn,
- * some handshakes would wait until they time out. Those of other brokers share that queue.
+ * The maximum number of new TLS connections in an event-loop iteration. The runtime reads five handshake messages in an iteration, the
+ * newest first, and a handshake has two. With more new connections, some handshakes would wait until they time out. Those of other brokers
+ * share that queue.
  */
 const MAX_HANDSHAKES = 2;
-/** So many connections without TLS cost as much as one with it. */
+/** The number of plaintext connections that cost as much as one TLS connection. */
 const PLAIN_PER_HANDSHAKE = 8;
-/** A listener is backlogged after so many long turns in a row in which it has reached its limit. It stays so while it keeps reaching it. */
+/**
+ * A listener counts as backlogged after `afterTurns` long event-loop iterations in a row in which it has reached its limit. It stays
+ * backlogged for `forMs` after it last reached the limit.
+ */
 const BACKLOGGED = { afterTurns: 3, forMs: 1_000 } as const;
-/** A shorter backlog would overflow while connections wait, and a client repeats a dropped attempt only after a second or more. */
+/**
+ * The smallest listen backlog with which accepting is limited. A shorter one would overflow while connections wait, and a client retries a
+ * dropped attempt only after a second or more.
+ */
 const MIN_BACKLOG = 1024;
 
 /** Whether connections can wait in a backlog of this size. The kernel shortens it to net.core.somaxconn. */
@@ -41,17 +51,19 @@ export function canPaceAccepting(backlog: number): boolean {
 export class AcceptPace {
   readonly #clock: Clock;
   readonly #isTls: boolean;
-  /** -1: it could not be opened, and accepting is not limited. */
+  /**
+   * The descriptor of the listening socket without connections. It is -1 if that could not be opened, and then accepting is not limited.
+   */
   readonly #empty = openEmptyListener();
-  /** Accepted in this turn. */
+  /** The number of connections accepted in this event-loop iteration. */
   #count = 0;
   #limit = 0;
-  /** When the last turn with a new connection accepted its first one. */
+  /** The time of the first accept in the last event-loop iteration that had one. */
   #beganMs = 0;
-  /** The last wait for an idle turn has found one. */
+  /** True if the last wait for an idle event-loop iteration found one. */
   #wasIdle = true;
   #longFullTurns = 0;
-  /** 0: it is not backlogged. */
+  /** The time until which the listener counts as backlogged, or 0 if it does not. */
   #backloggedUntilMs = 0;
   #acceptedAllMs = Number.NEGATIVE_INFINITY;
   #hidden: { readonly descriptor: number; readonly duplicate: number } | undefined;
@@ -61,18 +73,21 @@ export class AcceptPace {
     this.#isTls = isTls;
   }
 
-  /** The whole backlog was accepted lately, so a handshake may time out through no fault of its client. */
+  /** True if the whole backlog was accepted recently, so a handshake may time out through no fault of its client. */
   get hasAcceptedAll(): boolean {
     return this.#clock.monotonicMs() < this.#acceptedAllMs + HANDSHAKE_MS;
   }
 
-  /** TLS connections wait because the turns are long (`read-pace.ts`). */
+  /** True if TLS connections wait because event-loop iterations are long (`read-pace.ts`). */
   get isBacklogged(): boolean {
     if (this.#backloggedUntilMs !== 0 && this.#clock.monotonicMs() >= this.#backloggedUntilMs) this.#backloggedUntilMs = 0;
     return this.#backloggedUntilMs !== 0;
   }
 
-  /** The listener with this descriptor has accepted a connection. `isSaturated`: turns are short only because requests wait (`read-pace.ts`). */
+  /**
+   * Counts a connection that the listener with this descriptor has accepted. `isSaturated` is true if event-loop iterations are short only
+   * because requests are delayed (`read-pace.ts`).
+   */
   noteAccepted(descriptor: number, isSaturated = false): void {
     if (this.#count++ === 0) this.#beginTurn(isSaturated);
     if (this.#count < this.#limit || this.#hidden !== undefined) return;
@@ -83,8 +98,8 @@ export class AcceptPace {
   }
 
   /**
-   * Accepts the whole backlog in this turn, because clients give up in it. One by one, each client would get its handshake just before
-   * its own timeout. The runtime begins with the newest connection instead.
+   * Accepts the whole backlog in this event-loop iteration, because clients are timing out in it. If they were accepted one by one, each
+   * client would get its handshake just before its own timeout. The runtime begins with the newest connection instead.
    */
   acceptAll(): void {
     if (this.#count++ === 0) this.#beginTurn();
@@ -93,7 +108,7 @@ export class AcceptPace {
     this.#backloggedUntilMs = this.#beganMs + HANDSHAKE_MS;
   }
 
-  /** Gives the descriptor its socket again. It must be called before the descriptor is used or the listener is stopped. */
+  /** Points the descriptor back at the real listening socket. Call it before the descriptor is used or the listener is stopped. */
   restore(): void {
     if (this.#hidden === undefined) return;
     const { descriptor, duplicate } = this.#hidden;
@@ -124,7 +139,10 @@ export class AcceptPace {
     });
   }
 
-  /** The handshake comes in the next turn. Requests that arrive during it need a few turns more, and none of those gets another one. */
+  /**
+   * Resumes accepting after an idle event-loop iteration, or at `latestMs`. The handshake runs in the next iteration. Requests that arrive
+   * during it need a few more iterations, and no further handshake is added to those.
+   */
   #endWhenIdle(latestMs: number): void {
     const beganMs = this.#clock.monotonicMs();
     this.#wasIdle = false;

@@ -1,13 +1,19 @@
-/** Spreads the closing of connections over turns of the event loop, for the case that thousands of clients leave at once. */
+/** Spreads the closing of connections over event-loop iterations, for the case that thousands of clients leave at once. */
 import type { Clock } from "../../base/clock.ts";
 import { descriptorOf } from "../../base/socket-connection.ts";
 import { readTcpMovement } from "../../base/system/tcp-counts.ts";
 import { TaskQueue } from "../../base/work/task-queue.ts";
 
 const PERIOD_MS = 10;
-/** Just to notice that so many clients leave in a period takes a good part of it. Closing them then waits, for `maxMs` at most. */
+/**
+ * The number of disconnects in a period that counts as a burst, and the maximum delay of closing during one. Just noticing these
+ * disconnects takes a good part of the period.
+ */
 const BURST = { fromCount: 50, maxMs: 500 } as const;
-/** So many are closed at once in each period. A client that reconnects then finds its former connection gone from the limits. */
+/**
+ * The number of connections that are closed without delay in each period. If such a client reconnects, its former connection no longer
+ * counts against the limits.
+ */
 const CLOSED_AT_ONCE = 8;
 
 interface Closable {
@@ -19,9 +25,9 @@ export class ClosePace {
   readonly #clock: Clock;
   readonly #isTls: boolean;
   readonly #later: TaskQueue<Closable>;
-  /** They go to `#later` at the end of a period. */
+  /** The sockets that are moved to `#later` at the end of a period. */
   readonly #left: Closable[] = [];
-  /** In this period. */
+  /** The number of disconnects in this period. */
   #count = 0;
   #isInPeriod = false;
 
@@ -31,7 +37,7 @@ export class ClosePace {
     this.#later = new TaskQueue(clock, "closing connections", (socket) => this.#closeNow(socket));
   }
 
-  /** The client has closed its side. */
+  /** Closes a socket whose client has closed its side. */
   close(socket: Closable): void {
     if (!this.#isInPeriod) this.#beginPeriod(this.#clock.monotonicMs() + BURST.maxMs);
     if (this.#count++ < CLOSED_AT_ONCE && this.#left.length === 0) this.#closeNow(socket);

@@ -1,29 +1,31 @@
 /**
- * Keeps the turns of the event loop short while new TLS connections wait for a saturated broker (decision 0059). The runtime completes
- * about two handshakes in a turn, however long it is. With turns of 100 ms, the 2,000 clients of a stopped broker would need 100 s to
- * connect here, and their groups would expire them.
+ * Keeps event-loop iterations short while new TLS connections wait for a saturated broker (decision 0059). The runtime completes
+ * about two handshakes in an iteration, however long it is. With iterations of 100 ms, the 2,000 clients of a stopped broker would need 100
+ * s to connect here, and their groups would expire them.
  *
- * Meanwhile small chunks are handled in their order of arrival, for a few milliseconds in each turn. A connection has at most one chunk
- * here. If a second one arrives or the connection ends, the first is delivered at once. So its bytes stay in order, and none are lost.
+ * Meanwhile small chunks are handled in their order of arrival, for a few milliseconds in each iteration. A connection has at most one
+ * chunk here. If a second one arrives or the connection ends, the first is delivered at once. So its bytes stay in order, and none are
+ * lost.
  *
- * The first chunks of a TLS connection always wait here. They are its login, and a busy client sends those of hundreds of connections at once.
+ * The first chunks of a TLS connection always wait here. They are its login, and a busy client sends those of hundreds of connections at
+ * once.
  */
 import type { Clock } from "../../base/clock.ts";
 
-/** About twice the time of a turn's handshakes. */
+/** The time for queued chunks in each event-loop iteration. It is about twice the time of an iteration's handshakes. */
 const TURN_MS = 4;
-/** While only logins wait. A turn's new connection needs about half of it. */
+/** The same time limit while only authentications wait. An iteration's new connection needs about half of it. */
 const LOGINS_TURN_MS = 1;
-/** Larger chunks have records, and are not delayed. */
+/** The size of the largest chunk that is queued. Larger chunks have records, and are not delayed. */
 const MAX_CHUNK_BYTES = 1024;
 
 export class ReadPace<Connection> {
   readonly #clock: Clock;
   readonly #deliver: (connection: Connection, chunk: Uint8Array) => void;
-  /** The oldest first. */
+  /** The queued chunk of each connection, the oldest first. */
   readonly #waiting = new Map<Connection, Uint8Array>();
   #isScheduled = false;
-  /** The listener is backlogged, and the last turn has left chunks waiting. */
+  /** True if the listener is backlogged, and the last event-loop iteration has left chunks in the queue. */
   isSaturated = false;
   /** Whether the listener was backlogged when the newest waiting chunk came. */
   #isBacklogged = false;
@@ -43,7 +45,7 @@ export class ReadPace<Connection> {
     this.#schedule();
   }
 
-  /** Delivers the connection's chunk now. False: it has none here. */
+  /** Delivers the connection's queued chunk now. Returns false if it has none. */
   flush(connection: Connection): boolean {
     const chunk = this.#waiting.size === 0 ? undefined : this.#waiting.get(connection);
     if (chunk === undefined) return false;
@@ -62,7 +64,7 @@ export class ReadPace<Connection> {
     const endMs = this.#clock.monotonicMs() + (this.#isBacklogged ? TURN_MS : LOGINS_TURN_MS);
     for (const connection of this.#waiting.keys()) {
       this.flush(connection);
-      // The handler continues here, so that its time counts for this turn.
+      // The handler continues here, so that its time counts for this event-loop iteration.
       await undefined;
       if (this.#clock.monotonicMs() >= endMs) break;
     }
