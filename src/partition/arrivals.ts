@@ -1,6 +1,7 @@
 /**
- * How long a partition that has moved to this broker guards the order of new producers' first batches (`PartitionLog.expectsFirstBatches`).
- * A log is opened by its first request, which may come hours after the move, so the time counts from the move.
+ * Decides for how long a partition that has moved to this broker guards the order of new producers' first batches
+ * (`PartitionLog.expectsFirstBatches`). A log is opened by its first request, which may come hours after the move, so the time counts from
+ * the move.
  *
  * The longer time after a takeover applies to every partition that arrives within it. A partition may be moved again before the client has
  * given up on the lost machine, and its third owner cannot see where it came from.
@@ -10,9 +11,15 @@ import type { ClusterMetadata } from "../metadata/cluster-metadata.ts";
 import { type StreamId, type StreamKey, streamKey } from "../storage/types.ts";
 import type { Ownership, OwnershipChange } from "./ownership.ts";
 
-/** A batch that the former owner has refused, or that was on its way to it, is retried at this broker by then. */
+/**
+ * The guard time after a move. Within it, a batch that the former leader has rejected, or that was in flight to it, is retried at this
+ * broker.
+ */
 const AFTER_MOVE_MS = 30_000;
-/** A lost machine sends no reset. librdkafka waits 60 s for its answer, and may then try to connect to it for 30 s. */
+/**
+ * The guard time after a takeover. A lost machine sends no TCP reset. librdkafka waits 60 s for its response, and may then try to connect
+ * to it for 30 s.
+ */
 const AFTER_TAKEOVER_MS = 120_000;
 
 export interface ArrivalsOptions {
@@ -23,9 +30,12 @@ export interface ArrivalsOptions {
 
 export class Arrivals {
   readonly #options: ArrivalsOptions;
-  /** A partition that came before this process started may have come just before. The image does not say when a takeover was. */
+  /**
+   * The end of the guard time for partitions that arrived before this process started. They may have arrived just before, because the image
+   * does not say when a takeover happened.
+   */
   readonly #startGuardEndMs: number;
-  /** In rising order. Those that have passed are dropped at the next change. */
+  /** The end of each partition's guard time, in ascending order. Expired entries are dropped at the next change. */
   readonly #guardEndsMs = new Map<StreamKey, number>();
   /** The WALs in the image whose takeover has ended. */
   #takenOver: ReadonlySet<string> = new Set();
@@ -38,7 +48,7 @@ export class Arrivals {
     options.metadata.onChange(() => this.#noteTakeovers());
   }
 
-  /** By the monotonic clock. */
+  /** Returns the end of the partition's guard time, by the monotonic clock. */
   getGuardEndMs(id: StreamId): number {
     return this.#guardEndsMs.get(streamKey(id)) ?? this.#startGuardEndMs;
   }

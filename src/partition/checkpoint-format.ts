@@ -61,7 +61,7 @@ export interface CheckpointInput {
   readonly aborted: readonly AbortedTransaction[];
 }
 
-/** The size of a checkpoint at most: with transactions, and every producer with as many batches as are remembered. */
+/** Returns an upper bound for a checkpoint's size. It assumes transactions, and the maximum number of batches for every producer. */
 export function checkpointBytesAtMost(epochCount: number, producerCount: number, abortedCount: number): number {
   const producerBytes = PRODUCER_BYTES + PRODUCER_TRANSACTION_BYTES + DUPLICATE_WINDOW * BATCH_BYTES;
   return HEADER_BYTES + 4 + CRC_BYTES + epochCount * EPOCH_BYTES + producerCount * producerBytes + abortedCount * ABORTED_BYTES;
@@ -71,7 +71,10 @@ function hasTransactions(entry: ProducerEntry): boolean {
   return entry.coordinatorEpoch !== -1 || entry.transactionFirstOffset !== NO_OFFSET || entry.count === 0;
 }
 
-/** A cut encodes a checkpoint for each partition. A view of each new array would cost more than the encoding. Bytes 6 and 7 stay zero. */
+/**
+ * A reused buffer, because an upload encodes a checkpoint for each partition. A view of each new array would cost more than the encoding.
+ * Bytes 6 and 7 stay zero.
+ */
 const scratch = new Uint8Array(4096);
 const scratchView = viewOf(scratch);
 

@@ -1,16 +1,17 @@
 /** Decides which uploads of a partition include a checkpoint: a snapshot of its producer state and leader epochs. */
 
 /**
- * A checkpoint is due when it is small against what was appended since the last one, so that a new owner reads a checkpoint and almost nothing else. One that
- * is large (many producers) is due after this much: it bounds what an opening has to read.
+ * The thresholds at which a checkpoint is due. It is due if its size is at most this share of the bytes appended since the last one, so
+ * that a new leader reads a checkpoint and almost nothing else. A large checkpoint (many producers) is due after the following numbers of
+ * batches, bytes or new producers. They bound what opening the log has to read.
  */
 export const CHECKPOINT_SHARE = 1 / 32;
 export const CHECKPOINT_BATCHES = 1_000;
 export const CHECKPOINT_BYTES = 16 * 1024 * 1024;
 export const CHECKPOINT_NEW_PRODUCERS = 100;
 /**
- * Above the newest checkpoint, log compaction has to keep markers and the headers of removed batches. So small checkpoints of compacted
- * partitions are taken with every upload.
+ * The size up to which a compacted partition's checkpoint is taken with every upload. Above the newest checkpoint, log compaction has to
+ * keep markers and the headers of removed batches.
  */
 const SMALL_CHECKPOINT_BYTES = 4_096;
 
@@ -18,7 +19,7 @@ export class CheckpointPace {
   readonly #dueBatches: number;
   readonly #isCompacted: () => boolean;
   #isRequired = false;
-  // Since the last checkpoint.
+  // These count from the last checkpoint.
   #batches = 0;
   #bytes = 0;
   #newProducers = 0;
@@ -41,7 +42,7 @@ export class CheckpointPace {
     this.#isRequired = true;
   }
 
-  /** True: the caller takes a checkpoint of at most this size now. */
+  /** Returns true if the caller must take a checkpoint now. `sizeBytes` is an upper bound for its size. */
   tryTake(sizeBytes: number, force: boolean): boolean {
     const isDue =
       sizeBytes <= this.#bytes * CHECKPOINT_SHARE ||

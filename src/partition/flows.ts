@@ -6,7 +6,7 @@ export const FLOW_COUNTS = 4;
 /** The partitions that had traffic. */
 export interface FlowSample {
   readonly flows: readonly Flow[];
-  /** `FLOW_COUNTS` for each of them. */
+  /** `FLOW_COUNTS` values for each entry of `flows`. */
   readonly counts: Float32Array;
 }
 
@@ -23,14 +23,14 @@ export class Flows {
     this.#onActive = listener;
   }
 
-  /** False: nobody would take it. */
+  /** Adds a partition to the next sample. Returns false if there is no listener that would collect it. */
   enlist(flow: Flow): boolean {
     if (this.#onActive === undefined) return false;
     if (this.#active.push(flow) === 1) this.#onActive();
     return true;
   }
 
-  /** The counts since the last call. */
+  /** Returns and resets the counts since the last call. */
   take(): FlowSample {
     const flows = this.#active;
     const counts = new Float32Array(flows.length * FLOW_COUNTS);
@@ -43,7 +43,7 @@ export class Flows {
 /** The counts of one partition. */
 export class Flow {
   readonly topicId: string;
-  /** Whoever takes the counts notes here where it keeps them, and since when. That saves a look-up for each sample. */
+  /** The collector notes here in which row it keeps this partition's counts, and since when. That saves a look-up for each sample. */
   row = 0;
   rowEpoch = -1;
   readonly #flows: Flows | undefined;

@@ -1,15 +1,15 @@
 /**
  * Derives the producer and transaction state of a forked topic's partition from that of its source. Pure.
  *
- * Sequences mean nothing in the fork: a producer starts over there, with the id that it has. Aborted transactions stay aborted. One that was open at the fork's beginning has
- * no coordinator in the fork, so that whoever opens the fork first aborts it there.
+ * Sequence numbers do not carry over, so a producer starts over in the fork with its existing id. Aborted transactions stay aborted. A
+ * transaction that was open at the fork point has no coordinator in the fork, so the first broker that opens the fork aborts it there.
  */
 import type { PartitionCheckpoint } from "./checkpoint-format.ts";
 import { NO_OFFSET, type ProducerSnapshot } from "./producer-state.ts";
 
 /**
- * The source's checkpoint as it is true at `endOffset`. One that was taken later does not tell which transactions were committed behind that offset: their records
- * below it count as committed.
+ * Returns the source's checkpoint as of `endOffset`. A later checkpoint does not show which transactions were committed after that offset.
+ * Their records below it count as committed.
  */
 export function cutCheckpoint(checkpoint: PartitionCheckpoint, endOffset: number): PartitionCheckpoint {
   if (checkpoint.endOffset <= endOffset) return checkpoint;

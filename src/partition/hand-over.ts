@@ -2,16 +2,16 @@
  * Transfers the leadership of partitions to other brokers. Records that are only in the WAL (the tail) are uploaded first. Then one entry
  * of the metadata log names the new leaders.
  *
- * 1. Upload what there is while producers go on, until little is left, or uploads do not halve the rest any more.
- * 2. Freeze: appends wait, readers go on. Before that, batches that were forwarded to the source of a link may finish.
- * 3. Upload the rest, with checkpoints. The change `hand-over` goes with the last commit, in the same slot. From then on readers wait too: this broker may be the
- *    last to hear that it is not the owner any more.
- * 4. The new image closes the logs; producers and long polls that wait are told the new leader.
+ * 1. Upload the tail while producers go on, until little is left or an upload no longer halves the rest.
+ * 2. Freeze the partitions. Appends wait, and reads continue. Before that, batches that were forwarded to the source of a link may finish.
+ * 3. Upload the rest, with checkpoints. The change `hand-over` goes with the last commit, in the same slot. From then on reads wait
+ *    too, because this broker may be the last to learn that it is no longer the leader.
+ * 4. The new image closes the logs. Waiting producers and long polls receive the new leader.
  *
- * A failure before the change was sent ends the freeze, and nothing has happened. Once it is sent, the partitions stay frozen until its outcome is known: an
- * append to a partition that has another owner would be lost.
+ * A failure before the change was sent ends the freeze, and nothing has happened. Once it is sent, the partitions stay frozen until its
+ * outcome is known, because an append to a partition that has another owner would be lost.
  *
- * Where nobody appends, in the evacuation of a dead broker, everything is uploaded in step 3 (`handOverIdle`).
+ * In the evacuation of a dead broker nobody appends, so everything is uploaded in step 3 (`handOverIdle`).
  *
  * Neighbours: `partition-registry.ts` freezes; `storage/storage.ts` (`MovableStorage`) uploads; `controller/evaluate.ts` decides.
  */
@@ -37,12 +37,12 @@ export interface HandOverOptions {
 
 /** Where the partitions of a batch go. */
 export interface Destination {
-  /** Undefined: the controller chooses for each partition. */
+  /** The new leader. If it is undefined, the controller chooses one for each partition. */
   readonly toNodeId?: number | undefined;
   readonly cause?: MoveCause | undefined;
   /** The reason in words, for the console. */
   readonly why?: string | undefined;
-  /** In bytes a second. The controller weighs the partitions by it. */
+  /** Returns a partition's load in bytes a second, by which the controller weighs it. */
   readonly getWork?: (id: StreamId) => number;
   /** For how long appends may wait for the upload, if that is longer than usual. */
   readonly freezeLimitMs?: number | undefined;
@@ -58,41 +58,47 @@ export interface HandOverNote {
 
 export interface HandOverResult {
   readonly moved: readonly StreamId[];
-  /** Still this broker's, and served: nobody can take them, or they could not be opened. Those that are not this broker's are in neither list. */
+  /**
+   * The partitions that this broker still leads and serves, because no broker can take them or they could not be opened. Partitions that
+   * this broker did not lead are in neither list.
+   */
   readonly kept: readonly StreamId[];
   /** How long appends had to wait. */
   readonly pauseMs: number;
 }
 
 /**
- * Those of one batch pause together, for as long as one upload and one slot of the metadata log take. A larger batch pauses hardly longer, and a producer that writes to
- * partitions of two batches pauses twice.
+ * The number of partitions in one hand-over batch. They pause together, for one upload and one write to the metadata log. A larger batch
+ * hardly pauses longer, and a producer that writes to partitions of two batches pauses twice.
  */
 export const BATCH_PARTITIONS = 500;
-/** With less than this left, the rest is uploaded while appends wait. */
+/** The size of the remaining tail at which the partitions are frozen. That rest is uploaded while appends wait. */
 const SMALL_REST_BYTES = 1024 * 1024;
-/** The same when an upload has not halved it, because producers write meanwhile. */
+/** The same limit after an upload that has not halved the tail, because producers keep writing. */
 const FAIR_REST_BYTES = 8 * 1024 * 1024;
-/** Producers may write faster than uploads catch up. */
+/** The maximum number of uploads before the freeze. Producers may write faster than uploads catch up. */
 const MAX_ROUNDS = 12;
 /** The limit for one round of uploads before the freeze. */
 const UPLOAD_LIMIT_MS = 60_000;
-/** The object store is too slow for a pause: appends go on here. */
+/** The time limit for the upload during the freeze. If the object store is slower, the hand-over is abandoned and appends resume here. */
 const FREEZE_LIMIT_MS = 2_000;
 const NOTES_MAX = 20;
 
 interface Batch {
   readonly frozen: readonly FrozenPartition[];
   readonly destination: Destination;
-  /** For the upload. */
+  /** The time limit for the upload. */
   readonly limitMs: number;
-  /** Undefined until the change is sent. */
+  /** The controller's decision for each partition. It is undefined until the change is sent. */
   answer: Promise<readonly boolean[]> | undefined;
-  /** Appends go on here: the change must not be sent any more. */
+  /** True if appends have resumed here, so the change must no longer be sent. */
   isAbandoned: boolean;
 }
 
-/** Resolves when the partitions may be frozen, with what to call when the move has ended. Undefined: nothing to wait for. */
+/**
+ * Resolves when the partitions may be frozen, with a function to call when the move has ended. Returns undefined if there is nothing to
+ * wait for.
+ */
 export type BeforeFreeze = (partitions: readonly StreamId[]) => Promise<() => void> | undefined;
 
 export class HandOver {
@@ -114,8 +120,8 @@ export class HandOver {
   }
 
   /**
-   * Moves one batch, whose partitions pause together. Rejects with a Trouble
-   * when nothing was moved, for example because the object store is away; then all are served here as before.
+   * Moves one batch, whose partitions pause together. Rejects with a Trouble if nothing was moved, for example because the object store is
+   * unavailable. All partitions are then served here as before.
    */
   async handOver(partitions: readonly StreamId[], destination: Destination = {}): Promise<HandOverResult> {
     const { toNodeId, cause, why = "the broker is leaving" } = destination;
@@ -169,7 +175,10 @@ export class HandOver {
     return { moved: moved.map(({ id }) => id), kept, pauseMs };
   }
 
-  /** What recovery found of a partition is uploaded by its open log. One that cannot be opened stays, with its tail. */
+  /**
+   * Opens the partitions with recovered WAL data, because only an open log uploads it. A partition that cannot be opened stays here, with
+   * its tail.
+   */
   async #openRecovered(partitions: readonly StreamId[]): Promise<void> {
     const { partitions: registry, storage, logger } = this.#options;
     const open = async (id: StreamId): Promise<void> => {
@@ -195,7 +204,10 @@ export class HandOver {
     }
   }
 
-  /** Which of the frozen partitions have a new owner. Rejects when none has, and ends the freeze. */
+  /**
+   * Uploads the rest and sends the change. Returns for each frozen partition whether it has a new leader. If it fails before the change is
+   * sent, it ends the freeze and rejects.
+   */
   async #finish(batch: Batch): Promise<readonly boolean[]> {
     const { partitions: registry, storage } = this.#options;
     const ids = batch.frozen.map(({ id }) => id);
@@ -207,9 +219,9 @@ export class HandOver {
         await this.#withLimit((signal) => storage.flushStreams(ids, onCommitting, signal), batch.limitMs);
       }
     } catch (error) {
-      // Sent already: only its answer says who owns the partitions.
+      // If the change was already sent, only its response says who leads the partitions.
       if (batch.answer === undefined) {
-        // The upload itself goes on.
+        // The upload itself continues.
         batch.isAbandoned = true;
         registry.unfreeze(batch.frozen);
         throw error;
@@ -217,11 +229,11 @@ export class HandOver {
     }
     try {
       const accepted = await this.#submit(batch);
-      // The limit had passed when the last commit was answered, and storage has not taken note of the answer yet.
+      // The time limit had passed when the last commit was acknowledged, and storage has not processed that response yet.
       if (storage.getWaitingBytes(ids) > 0) await storage.flushStreams(ids, () => {}, new AbortController().signal);
       return accepted;
     } catch (error) {
-      // The one failure that says that the change was not sent. After any other this broker is about to end.
+      // Only this failure proves that the change was not sent. After any other failure this broker is about to stop.
       if (error instanceof Trouble && error.code === "metadata-busy") registry.unfreeze(batch.frozen);
       throw error;
     }

@@ -25,7 +25,7 @@ export class LeaderEpochs {
     return this.#entries.at(-1)?.epoch;
   }
 
-  /** `epoch` begins at `startOffset`, unless it is already known. An epoch that got no batch gives way to the next. */
+  /** Notes that `epoch` begins at `startOffset`, unless it is already known. An epoch without batches is replaced by the next one. */
   assign(epoch: number, startOffset: number): void {
     const last = this.#entries.at(-1);
     if (last !== undefined) {
@@ -37,13 +37,13 @@ export class LeaderEpochs {
     this.#entries.push({ epoch, startOffset });
   }
 
-  /** A stored batch. A copied one may have no epoch or an older one, and may begin below the log start. */
+  /** Notes the epoch of a stored batch. A copied batch may have no epoch or an older one, and may begin below the log start offset. */
   noteBatch(epoch: number, baseOffset: number): void {
     const last = this.#entries.at(-1);
     if (epoch > (last?.epoch ?? -1)) this.assign(epoch, Math.max(baseOffset, last?.startOffset ?? 0));
   }
 
-  /** Offsets below are gone: the epoch that contains `logStartOffset` now begins there. */
+  /** Drops the epochs below `logStartOffset`. The epoch that contains that offset now begins there. */
   trimTo(logStartOffset: number): void {
     const first = this.#entries.findLastIndex((entry) => entry.startOffset <= logStartOffset);
     if (first < 0) return;
@@ -57,8 +57,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * The largest epoch not above `requested` and where it ends; `logEndOffset` ends the latest. Undefined when nothing is known of it
-   * (LeaderEpochFileCache.endOffsetFor).
+   * Returns the largest epoch not above `requested`, and its end offset. The latest epoch ends at `logEndOffset`. Returns undefined if the
+   * epoch is unknown (LeaderEpochFileCache.endOffsetFor).
    */
   endOf(requested: number, logEndOffset: number): EpochEnd | undefined {
     if (requested === -1) return undefined;

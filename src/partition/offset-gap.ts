@@ -27,7 +27,7 @@ export function countSkippedOffsets(image: ClusterImage, topicId: string, partit
   if (hasOnlyCopies(entry) || isRestoring(image.getTopicById(topicId))) return 0;
   const { state, sourceEnds } = entry?.resync?.before ?? entry ?? {};
   if (state !== "failed-over") return SKIPPED_OFFSETS;
-  // The WAL may have held copies up to the source's end, the gap of the failover, and records behind it.
+  // The WAL may have held copies up to the source's end, the gap of the failover, and records after it.
   const behind = Math.max(0, (sourceEnds?.[partition] ?? 0) - image.getPartition(topicId, partition)!.committedEndOffset);
   return (2 + Math.ceil(behind / SKIPPED_OFFSETS)) * SKIPPED_OFFSETS;
 }
@@ -36,13 +36,19 @@ export function isGapBatch({ recordCount, producerId, baseOffset, lastOffset }: 
   return recordCount === 0 && producerId < 0 && lastOffset - baseOffset + 1 === MAX_EMPTY_OFFSETS;
 }
 
-/** The range holds nothing but a gap, or half of one. An upload gives it a time, like all batches without one, so its size tells too. */
+/**
+ * Returns whether the range holds only a gap, or half of one. An upload assigns a timestamp to batches without one, so the size is checked
+ * too.
+ */
 export function isGapRange({ baseOffset, endOffset, maxTimestampMs, sizeBytes }: Omit<CommittedRange, "objectKey">): boolean {
   const batchCount = (endOffset - baseOffset) / MAX_EMPTY_OFFSETS;
   return Number.isInteger(batchCount) && (maxTimestampMs === NO_TIMESTAMP || sizeBytes === batchCount * BATCH_HEADER_BYTES);
 }
 
-/** `length` is that of a leader epoch. A failed-over topic skips several times as far. Markers follow. */
+/**
+ * Returns whether a leader epoch with `length` offsets is a gap. A failed-over topic skips a multiple of the usual length, and markers may
+ * follow.
+ */
 function isGapLength(length: number): boolean {
   return length >= SKIPPED_OFFSETS && length % SKIPPED_OFFSETS <= MAX_PRODUCERS_PER_PARTITION;
 }
@@ -70,7 +76,7 @@ export function findGaps(log: EpochLog | string | undefined, view: Pick<Partitio
   if (typeof log !== "object") return view?.gaps;
   const { logStartOffset, highWatermark } = log;
   const tailStart = view?.committedEndOffset ?? highWatermark;
-  // No WAL holds so many records of a partition.
+  // A tail of at least `GAP_STEP` offsets is a gap, because no WAL holds that number of records of a partition.
   const stored = highWatermark - tailStart < GAP_STEP ? view?.gaps : [...(view?.gaps ?? []), [tailStart, highWatermark] as const];
   const ofEpochs = tryListGaps(log);
   const count = (gaps: Gaps): number => countRecords(logStartOffset, highWatermark, gaps);

@@ -2,7 +2,7 @@
  * Tracks which partitions this broker leads and under which leader epoch, and emits an event when that changes. A broker loses a partition
  * when its topic is deleted, when it is handed over, or when its WAL is not the one that the partition depends on.
  *
- * Invariant: the event comes in the turn in which the image changed, before anything else that listens to the image and was made later.
+ * Invariant: the event is emitted in the event-loop iteration in which the image changed, before image listeners that were added later.
  */
 import type { ClusterMetadata, ImageView } from "../metadata/cluster-metadata.ts";
 import type { StreamId } from "../storage/types.ts";
@@ -10,7 +10,10 @@ import type { StreamId } from "../storage/types.ts";
 export interface OwnershipChange {
   readonly gained: readonly StreamId[];
   readonly lost: readonly StreamId[];
-  /** Owned before and now, after a renewal, or with another ownership between that this broker has not seen. */
+  /**
+   * The partitions that this broker still leads, under a new leader epoch. The cause is a renewal, or another leader in between that this
+   * broker has not seen.
+   */
   readonly newLeaderEpoch: readonly StreamId[];
 }
 
@@ -26,7 +29,7 @@ export class Ownership {
   readonly #listeners: ((change: OwnershipChange) => void)[] = [];
   /** By topic id: the leader epoch of each partition, NOT_OWN for those of others. The listeners have received these. */
   readonly #leaderEpochs = new Map<string, number[]>();
-  /** The image that `#leaderEpochs` is of. */
+  /** The image from which `#leaderEpochs` was computed. */
   #image: ImageView;
 
   constructor(options: OwnershipOptions) {
@@ -36,7 +39,7 @@ export class Ownership {
     options.metadata.onChange((topicIds) => this.#follow(topicIds));
   }
 
-  /** The leader epoch under which this broker owns the partition; undefined: it does not. */
+  /** Returns the leader epoch under which this broker leads the partition, or undefined if it does not lead it. */
   leaderEpochOf(topicId: string, partition: number): number | undefined {
     const view = this.#options.metadata.image.getPartition(topicId, partition);
     return view?.ownerNodeId === this.#options.nodeId ? view.leaderEpoch : undefined;
@@ -64,7 +67,8 @@ export class Ownership {
     const change = { gained: [] as StreamId[], lost: [] as StreamId[], newLeaderEpoch: [] as StreamId[] };
     const before = this.#image;
     this.#image = image;
-    // Each slot has commits of other brokers. Only a change of this broker's own registration concerns partitions that have no record.
+    // Every slot has commits of other brokers, so only changed partitions are compared. A change of this broker's own registration can also
+    // affect partitions that no metadata record names.
     const isAll = topicIds.has("*") || this.#describeSelf(before) !== this.#describeSelf(image);
     for (const topicId of changed) this.#compare(topicId, isAll ? undefined : image.listChangedPartitions(before, topicId), change);
     if (change.gained.length + change.lost.length + change.newLeaderEpoch.length === 0) return;
@@ -76,7 +80,7 @@ export class Ownership {
     return `${self?.brokerEpoch}/${self?.isFenced}`;
   }
 
-  /** `partitions` include those that were added or deleted. Undefined: all. */
+  /** Compares the given partitions, which include added and deleted ones. If `partitions` is undefined, it compares all. */
   #compare(topicId: string, partitions: readonly number[] | undefined, change: { [Kind in keyof OwnershipChange]: StreamId[] }): void {
     const leaderEpochs = this.#leaderEpochs.get(topicId) ?? [];
     const partitionCount = this.#image.getTopicById(topicId)?.partitionCount ?? 0;

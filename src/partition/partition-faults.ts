@@ -1,7 +1,7 @@
 /**
  * Knows the partitions that have a leader here and still reject clients, because their log does not open, stays frozen or cannot be read.
  *
- * What has failed is tried again in the background, on the path that a client's request takes. So one failed request is no fault, any
+ * A failed opening or read is retried in the background, on the path that a client's request takes. So one failed request is no fault, any
  * lasting cause is one, and a fault ends without a client. A partition that nobody has tried to use is not known to fail.
  */
 import { type PeriodicOptions, type PeriodicTask, PeriodicTasks } from "../base/periodic.ts";
@@ -11,7 +11,7 @@ import type { Metrics } from "../telemetry/telemetry.ts";
 import type { PartitionRegistry } from "./partition-registry.ts";
 
 export interface PartitionFault extends StreamId {
-  /** Undefined: clients do not get to the log at all. */
+  /** The offset whose read fails, or undefined if clients cannot reach the log at all. */
   readonly offset: number | undefined;
   readonly trouble: Trouble;
 }

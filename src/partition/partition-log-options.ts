@@ -16,9 +16,9 @@ export interface PartitionLogOptions {
   readonly checkpointBatches?: number | undefined;
   /** `transaction.partition.verification.enable`; default true. */
   readonly isVerificationEnabled?: () => boolean;
-  /** What the topic stamps markers with; default: the time given. */
+  /** Returns whether markers get the timestamp type LogAppendTime. The default is CreateTime. */
   readonly isLogAppendTime?: () => boolean;
-  /** Log compaction cleans the partition; default: it does not. */
+  /** Returns whether the partition is compacted. The default is false. */
   readonly isCompacted?: () => boolean;
   readonly onFailedRead?: (offset: number) => void;
 }

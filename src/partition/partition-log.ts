@@ -47,7 +47,7 @@ import { WaiterList } from "./waiters/fetch-waiter.ts";
 
 export type AppendOutcome =
   | { readonly kind: "appended"; readonly baseOffset: number }
-  /** Sent before: the answer of the first time, to be given when everything appended so far is durable. */
+  /** The batch is a retry. It gets its original response, once everything that was appended so far is durable. */
   | { readonly kind: "duplicate"; readonly baseOffset: number; readonly maxTimestampMs: number }
   | { readonly kind: "not-owner" }
   | { readonly kind: "out-of-order" }
@@ -65,11 +65,11 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   readonly topicId: string;
   readonly partition: number;
   readonly leaderEpoch: number;
-  /** Long polls that want to know of the next release. Owned by `fetch-waiters.ts`. */
+  /** The long polls that wait for the next durable records. `fetch-waiters.ts` manages the list. */
   readonly waiters = new WaiterList();
   readonly traffic: Traffic;
   readonly flow: Flow;
-  /** Whoever cannot read records for a client calls this (`partition-faults.ts`). */
+  /** Reports a failed read of records for a client (`partition-faults.ts`). */
   readonly noteFailedRead: (offset: number) => void;
   /** Why the coordinator of this internal partition cannot load it now, although the read itself has not failed. */
   loadTrouble: Trouble | undefined;
@@ -89,10 +89,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   #isServing = false;
   #isFrozen = false;
   #isHandedOver = false;
-  /** For a partition that came from another broker: until when it expects first batches, in boot time. */
+  /** The boot time until which a partition that came from another broker expects the first batches of new producers. */
   #guardEndMs: number | undefined;
   readonly #unreleased = new UnreleasedBatches();
-  /** The last stable offset of the last release, and whether it was below the high watermark then. */
+  /** The last stable offset when the waiters were last notified, and whether it was below the high watermark then. */
   #toldStableEnd = 0;
   #isStableBehind = false;
 
@@ -114,7 +114,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.#isServing && !this.#isHandedOver;
   }
 
-  /** Nothing is appended. See `hand-over.ts`. */
+  /** True while appends are blocked for a hand-over (`hand-over.ts`). */
   get isFrozen(): boolean {
     return this.#isFrozen;
   }
@@ -162,12 +162,12 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return Math.min(this.lastStableOffset, Math.max(first, this.#logStartOffset));
   }
 
-  /** A batch or marker of it is remembered: which sequence is its next is certain. */
+  /** Returns whether the producer's next sequence number is certain, because a batch or marker of it is remembered. */
   knowsProducer(producerId: number): boolean {
     return this.#producers.knowsSequence(producerId);
   }
 
-  /** The log has this batch of an idempotent producer, or a later one of the same epoch. */
+  /** Returns whether the log has this batch of an idempotent producer, or a later one of the same epoch. */
   hasSequenceOf({ producerId, producerEpoch, lastSequence }: Pick<CheckedBatch, "producerId" | "producerEpoch" | "lastSequence">): boolean {
     const entry = this.#producers.get(producerId);
     if (entry?.epoch !== producerEpoch || getLastSequence(entry) === NO_SEQUENCE) return false;
@@ -179,19 +179,19 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return batch.producerId >= 0 && this.#producers.check(batch).kind === "duplicate";
   }
 
-  /** Batches may have been lost, with a WAL or in a failover (`offset-gap.ts`). */
+  /** True if batches may have been lost, with a WAL or in a failover (`offset-gap.ts`). */
   get hasGap(): boolean {
     return this.#producers.gapEndOffset > 0;
   }
 
-  /** This broker opened the partition as its new owner. */
+  /** True if this broker opened the partition as its new leader. */
   get hasMovedHere(): boolean {
     return this.#guardEndMs !== undefined;
   }
 
   /**
-   * The partition has just come from another broker, which may have refused the first batches of a producer that is not known: they come again, and must not be
-   * overtaken by later ones. `api/produce/first-batch-guard.ts` has the rule.
+   * Returns true if the partition has just come from another broker. That broker may have rejected the first batches of an unknown
+   * producer. Those are retried here, and later batches must not overtake them. `api/produce/first-batch-guard.ts` has the rule.
    */
   expectsFirstBatches(bootMs: number): boolean {
     return this.#guardEndMs !== undefined && bootMs < this.#guardEndMs;
@@ -209,8 +209,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * Batches from `replayStart` on will be replayed. When that is above the checkpoint, what the batches between said of producers is unknown: then the
-   * producers are forgotten, as in Kafka. An open transaction with records at or above it is found again by the replay.
+   * Restores the state of a checkpoint. Batches from `replayStart` on will be replayed. If that offset is above the checkpoint, the
+   * producer state of the batches in between is unknown, so all producers are forgotten, as in Kafka. The replay finds open transactions
+   * again if they have records at or above `replayStart`.
    */
   restoreCheckpoint(checkpoint: PartitionCheckpoint, replayStart: number): void {
     for (const { epoch, startOffset } of checkpoint.leaderEpochs) this.#epochs.assign(epoch, startOffset);
@@ -224,7 +225,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#transactions.restore(open, checkpoint.aborted);
   }
 
-  /** A batch above the checkpoint, found in the stream at opening. `bytes` holds it. */
+  /** Applies a batch above the checkpoint while the log is opened. `bytes` holds the batch. */
   replayBatch(batch: StoredBatch, bytes: Uint8Array, nowMs: number): void {
     this.#epochs.noteBatch(batch.leaderEpoch, batch.baseOffset);
     const { gapEndOffset } = this.#producers;
@@ -234,7 +235,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
       if ((batch.attributes & CONTROL_BIT) !== 0) this.#replayMarker(batch, bytes, nowMs);
       else {
         const lastSequence = batch.baseSequence < 0 ? NO_SEQUENCE : addToSequence(batch.baseSequence, batch.lastOffset - batch.baseOffset);
-        // Also a batch that log compaction has emptied: its records can be restored, and its marker stays while it is above the checkpoint.
+        // This includes a batch that log compaction has emptied. Its records can be restored, and its marker stays while it is above the
+        // checkpoint.
         const isTransactional = (batch.attributes & TRANSACTIONAL_BIT) !== 0;
         this.#noteProduced({ ...batch, lastSequence, isTransactional }, batch.baseOffset, batch.lastOffset, nowMs);
       }
@@ -271,9 +273,9 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   // --- appending ---
 
   /**
-   * The synchronous section of a produce. `batch` has passed `validateFramedBatch`; the caller holds a reservation that covers its bytes. The batch is patched in
-   * place and copied before the call returns. `guard` is what `startVerification` gave, once the coordinator has agreed. A batch with a producer id and
-   * without sequences is a coordinator's (offsets within a transaction).
+   * The synchronous section of a produce. `batch` has passed `validateFramedBatch`; the caller holds a reservation that covers its bytes.
+   * The batch is patched in place and copied before the call returns. `guard` is the result of `startVerification`, once the coordinator
+   * has verified the transaction. A batch with a producer id and without sequences is a coordinator's (offsets within a transaction).
    */
   append(batch: CheckedBatch, reservation: Reservation, nowMs: number, guard: number = NO_GUARD): AppendOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
@@ -303,7 +305,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#pace.countBatch(bytes.length);
   }
 
-  /** A data batch with a producer id lies at [baseOffset, lastOffset]. */
+  /** Updates the producer state for a data batch with a producer id at [baseOffset, lastOffset]. */
   #noteProduced(batch: ProducedBatch & { readonly maxTimestampMs: number }, baseOffset: number, lastOffset: number, nowMs: number): void {
     const { producerId, producerEpoch, maxTimestampMs } = batch;
     if (batch.baseSequence === NO_SEQUENCE) this.#producers.touch(producerId, producerEpoch, maxTimestampMs, nowMs);
@@ -321,36 +323,38 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   // --- while the topic is a copy (`copies/log-copy.ts`) ---
 
-  /** Only a link or a restore writes to it. */
+  /** True if only a link or a restore writes to the log. */
   get isCopy(): boolean {
     return this.#copy?.isFailingOver === false;
   }
 
-  /** Also while a failover is being completed. */
+  /** The copy's state, which is also set while a failover is being completed. */
   get copy(): LogCopy | undefined {
     return this.#copy;
   }
 
-  /** Before `startServing`. */
+  /** Makes the log a copy. Call it before `startServing`. */
   beginCopy(firstTerm: number): void {
     const store = this.#storeCopied.bind(this);
     const access = { crc32c: this.#crc32c, epochs: this.#epochs, store, settle: this.#settle.bind(this) };
     this.#copy = new LogCopy(this, access, firstTerm);
   }
 
-  /** Clients append from now on. */
+  /** Makes the log an ordinary one, to which clients append. */
   endCopy(): void {
     this.#copy = undefined;
     this.#epochs.assign(this.leaderEpoch, this.logEndOffset);
     this.#wakeAll();
   }
 
-  /** `reservation` covers the batch. */
+  /** Appends a batch of the source. `reservation` covers the batch. */
   appendCopy(batch: CopiedBatch, reservation: Reservation, nowMs: number): CopyOutcome {
     return this.#findWritableCopy()?.append(batch, reservation, nowMs) ?? "not-owner";
   }
 
-  /** The source has no batch between the log's end and `offset`. `reservation` covers one entry of BATCH_HEADER_BYTES. */
+  /**
+   * Skips to `offset`, because the source has no batch between the log end and there. `reservation` covers one entry of BATCH_HEADER_BYTES.
+   */
   skipCopyTo(offset: number, reservation: Reservation, isLoss = false): CopyOutcome {
     return this.#findWritableCopy()?.skipTo(offset, reservation, isLoss) ?? "not-owner";
   }
@@ -359,7 +363,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#copy?.noteSourceLogStart(offset);
   }
 
-  /** The source has no record at the log's end. `reservation` covers a marker. False: the log is closed, frozen or no copy any more. */
+  /**
+   * Appends an abort marker at the log end, where the source has no record. `reservation` covers a marker. Returns false if the log is
+   * closed, frozen or no longer a copy.
+   */
   abortCopied(open: OpenTransaction, reservation: Reservation, nowMs: number): boolean {
     const copy = this.#findWritableCopy();
     copy?.abort(open, reservation, nowMs);
@@ -395,7 +402,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   // --- transactions ---
 
-  /** Transactions that began below `forkedEnd`, where this topic was forked, and have not ended: no coordinator knows them here. */
+  /** Lists the open transactions that began below the fork point `forkedEnd`. No coordinator knows them in this topic. */
   listOrphans(forkedEnd: number): readonly ProducerEntry[] {
     return [...this.#producers.entries()].filter(({ transactionFirstOffset: first }) => first !== NO_OFFSET && first < forkedEnd);
   }
@@ -410,7 +417,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     });
   }
 
-  /** A wall time at which the transaction was open here already. Undefined: it has ended. */
+  /** Returns a wall-clock time at which the transaction was already open here, or undefined if it has ended. */
   getTransactionStartMs({ producerId, firstOffset }: OpenTransaction): number | undefined {
     const entry = this.#producers.get(producerId);
     return entry?.transactionFirstOffset === firstOffset ? (this.#transactions.getStartMs(firstOffset) ?? entry.lastUsedMs) : undefined;
@@ -428,12 +435,15 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.#producers.get(producerId)?.coordinatorEpoch ?? -1;
   }
 
-  /** The producer's transaction is open here: its batches need no verification. */
+  /** Returns whether the producer's transaction is open here. Its batches then need no verification. */
   hasOpenTransaction(producerId: number, producerEpoch: number): boolean {
     return this.#producers.hasOpenTransaction(producerId, producerEpoch);
   }
 
-  /** NO_GUARD if the transaction is open here, else a guard for `append` once the coordinator has agreed (UnifiedLog.maybeStartTransactionVerification). */
+  /**
+   * Returns NO_GUARD if the transaction is open here. Otherwise it returns the verification guard to pass to `append` once the coordinator
+   * has verified the transaction (UnifiedLog.maybeStartTransactionVerification).
+   */
   startVerification(start: VerificationStart, nowMs: number): number | "stale-epoch" | "not-owner" {
     if (!this.#isServing) return "not-owner";
     const { producerId, producerEpoch } = start;
@@ -443,8 +453,8 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
   }
 
   /**
-   * Ends a producer's transaction here. Epochs as ProducerAppendInfo checks them: with transaction.version 2 the marker's epoch is above that of the
-   * transaction's batches (but for the last epoch there is), before it is not below.
+   * Ends a producer's transaction here. Epochs are checked as in Kafka's ProducerAppendInfo. With transaction.version 2, the marker's epoch
+   * must be above that of the transaction's batches, unless it is the maximum epoch. With earlier versions it must not be below.
    */
   appendMarker(marker: TransactionMarker, reservation: Reservation, nowMs: number): MarkerOutcome {
     if (!this.#isServing || this.#isFrozen) return NOT_OWNER;
@@ -457,7 +467,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     if (onlyFirstOffset !== undefined && onlyFirstOffset !== entry?.transactionFirstOffset) return STALE_EPOCH;
     const lastEpoch = entry?.epoch ?? -1;
     if (producerEpoch < lastEpoch) return STALE_EPOCH;
-    // The same epoch with nothing open is a marker that comes again, after a crash of its coordinator: it ends nothing a second time.
+    // The same epoch without an open transaction means that the marker is retried after a crash of its coordinator. It has no effect.
     const isRepeated = entry?.transactionFirstOffset === NO_OFFSET || producerEpoch === MAX_EPOCH;
     if (marker.transactionVersion >= 2 && producerEpoch === lastEpoch && !isRepeated) return STALE_EPOCH;
     if (entry !== undefined && entry.coordinatorEpoch > marker.coordinatorEpoch) return COORDINATOR_FENCED;
@@ -484,7 +494,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#transactions.end(producerId, firstOffset, offset, !marker.isCommit);
   }
 
-  /** Transactions aborted by markers that read_committed may see records of in [fromOffset, endOffset). */
+  /** Lists the aborted transactions that may have records in [fromOffset, endOffset), for read_committed consumers. */
   listAborted(fromOffset: number, endOffset: number): readonly AbortedTransaction[] {
     return this.#transactions.listAborted(fromOffset, endOffset);
   }
@@ -493,7 +503,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.#producers.entries();
   }
 
-  /** The stream's durable end has risen: whoever waits learns how many bytes came. */
+  /** Tells the waiting fetches how many bytes became readable, after the high watermark has risen. */
   onReleased(): void {
     const durableEnd = this.highWatermark;
     const released = this.#unreleased.release(durableEnd);
@@ -512,7 +522,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
 
   // --- reading ---
 
-  /** Synchronous; undefined when the first batch is not in memory. */
+  /** Reads synchronously. Returns undefined if the first batch is not in memory. */
   tryRead(fromOffset: number, limits: ReadLimits): RecordsSlice | undefined {
     return this.stream.tryRead(fromOffset, limits);
   }
@@ -522,7 +532,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.stream.read(fromOffset, limits, signal);
   }
 
-  /** Such a `read` will follow soon. */
+  /** Announces that a `read` with these arguments will follow soon. */
   announceRead(fromOffset: number, limits: ReadLimits): void {
     this.stream.announceRead(fromOffset, limits);
   }
@@ -531,7 +541,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.stream.getReadiness(fromOffset);
   }
 
-  /** Where the largest epoch not above `epoch` ends, as far as readers may see. Undefined when nothing is known of it. */
+  /** Returns the end of the largest epoch not above `epoch`, at most the high watermark. Returns undefined if the epoch is unknown. */
   endOfEpoch(epoch: number): EpochEnd | undefined {
     return this.#copy?.findOpenEpoch(epoch) ?? this.#epochs.endOf(epoch, this.highWatermark);
   }
@@ -540,13 +550,13 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.#epochs.epochOf(offset);
   }
 
-  // --- life ---
+  // --- lifecycle ---
 
   freeze(): void {
     this.#isFrozen = true;
   }
 
-  /** Another broker may own the partition by now: nothing is told of it either. */
+  /** Stops serving reads too, because another broker may lead the partition by now. */
   markHandedOver(): void {
     this.#isHandedOver = true;
     this.waiters.forEach((waiter) => void waiter.noteChange?.());
@@ -557,7 +567,7 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#isHandedOver = false;
   }
 
-  /** The metadata log has a new log start offset. */
+  /** Applies a new log start offset from the metadata log. */
   advanceLogStart(logStartOffset: number): void {
     if (logStartOffset <= this.#logStartOffset) return;
     this.#logStartOffset = logStartOffset;
@@ -567,7 +577,10 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     this.#wakeAll();
   }
 
-  /** Log compaction has left no aborted record below the offset, and removes the markers next. What was read below it before this call must not be served as committed. */
+  /**
+   * Forgets the aborted transactions below `purgedEndOffset`. Log compaction has removed their records, and removes their markers next.
+   * Data that was read below that offset before this call must not be served as committed.
+   */
   forgetAborted(purgedEndOffset: number): void {
     if (purgedEndOffset <= this.#purgedEndOffset) return;
     this.#purgedEndOffset = purgedEndOffset;
@@ -596,12 +609,12 @@ export class PartitionLog implements CheckpointSource, MarkerLog {
     return this.encodeState();
   }
 
-  /** The next upload of the partition takes a checkpoint. */
+  /** Makes the partition's next upload take a checkpoint. */
   requireCheckpoint(): void {
     this.#pace.require();
   }
 
-  /** A checkpoint at the log's end. A log without a stream must be told that offset. */
+  /** Encodes a checkpoint at the log end. For a log without a stream, the caller must pass `endOffset`. */
   encodeState(endOffset = this.logEndOffset): Uint8Array {
     if (this.#copy?.restoredState !== undefined) return encodeCheckpoint({ ...this.#copy.restoredState, endOffset }, this.#crc32c);
     const { entries: epochs } = this.#epochs;

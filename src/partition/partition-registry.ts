@@ -31,7 +31,7 @@ export type Lookup = PartitionLog | Unavailable;
 /** A partition whose appends wait until it is known who owns it next. */
 export interface FrozenPartition {
   readonly id: StreamId;
-  /** This broker's, at the freeze. */
+  /** This broker's leader epoch at the time of the freeze. */
   readonly leaderEpoch: number;
 }
 
@@ -41,14 +41,17 @@ export interface PartitionRegistryOptions extends PeriodicOptions, LogSources {
 }
 
 interface Hold {
-  /** The freeze is over, or has lasted too long for those who wait. */
+  /** Resolves when the freeze ends, or after `HOLD_MS`. */
   readonly ended: Promise<void>;
   readonly end: () => void;
   readonly timer: TimerHandle;
   isHandedOver: boolean;
 }
 
-/** What is sent to a frozen partition waits so long: a hand-over takes less, and other partitions of the connection wait behind it. */
+/**
+ * The maximum time for which a request waits for a frozen partition. A hand-over takes less, and the connection's requests for other
+ * partitions wait behind it.
+ */
 const HOLD_MS = 1_000;
 
 export class PartitionRegistry {
@@ -94,7 +97,7 @@ export class PartitionRegistry {
     this.#arrivals = new Arrivals(options);
     options.ownership.onChange(({ lost, newLeaderEpoch }) => {
       this.#closeAll([...lost, ...newLeaderEpoch]);
-      // Whoever waits for the end of a freeze is told the new owner now.
+      // Requests that wait for the end of a freeze learn the new leader now.
       for (const id of lost) this.#frozen.get(streamKey(id))?.end();
       for (const id of lost) this.#openings.forget(id);
     });
@@ -136,7 +139,7 @@ export class PartitionRegistry {
     return this.#logs.get(topicId)?.get(partition);
   }
 
-  /** The open logs with traffic since the last call. The caller takes their traffic, or else they are not listed again. */
+  /** Returns the open logs with traffic since the last call. The caller must take their traffic counts, or they are not listed again. */
   takeBusy(): readonly PartitionLog[] {
     const logs = [...this.#busy].filter((log) => this.isCurrent(log));
     this.#busy.clear();
@@ -148,7 +151,7 @@ export class PartitionRegistry {
     return this.#byStream.get(log.stream) === log;
   }
 
-  /** Shows `look` what the bucket holds of any broker's partition, in a log that does not serve. Rejects with a Trouble. */
+  /** Loads any broker's partition from the bucket into a log that does not serve, and passes it to `look`. Rejects with a Trouble. */
   async inspect<Result>(id: StreamId, view: PartitionView, look: (log: PartitionLog) => Promise<Result>): Promise<Result> {
     const { leaderEpoch, logStartOffset, committedEndOffset } = view;
     const log = await this.#loader.load(id, {
@@ -163,7 +166,7 @@ export class PartitionRegistry {
     }
   }
 
-  /** The log when it is open, why it cannot be served, or undefined: it has to be opened first (`open`). */
+  /** Returns the log if it is open, or the reason why it cannot be served. Returns undefined if it must be opened first (`open`). */
   find(topicId: string, partition: number): Lookup | undefined {
     const log = this.#logs.get(topicId)?.get(partition);
     if (log?.isServing === true) return log;
@@ -172,7 +175,7 @@ export class PartitionRegistry {
     return metadata.image.getPartition(topicId, partition) === undefined ? "unknown-partition" : "not-owner";
   }
 
-  /** As `find`, for whoever appends: undefined also while the partition is frozen. */
+  /** As `find`, for an append. It also returns undefined while the partition is frozen. */
   findForAppend(topicId: string, partition: number): Lookup | undefined {
     const found = this.find(topicId, partition);
     return found instanceof PartitionLog && found.isFrozen ? undefined : found;
@@ -188,8 +191,8 @@ export class PartitionRegistry {
   }
 
   /**
-   * Opens the log unless it is open. While it is frozen, waits for the end of that, a bounded time. Rejects with a Trouble when its state cannot be read; the
-   * next call tries again.
+   * Opens the log unless it is open. If it is frozen, it waits for the end of the freeze, for at most `HOLD_MS`. Rejects with a Trouble if
+   * the log's state cannot be read, and the next call tries again.
    */
   open(topicId: string, partition: number): Promise<Lookup> {
     return this.#open({ topicId, partition }, false);
@@ -227,7 +230,7 @@ export class PartitionRegistry {
     return "not-owner";
   }
 
-  /** From this moment on nothing is appended to those of the partitions that are this broker's, which are answered. Readers go on until `markHandedOver`. */
+  /** Blocks appends to those of the partitions that this broker leads, and returns them. Reads continue until `markHandedOver`. */
   freeze(ids: readonly StreamId[]): readonly FrozenPartition[] {
     const { ownership, clock } = this.#options;
     const { promise: ended, resolve: end } = Promise.withResolvers<void>();
@@ -249,7 +252,10 @@ export class PartitionRegistry {
     return this.#frozen.has(streamKey(id));
   }
 
-  /** The metadata log may name another owner from now on, whose records, and offsets of groups, are not known here. Readers wait too, until `unfreeze`. */
+  /**
+   * Blocks reads too, until `unfreeze`. From now on the metadata log may name another leader, whose records and committed offsets are not
+   * known here.
+   */
   markHandedOver(partitions: readonly FrozenPartition[]): void {
     for (const { id } of partitions) {
       const hold = this.#frozen.get(streamKey(id));
@@ -258,7 +264,7 @@ export class PartitionRegistry {
     }
   }
 
-  /** Appends go on, here or, where the image names another owner, there. */
+  /** Ends the freeze. Appends resume here, or at the new leader if the image names one. */
   unfreeze(partitions: readonly FrozenPartition[]): void {
     for (const { id } of partitions) {
       const hold = this.#frozen.get(streamKey(id));
@@ -269,7 +275,7 @@ export class PartitionRegistry {
     }
   }
 
-  /** Closes every log (after a drain: the state is in checkpoints). */
+  /** Closes every log. After a drain, their state is in checkpoints. */
   close(): void {
     this.#isClosed = true;
     this.#tasks.close();
@@ -279,7 +285,7 @@ export class PartitionRegistry {
     }
   }
 
-  /** Opens again when the image moved on meanwhile. */
+  /** Opens the log, and starts over if the leader epoch has changed meanwhile. */
   async #openUntilCurrent(topicId: string, partition: number): Promise<Lookup> {
     for (;;) {
       const { metadata, ownership } = this.#options;
@@ -332,7 +338,7 @@ export class PartitionRegistry {
     }
   }
 
-  /** The first that a fork gets of its own. */
+  /** Aborts the transactions that were open at the fork point. These markers are the first batches of the fork's own. */
   #abortOrphans(log: PartitionLog, orphans: readonly ProducerEntry[], room: Reservation): void {
     for (const { producerId, epoch: producerEpoch, coordinatorEpoch, transactionFirstOffset: onlyFirstOffset } of orphans) {
       const marker = { producerId, producerEpoch, coordinatorEpoch, onlyFirstOffset, isCommit: false, transactionVersion: 0 } as const;
@@ -381,7 +387,7 @@ export class PartitionRegistry {
     this.#closeLog(log);
   }
 
-  /** Log starts and log compaction; what was lost is closed by now. */
+  /** Applies new log start offsets and log compaction. The logs of lost partitions are closed by now. */
   #onMetadataChange(topicIds: ReadonlySet<string>): void {
     const changed = topicIds.has("*") ? [...this.#logs.keys()] : topicIds;
     for (const topicId of changed) {
@@ -398,7 +404,7 @@ export class PartitionRegistry {
   #follow(log: PartitionLog, { logStartOffset, compaction }: PartitionView): void {
     log.advanceLogStart(logStartOffset);
     if (compaction === undefined) return;
-    // Ring and WAL may still hold the aborted records, whoever has compacted them.
+    // The ring buffer and the WAL may still hold the aborted records, whichever broker has compacted them.
     this.#options.storage.noteCompacted(log, compaction.purgedEndOffset);
     log.forgetAborted(compaction.purgedEndOffset);
   }
@@ -412,8 +418,8 @@ export class PartitionRegistry {
 }
 
 /**
- * The log begins above the end that is known here: a process that took this one's place under the same leader epoch (a restart keeps it)
- * has written more, and cut it off. This one will hear of its own end.
+ * Returns whether the log start offset is above the log end known here. Then another process has replaced this one under the same leader
+ * epoch (a restart keeps it), and has written and deleted further records. This process will learn that it is fenced.
  */
 function hasSuccessor(log: PartitionLog, { logStartOffset }: PartitionView): boolean {
   return logStartOffset > log.logEndOffset;

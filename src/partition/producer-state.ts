@@ -1,28 +1,29 @@
 /**
- * What an owner remembers of producers (KIP-98): for each producer id its epoch, its last five batches, so that a retry of any of them gets the
- * answer of the first time and a gap is seen, and where its open transaction begins. Pure state: no clock, no IO.
+ * The producer state of a partition (KIP-98). For each producer id it has the epoch, the last five batches, and the first offset of the
+ * open transaction. So a retry of one of those batches gets its original response, and a sequence gap is detected. It uses no clock and no
+ * IO.
  *
- * Invariants: `check` changes nothing; `record`, `touch` and `endTransaction` are called in the same synchronous section, right after the append. The
- * state after batches b1..bn is a function of these batches, so that checkpoint + later batches rebuild it (cases R1, R2).
+ * Invariants: `check` changes nothing; `record`, `touch` and `endTransaction` are called in the same synchronous section, right after the
+ * append. The state after batches b1..bn is a function of these batches, so that checkpoint + later batches rebuild it (cases R1, R2).
  *
  * An unknown producer may begin with any sequence: its state may have been dropped by expiry, and UNKNOWN_PRODUCER_ID is never the response
- * (KIP-360). Expiry goes by the broker's wall clock at the append, not by the client's timestamps as in Kafka; who has a transaction open
- * never expires.
+ * (KIP-360). Expiry goes by the broker's wall clock at the append, not by the client's timestamps as in Kafka. A producer with an open
+ * transaction never expires.
  */
 import { addToSequence } from "./batch/batch-layout.ts";
 import { NO_GUARD, type Verification } from "./verification.ts";
 
-/** Batches remembered per producer; equals the most a client keeps in flight with idempotence. */
+/** The number of batches that are remembered for each producer. It equals the most that an idempotent client keeps in flight. */
 export const DUPLICATE_WINDOW = 5;
-/** Beyond it the producers that were idle longest are forgotten, whatever the expiration. */
+/** The maximum number of producers in a partition. Above it, those that have been idle for longest are evicted before they expire. */
 export const MAX_PRODUCERS_PER_PARTITION = 50_000;
 export const NO_SEQUENCE = -1;
-/** For batches that name a producer and no epoch. Kafka takes them while it knows no other epoch, and then in any order. */
+/** The epoch of a batch that has a producer id and no epoch. Kafka accepts such batches in any order, while it knows no other epoch. */
 const NO_EPOCH = -1;
-/** No transaction is open. */
+/** The value of `transactionFirstOffset` while no transaction is open. */
 export const NO_OFFSET = -1;
 
-/** Half of all sequences. A greater distance means an old batch. */
+/** The limit for the sequence numbers that a producer may skip after a gap. It is half of all. A greater distance means an old batch. */
 const MAX_LOST_SEQUENCES = 2 ** 30;
 
 const FIELDS = 4;
@@ -34,12 +35,12 @@ const TIMESTAMP = 3;
 export interface ProducerEntry {
   readonly producerId: number;
   epoch: number;
-  /** From the newest marker; -1 before the first. */
+  /** The coordinator epoch of the newest marker, or -1 before the first. */
   coordinatorEpoch: number;
   /** First offset of the open transaction; NO_OFFSET when none is open. */
   transactionFirstOffset: number;
   lastUsedMs: number;
-  /** Greatest timestamp of the newest batch, or the newest marker's: what DescribeProducers answers. */
+  /** The max timestamp of the newest batch or marker. DescribeProducers returns it. */
   lastTimestampMs: number;
   /** Batches held, 0..5; the newest is at index count - 1. */
   count: number;
@@ -68,7 +69,7 @@ export type SequenceVerdict =
   | { readonly kind: "duplicate"; readonly baseOffset: number; readonly lastOffset: number; readonly maxTimestampMs: number }
   | { readonly kind: "out-of-order" }
   | { readonly kind: "stale-epoch" }
-  /** Not part of a transaction that the coordinator has confirmed; or plain while the producer's transaction is open. */
+  /** The batch is not part of a verified transaction, or it is not transactional while the producer's transaction is open. */
   | { readonly kind: "invalid-transaction-state" };
 
 const NEXT: SequenceVerdict = { kind: "next" };
@@ -107,12 +108,12 @@ export class ProducerState {
     this.#gapEndOffset = Math.max(this.#gapEndOffset, endOffset);
   }
 
-  /** The newest gap ends here; 0 if none is known. */
+  /** The end offset of the newest gap, or 0 if none is known. */
   get gapEndOffset(): number {
     return this.#gapEndOffset;
   }
 
-  /** It is certain which sequence the producer must send next. */
+  /** Returns whether it is certain which sequence number the producer must send next. */
   knowsSequence(producerId: number): boolean {
     const entry = this.#entries.get(producerId);
     return entry !== undefined && !this.#isBeforeGap(entry);
@@ -122,23 +123,23 @@ export class ProducerState {
     return entry.count > 0 && getLastOffset(entry) < this.#gapEndOffset;
   }
 
-  /** The producer continues after acknowledged batches that were lost. It cannot send them again. */
+  /** Returns whether the batch continues after acknowledged batches that were lost. The producer cannot send those again. */
   #skipsLostBatches(entry: ProducerEntry, { producerEpoch, baseSequence }: ProducedBatch): boolean {
     if (!this.#isBeforeGap(entry)) return false;
     const distance = sequenceDistance(getLastSequence(entry), baseSequence);
     return producerEpoch > entry.epoch || (distance > 0 && distance < MAX_LOST_SEQUENCES);
   }
 
-  /** The producer's transaction is open here under this epoch. */
+  /** Returns whether the producer's transaction is open here under this epoch. */
   hasOpenTransaction(producerId: number, epoch: number): boolean {
     const entry = this.#entries.get(producerId);
     return entry !== undefined && entry.transactionFirstOffset !== NO_OFFSET && entry.epoch === epoch;
   }
 
   /**
-   * May the batch be appended? In Kafka's order: a duplicate, verification of a transaction's first batch, epoch, sequence, transaction. Sequences are
-   * 0..2^31-1, `producerId` is safe and not negative. `guard` is what the request's verification gave; with `mustVerify` false none is needed.
-   * (UnifiedLog.analyzeAndValidateProducerState, ProducerAppendInfo.)
+   * Decides whether the batch may be appended. The checks are in Kafka's order: duplicate, verification of a transaction's first batch,
+   * epoch, sequence, transaction (UnifiedLog.analyzeAndValidateProducerState, ProducerAppendInfo). Sequences are 0..2^31-1, and
+   * `producerId` is a safe integer and not negative. `guard` is the request's verification guard. None is needed if `mustVerify` is false.
    */
   check(batch: ProducedBatch, guard: number = NO_GUARD, verification?: Verification, mustVerify = true): SequenceVerdict {
     const { producerEpoch: epoch, isTransactional } = batch;
@@ -175,7 +176,7 @@ export class ProducerState {
     return isNew;
   }
 
-  /** The producer wrote something under this epoch; a new epoch forgets the batches of the last. */
+  /** Notes a write of the producer under this epoch. A new epoch clears the remembered batches. */
   touch(producerId: number, epoch: number, timestampMs: number, nowMs: number): ProducerEntry {
     let entry = this.#entries.get(producerId);
     if (entry === undefined) {
@@ -203,7 +204,7 @@ export class ProducerState {
     entry.transactionFirstOffset = snapshot.transactionFirstOffset;
   }
 
-  /** What follows is another topic: forgets all but who has a transaction open, and their batches too. */
+  /** Resets the state at a fork point. Only producers with an open transaction are kept, without their batches. */
   leaveSource(): void {
     for (const entry of this.#entries.values()) {
       if (entry.transactionFirstOffset === NO_OFFSET) this.#entries.delete(entry.producerId);
@@ -212,7 +213,7 @@ export class ProducerState {
     }
   }
 
-  /** Forgets producers idle for `expirationMs` or longer; answers how many. */
+  /** Removes the producers that have been idle for `expirationMs` or longer, and returns their number. */
   expire(nowMs: number, expirationMs: number): number {
     let dropped = 0;
     for (const entry of this.#entries.values()) {
@@ -223,7 +224,7 @@ export class ProducerState {
     return dropped;
   }
 
-  /** Makes room at the limit: an eighth of the table goes at once, so that the sort is paid rarely. */
+  /** Makes room at the limit. An eighth of the table is evicted at once, so that the sort runs rarely. */
   #dropLongestIdle(): void {
     const idle = [...this.#entries.values()].filter((entry) => entry.transactionFirstOffset === NO_OFFSET);
     idle.sort((a, b) => a.lastUsedMs - b.lastUsedMs);
@@ -273,7 +274,7 @@ function findDuplicate(entry: ProducerEntry, firstSequence: number, lastSequence
   return undefined;
 }
 
-/** ProducerAppendInfo.checkSequence. A producer whose only trace is a marker begins at 0, as after a new epoch. */
+/** Follows ProducerAppendInfo.checkSequence. A producer that is known only from a marker begins at 0, as after a new epoch. */
 function isInSequence(
   entry: ProducerEntry | undefined,
   epoch: number,

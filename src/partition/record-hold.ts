@@ -8,11 +8,11 @@ import type { TopicView } from "../metadata/cluster-metadata.ts";
 export type Removal = "retention" | "compaction";
 
 export interface RecordHold {
-  /** False: nothing of the topic is held, and `findLimit` need not be asked. It is cheap. */
+  /** A cheap check. If it returns false, nothing of the topic is held back, and `findLimit` need not be called. */
   covers(topic: TopicView): boolean;
   /**
-   * Call it only when records below `wantedOffset` are due. Those below the result may be removed, and it may exceed `wantedOffset`. It
-   * takes a few seconds at most, however many calls are open, and never rejects.
+   * Returns the offset below which records may be removed, which may exceed `wantedOffset`. Call it only when records below `wantedOffset`
+   * are due. It takes a few seconds at most, however many calls are in flight, and never rejects.
    */
   findLimit(topic: TopicView, partition: number, removal: Removal, wantedOffset: number): Promise<number>;
 }

@@ -17,7 +17,7 @@ export interface FoundRecord {
   readonly leaderEpoch: number;
 }
 
-/** The most searches of a batch. Log compaction may remove its greatest record before each of them. */
+/** The maximum number of searches for the max timestamp. Log compaction may remove the record with that timestamp before each of them. */
 const MAX_TIMESTAMP_ATTEMPTS = 3;
 
 /** First record of one batch at or above `fromOffset` whose timestamp reaches `timestampMs`. Throws what `decompress` throws. */
@@ -31,7 +31,7 @@ export function findInBatch(
   return findRecord(bytes, batch, fromOffset, decompress, (record) => record.timestampMs >= timestampMs);
 }
 
-/** The first one of the batch with the greatest timestamp, at or above `fromOffset`. */
+/** Returns the batch's first record with the greatest timestamp, at or above `fromOffset`. */
 function findGreatest(bytes: Uint8Array, batch: StoredBatch, fromOffset: number, decompress: Decompress): FoundRecord | undefined {
   let greatest: FoundRecord | undefined;
   findRecord(bytes, batch, fromOffset, decompress, (record) => {
@@ -97,7 +97,7 @@ export async function findMaxTimestamp(log: PartitionLog, decompress: Decompress
   let rest: FoundRecord | undefined;
   for (let attempt = 0; attempt < MAX_TIMESTAMP_ATTEMPTS; attempt++) {
     const batch = await log.stream.findMaxTimestampBatch(fromOffset, log.highWatermark);
-    // Batches that log compaction has emptied have none.
+    // Batches that log compaction has emptied have no timestamp.
     if (batch === undefined || batch.maxTimestampMs < 0) return rest;
     const searched = await searchBatchAt(log, Math.max(batch.baseOffset, log.logStartOffset), (bytes, read, from) =>
       findGreatest(bytes, read, from, decompress),

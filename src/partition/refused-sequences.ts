@@ -6,15 +6,15 @@
  * `PartitionLog.expectsFirstBatches`.
  */
 
-/** A client that has given up by then goes on under a new epoch. */
+/** The time for which a rejected sequence is remembered. A client that has given up by then continues under a new epoch. */
 const REMEMBERED_MS = 300_000;
-/** Beyond it the oldest are forgotten. */
+/** The maximum number of entries. Above it, the oldest are evicted. */
 const MAX_REFUSED = 10_000;
 const SEQUENCE_MASK = 0x7fffffff;
 const HALF_OF_SEQUENCES = 0x40000000;
 
 export interface SequencePlace {
-  /** Or the name, of a topic that this broker does not know. */
+  /** The topic id, or the name of a topic that this broker does not know. */
   readonly topicId: string;
   readonly partition: number;
   readonly producerId: number;
@@ -41,13 +41,13 @@ export class RefusedSequences {
     return this.#refused.size;
   }
 
-  /** The batch was not appended, and its client will send it again. `nowMs`: boot time. */
+  /** Notes a batch that was not appended, and that its client will retry. `nowMs` is boot time. */
   note(place: SequencePlace, nowMs: number): void {
     const key = keyOf(place);
     const { producerEpoch: epoch, baseSequence } = place;
     const known = this.#refused.get(key);
     if (known !== undefined && known.epoch > epoch) return;
-    // The batches behind it do not prolong the wait for a batch that may have gone to another broker.
+    // Later batches do not prolong the wait for a batch that may have gone to another broker.
     if (this.followsRefused(place, nowMs)) return;
     this.#refused.delete(key);
     this.#refused.set(key, { epoch, lowestSequence: baseSequence, untilMs: nowMs + this.#rememberedMs });
@@ -58,7 +58,7 @@ export class RefusedSequences {
     }
   }
 
-  /** An earlier batch of this producer epoch was refused and has not been retried. */
+  /** Returns whether an earlier batch of this producer epoch was rejected and has not been retried. */
   followsRefused(place: SequencePlace, nowMs: number): boolean {
     if (this.#refused.size === 0) return false;
     const known = this.#refused.get(keyOf(place));
@@ -72,7 +72,7 @@ export class RefusedSequences {
     if (known !== undefined && known.untilMs - this.#rememberedMs < beforeMs) this.clear(place);
   }
 
-  /** A batch of the producer was appended: from now on the partition knows it. */
+  /** Removes the entry, because a batch of the producer was appended, and the partition now knows the producer. */
   clear(place: SequencePlace): void {
     if (this.#refused.size > 0) this.#refused.delete(keyOf(place));
   }

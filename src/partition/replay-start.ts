@@ -8,8 +8,8 @@ export interface ReplayStart {
 }
 
 /**
- * State above the checkpoint is replayed also from below the log start, as far as its ranges are kept. What was released there is gone
- * from the front. A hole anywhere else is met by the replay, which fails.
+ * Batches above the checkpoint are replayed even if they are below the log start offset, as far as their ranges are kept. Released ranges
+ * are missing only at the front. A hole anywhere else makes the replay fail.
  *
  * `findFirstKept` returns the base offset of the first range that ends above an offset, or the end of the log if there is none.
  */

@@ -14,23 +14,23 @@ import type { BatchRules } from "./batch/batch-validation.ts";
 export interface TopicRules extends BatchRules {
   /** `cleanup.policy` contains "delete". */
   readonly isDeleted: boolean;
-  /** -1: no limit. Larger than 2^53 is a limit that nothing reaches. */
+  /** -1 means no limit. A value above 2^53 is a limit that nothing reaches. */
   readonly retentionMs: number;
   readonly retentionBytes: number;
   readonly compaction: CompactionRules;
-  /** What the configs request, even if the cluster cannot relay. Internal topics are never relayed. */
+  /** The relay mode that the configs request, even if the cluster cannot relay. Internal topics are never relayed. */
   readonly relay: RelayMode;
-  /** Undefined: records need no schema. Empty: only `valueCheck` applies. */
+  /** The parts of a record that need a schema. It is undefined if records need none, and empty if only `valueCheck` applies. */
   readonly schemas: readonly SchemaDemand[] | undefined;
   readonly valueCheck: ValueDemand | undefined;
 }
 
-/** That part of each produced record must name a registered schema. */
+/** The requirement that the key or the value of each produced record names a registered schema. */
 export interface SchemaDemand {
   readonly topicName: string;
   readonly part: (typeof RECORD_PARTS)[number];
   readonly strategy: SubjectStrategy;
-  /** The three as one key. */
+  /** The topic name, the part and the strategy as one key. */
   readonly scope: string;
 }
 
@@ -39,7 +39,7 @@ export interface ValueDemand extends SchemaDemand {
   readonly mode: "refuse" | "warn";
 }
 
-/** When records of a compacted topic may go, and when it is worth the work. */
+/** The configs that say when records of a compacted topic may be removed, and when compaction is worth the work. */
 export interface CompactionRules {
   readonly minLagMs: number;
   readonly maxLagMs: number;
@@ -61,7 +61,7 @@ const TARGET_CODECS: ReadonlyMap<string, number> = new Map([
   ["zstd", 4],
 ]);
 
-/** What `compression.type` says batches are stored in (BrokerCompressionType.targetCompression), and the level of that codec. */
+/** Returns the codec in which `compression.type` stores batches (BrokerCompressionType.targetCompression), and its level. */
 function parseTarget(get: GetValue): Pick<BatchRules, "targetCodec" | "compressionLevel"> {
   const type = get("compression.type");
   const hasLevel = type === "gzip" || type === "lz4" || type === "zstd";
@@ -115,7 +115,7 @@ export class TopicRulesCache {
     return {
       relay: isInternal ? "none" : get("weir.zone.relay"),
       ...parseSchemaDemands(topicName, get),
-      // The records of share groups are differences. Retention would remove the snapshots that they apply to.
+      // The records of share groups are deltas. Retention would remove the snapshots that they apply to.
       isDeleted: policies.includes("delete") && topicName !== SHARE_STATE_TOPIC,
       retentionMs: get("retention.ms"),
       retentionBytes: get("retention.bytes"),

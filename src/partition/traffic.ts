@@ -3,19 +3,27 @@
  * averages.
  */
 
-/** A batch or a fetch answer costs as much CPU time as so many bytes, by the figures in docs/performance.md. */
+/**
+ * The fixed cost of a batch or a fetch response, as the number of bytes that take the same CPU time, by the figures in docs/performance.md.
+ */
 export const FIXED_BYTES = 12 * 1024;
-/** A byte that is read is neither checked, written nor compressed. */
+/** The cost of a fetched byte relative to a produced one. A fetched byte is not validated, written or compressed. */
 export const READ_WEIGHT = 0.5;
 
-/** Longer than producers linger, and shorter than a broker waits for missing clients. */
+/**
+ * The difference in record age from which a producer counts as having waited. It is longer than producers linger, and shorter than a broker
+ * waits for missing clients.
+ */
 const WAITED_FROM_MS = 5_000;
 
 /** The bits of `takeUses`. */
 export const Use = { WRITE: 1, READ: 2 } as const;
 
 export class Traffic {
-  /** A producer has sent records that it had held back. They were older than later ones, which shows whatever its clock says. */
+  /**
+   * True if a producer has sent records that it had held back. They arrived with a higher age than later ones, which shows even with a
+   * wrong clock.
+   */
   hasWaited = false;
   #highestAgeMs = Number.NEGATIVE_INFINITY;
   #work = 0;
@@ -46,7 +54,7 @@ export class Traffic {
     this.#uses |= Use.READ;
   }
 
-  /** What clients have done since the last call. */
+  /** Returns the bits of `Use` for what clients have done since the last call. */
   takeUses(): number {
     const uses = this.#uses;
     this.#uses = 0;

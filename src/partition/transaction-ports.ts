@@ -17,11 +17,11 @@ export interface TransactionMarker {
    * Admin.abortTransaction).
    */
   readonly coordinatorEpoch: number;
-  /** 2: markers carry the raised epoch, and one with the epoch of an open transaction's batches is refused (KIP-890). */
+  /** With version 2, markers have the bumped epoch, and a marker with the epoch of an open transaction's batches is rejected (KIP-890). */
   readonly transactionVersion: 0 | 1 | 2;
   /** The time of the coordinator's PrepareCommit record. By it, a backup recognizes the markers of one transaction. Release 0.1 sends none. */
   readonly commitMs?: number | undefined;
-  /** Never set by a coordinator: the marker ends only the transaction that began at this offset. */
+  /** If set, the marker ends only the transaction that began at this offset. A coordinator never sets it. */
   readonly onlyFirstOffset?: number;
   /** Set by an operator's abort. It must not decide a transaction that is open at a gap, whose commit may be lost. */
   readonly waitsAtGap?: boolean;
@@ -31,22 +31,22 @@ export interface TransactionMarker {
 export interface OpenTransaction {
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** From the producer's last marker in the partition; -1 before the first. */
+  /** The coordinator epoch of the producer's last marker in the partition, or -1 before the first. */
   readonly coordinatorEpoch: number;
   readonly firstOffset: number;
-  /** It began before a gap (`offset-gap.ts`), so its marker and some of its records may be lost. */
+  /** True if the transaction began before a gap (`offset-gap.ts`), so its marker and some of its records may be lost. */
   readonly isAtGap: boolean;
   readonly hasRecordsBehindGap: boolean;
 }
 
 export type MarkerOutcome =
-  /** In the log, not yet durable: wait for the storage's `whenDurable` before saying so. */
+  /** The marker is in the log but not durable yet. The caller must wait for storage's `whenDurable` before it reports success. */
   | { readonly kind: "appended"; readonly offset: number }
   | { readonly kind: "not-owner" }
   | { readonly kind: "stale-epoch" }
   | { readonly kind: "coordinator-fenced" };
 
-/** `PartitionLog` is one. Synchronous, as every append; `reservation` covers MARKER_BATCH_BYTES. */
+/** `PartitionLog` implements it. The append is synchronous, like every append, and `reservation` covers MARKER_BATCH_BYTES. */
 export interface MarkerLog {
   appendMarker(marker: TransactionMarker, reservation: Reservation, nowMs: number): MarkerOutcome;
 }
@@ -71,7 +71,10 @@ export interface VerificationRequest {
   readonly transactionVersion?: 0 | 2;
 }
 
-/** Is a producer's transaction open, and does it (now) contain these partitions? Asked by the produce handler, and for offsets by the group coordinator. */
+/**
+ * Checks that a producer's transaction is open and contains certain partitions. The produce handler calls it, and so does the group
+ * coordinator for transactional offset commits.
+ */
 export interface TransactionGate {
   /** Kafka's error code for each partition, in the order of the request; 0 when the append may go on. An addition waits while the
    * producer's last transaction ends. Never rejects. */

@@ -1,12 +1,14 @@
 /**
- * Which transactions of a partition are undecided, and which were aborted. The last stable offset is the first offset of the earliest transaction that is
- * open or whose marker is not durable yet; read_committed readers see nothing at or above it, and are told which of the transactions below were aborted.
+ * Tracks which transactions of a partition are undecided, and which were aborted. The last stable offset is the first offset of the
+ * earliest transaction that is open or whose marker is not durable yet; read_committed readers see nothing at or above it, and are told
+ * which of the transactions below were aborted.
  *
  * Invariants
  * - Transactions begin at the log's end, so `#open` is in order of first offset; markers too, so `#aborted` is in order of last offset.
- * - A transaction that ended keeps the last stable offset down until its marker is durable: else a crash could take the end back (case R4).
+ * - An ended transaction holds back the last stable offset until its marker is durable, because a crash could undo its end (case R4).
  *
- * The aborted ones are held in memory and in every checkpoint, 32 bytes each, and go when the log start passes their marker or log compaction has purged them: docs/decisions says why.
+ * Aborted transactions are held in memory and in every checkpoint, 32 bytes each. They are dropped when the log start offset passes their
+ * marker, or when log compaction has purged them. docs/decisions says why.
  */
 import { assert } from "../base/assert.ts";
 import { findFirstIndex } from "../base/collections/lists.ts";
@@ -16,7 +18,7 @@ export interface AbortedTransaction {
   readonly firstOffset: number;
   /** Offset of the marker. */
   readonly lastOffset: number;
-  /** The last stable offset once this marker is durable: whoever reads only below it needs no later entry. */
+  /** The last stable offset once this marker is durable. A fetch that ends below it needs no later entry. */
   readonly lastStableOffset: number;
 }
 
@@ -26,16 +28,16 @@ interface EndedTransaction {
 }
 
 export class TransactionState {
-  /** First offset to producer id. */
+  /** Maps the first offset of each open transaction to its producer id. */
   readonly #open = new Map<number, number>();
-  /** First offset to the wall time of its append or replay. Not of those that a checkpoint held. */
+  /** Maps a transaction's first offset to the wall-clock time of its append or replay. Transactions from a checkpoint have no entry. */
   readonly #startsMs = new Map<number, number>();
-  /** Ended, marker not durable; in order of marker. */
+  /** The ended transactions whose marker is not durable yet, in marker order. */
   #ended: EndedTransaction[] = [];
-  /** Ended, marker durable, and possibly only in the WAL; in order of marker. */
+  /** The ended transactions whose marker is durable but possibly only in the WAL, in marker order. */
   readonly #notUploaded: EndedTransaction[] = [];
   #aborted: AbortedTransaction[] = [];
-  /** Least first offset of what is open or ended and not durable; Infinity when there is none. */
+  /** The lowest first offset of the transactions that are open or lack a durable marker, or Infinity if there is none. */
   #firstUnstable = Number.POSITIVE_INFINITY;
 
   get openCount(): number {
@@ -61,7 +63,7 @@ export class TransactionState {
     if (firstOffset < this.#firstUnstable) this.#firstUnstable = firstOffset;
   }
 
-  /** The marker at `markerOffset` has been appended. */
+  /** Ends a transaction whose marker has been appended at `markerOffset`. */
   end(producerId: number, firstOffset: number, markerOffset: number, isAbort: boolean): void {
     assert(this.#open.delete(firstOffset), `the transaction of producer ${producerId} that began at ${firstOffset} is open`);
     this.#startsMs.delete(firstOffset);
@@ -105,13 +107,13 @@ export class TransactionState {
     return found;
   }
 
-  /** No aborted record is left below. */
+  /** Drops the aborted transactions whose markers are below `offset`, because no aborted record is left there. */
   trimTo(offset: number): void {
     const gone = findMarkerFrom(this.#aborted, offset);
     if (gone > 0) this.#aborted = this.#aborted.slice(gone);
   }
 
-  /** What a checkpoint held. `open` maps first offsets to producer ids, in any order. */
+  /** Restores the state of a checkpoint. `open` maps first offsets to producer ids, in any order. */
   restore(open: readonly (readonly [firstOffset: number, producerId: number])[], aborted: readonly AbortedTransaction[]): void {
     for (const [firstOffset, producerId] of [...open].sort((a, b) => a[0] - b[0])) this.begin(producerId, firstOffset);
     this.#aborted = [...aborted];
@@ -123,7 +125,10 @@ export function findMarkerFrom(aborted: readonly AbortedTransaction[], offset: n
   return findFirstIndex(0, aborted.length, (index) => aborted[index]!.lastOffset >= offset);
 }
 
-/** Transactions of a producer follow each other, so that at most one of them covers an offset. */
+/**
+ * Returns a test for whether a batch belongs to an aborted transaction. A producer's transactions do not overlap, so at most one of them
+ * covers an offset.
+ */
 export function makeAbortedSearch(aborted: readonly AbortedTransaction[]): (batch: { producerId: number; baseOffset: number }) => boolean {
   const byProducer = Map.groupBy(aborted, ({ producerId }) => producerId);
   return ({ producerId, baseOffset }) => {

@@ -1,16 +1,16 @@
 /**
  * KIP-890: a transaction's first batch in a partition is appended only after the coordinator has said that the transaction is open and
- * contains the partition. Between verification and append a marker may end that transaction; so each verification gets a guard, which a
- * marker (or the append) takes back, and an append whose guard is gone is rejected. Pure state of one partition; not stored: after a
- * restart it is asked again.
+ * contains the partition. Between verification and append a marker may end that transaction. So each verification gets a guard, which a
+ * marker or the append invalidates. An append with an invalid guard is rejected. This state of one partition is not stored, so after a
+ * restart the coordinator is asked again.
  *
  * Neighbours: `partition-log.ts` holds it; `api/handlers/00-produce.ts` and the group coordinator ask in between (`transaction-ports.ts`).
  */
 
-/** Proof of nothing: the transaction was open already, or nobody was asked. */
+/** The value for "no verification guard". The transaction was already open, or the coordinator was not asked. */
 export const NO_GUARD = 0;
 
-/** How often a request is verified if markers void its guard. A coordinator that has moved writes a marker once more. */
+/** The maximum number of verifications of a request whose guard markers invalidate. A coordinator that has moved writes a marker again. */
 export const MAX_VERIFICATIONS = 3;
 
 export interface Verification {
@@ -19,7 +19,7 @@ export interface Verification {
   /** The producer's epoch rises with each transaction (transaction.version 2). */
   readonly supportsEpochBump: boolean;
   epoch: number;
-  /** Lowest sequence asked for and not appended yet: a higher one may not overtake it. */
+  /** The lowest sequence number that is being verified and is not appended yet. A higher one may not overtake it. */
   lowestSequence: number;
 }
 
@@ -49,8 +49,8 @@ export class Verifications {
   }
 
   /**
-   * A marker has been appended: the guard is gone. With an epoch per transaction a marker of the verification's own epoch is an older transaction's, so that the
-   * lowest sequence stays. (UnifiedLog.updateProducers; Kafka leaves the guard as well.)
+   * Invalidates the guard, because a marker has been appended. With an epoch per transaction, a marker with the verification's own epoch
+   * belongs to an older transaction, so the lowest sequence is kept. (In UnifiedLog.updateProducers, Kafka keeps the guard as well.)
    */
   noteMarker(producerId: number, epoch: number): void {
     const known = this.get(producerId);
@@ -61,12 +61,12 @@ export class Verifications {
     } else this.#byProducer.delete(producerId);
   }
 
-  /** Something of the transaction has been appended. */
+  /** Ends the verification, because a batch of the transaction has been appended. */
   clear(producerId: number): void {
     if (this.#byProducer.size > 0) this.#byProducer.delete(producerId);
   }
 
-  /** Forgets verifications that nobody came back with. */
+  /** Removes the verifications that no append has followed within `expirationMs`. */
   expire(nowMs: number, expirationMs: number): void {
     for (const [producerId, { startedMs }] of this.#byProducer) {
       if (nowMs - startedMs >= expirationMs) this.#byProducer.delete(producerId);

@@ -1,7 +1,7 @@
 /**
- * Record batches (magic 2) read and patched in place, with offsets and times as numbers. The format itself
- * is drawn in `protocol/record-batch.ts`, which also says where each field lies. Base offset and leader epoch lie outside the CRC, which covers
- * bytes [ATTRIBUTES_AT, end).
+ * Reads and patches record batches (magic 2) in place, with offsets and times as numbers. The format itself
+ * is drawn in `protocol/record-batch.ts`, which also says where each field lies. Base offset and leader epoch lie outside the CRC, which
+ * covers bytes [ATTRIBUTES_AT, end).
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -29,7 +29,7 @@ import {
 export const CODEC_NONE = 0;
 export const CODEC_ZSTD = 4;
 
-/** Attributes that mean something; the others are zero in what a broker has written. */
+/** The attribute bits that have a meaning. The other bits are zero in batches that a broker has written. */
 const DEFINED_ATTRIBUTES = 0x7f;
 
 const TWO_32 = 4_294_967_296;
@@ -48,7 +48,7 @@ export function writeInt64(view: DataView, at: number, value: number): void {
 
 type NewHeader = Pick<StoredBatch, "attributes" | "maxTimestampMs" | "producerId" | "producerEpoch" | "baseSequence" | "recordCount">;
 
-/** A batch of the broker's own, with one timestamp. Its offsets, leader epoch, records and CRC are still zero. */
+/** Creates a batch of the broker's own, with one timestamp. Its offsets, leader epoch, records and CRC are still zero. */
 export function newBatch(sizeBytes: number, header: NewHeader): Uint8Array {
   const bytes = new Uint8Array(sizeBytes);
   setInt32(bytes, LENGTH_AT, sizeBytes - BATCH_LOG_OVERHEAD);
@@ -63,13 +63,16 @@ export function newBatch(sizeBytes: number, header: NewHeader): Uint8Array {
   return bytes;
 }
 
-/** What the broker decides at the append: both fields lie outside the CRC. */
+/** Sets the base offset and the leader epoch at the append. Both fields are outside the CRC. */
 export function patchOffsetAndEpoch(batch: Uint8Array, baseOffset: number, leaderEpoch: number): void {
   setInt64Number(batch, 0, baseOffset);
   setInt32(batch, LEADER_EPOCH_AT, leaderEpoch);
 }
 
-/** Sets time type and max timestamp, and computes the new CRC. Attributes without a meaning go (DefaultRecordBatch.setMaxTimestamp). */
+/**
+ * Sets the timestamp type and the max timestamp, and recomputes the CRC. Unused attribute bits are cleared
+ * (DefaultRecordBatch.setMaxTimestamp).
+ */
 export function patchTimestamp(batch: Uint8Array, maxTimestampMs: number, isLogAppendTime: boolean, crc32c: Crc32c): void {
   const attributes = getInt16(batch, ATTRIBUTES_AT) & DEFINED_ATTRIBUTES;
   setInt16(batch, ATTRIBUTES_AT, isLogAppendTime ? attributes | LOG_APPEND_TIME_BIT : attributes & ~LOG_APPEND_TIME_BIT);
@@ -82,7 +85,7 @@ export function patchProducerId(batch: Uint8Array, producerId: number, crc32c: C
   setInt32(batch, CRC_AT, crc32c(batch, ATTRIBUTES_AT, batch.length));
 }
 
-/** Header fields of a stored batch, for rebuilding state and for walking answers. */
+/** The header fields of a stored batch, for rebuilding state and for iterating over the batches of a response. */
 export interface StoredBatch {
   readonly start: number;
   readonly end: number;
@@ -98,7 +101,7 @@ export interface StoredBatch {
   readonly recordCount: number;
 }
 
-/** Reads the header at `start` of bytes that storage gave back (whole batches that this broker once checked). */
+/** Reads the batch header at `start`. The bytes come from storage, so they are whole batches that were validated before. */
 export function readStoredBatch(view: DataView, start: number): StoredBatch {
   assert(start + BATCH_HEADER_BYTES <= view.byteLength, "a stored batch is cut off");
   const baseOffset = readInt64(view, start);
@@ -124,7 +127,7 @@ export function addToSequence(sequence: number, increment: number): number {
   return sum > 0x7fffffff ? sum - 0x80000000 : sum;
 }
 
-/** A batch's time as storage holds it. A copied batch may have any int64, such as nanoseconds. */
+/** Clamps a batch's timestamp to the safe integers that storage holds. A copied batch may have any int64, such as nanoseconds. */
 export function toEntryTime(timestampMs: number): number {
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(timestampMs, Number.MAX_SAFE_INTEGER));
 }

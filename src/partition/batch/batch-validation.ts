@@ -43,18 +43,18 @@ import { getWalkPosition, nextRecord, startWalk, type WalkedRecord } from "./rec
 
 export type { Decompress };
 
-/** A topic's settings that bear on appends. */
+/** The topic configs that apply to appends. */
 export interface BatchRules {
   readonly maxMessageBytes: number;
   /** Describes `maxMessageBytes` if it is the broker's own limit, which a higher `max.message.bytes` does not raise. */
   readonly brokerLimit?: string | undefined;
   readonly isLogAppendTime: boolean;
-  /** Java longs; what lies beyond 2^53 is a bound that no exact number reaches. */
+  /** Kafka's limits are Java longs. A value beyond 2^53 is inexact here, and is a bound that no valid timestamp reaches. */
   readonly timestampBeforeMaxMs: number;
   readonly timestampAfterMaxMs: number;
   readonly isCompacted: boolean;
   readonly maxDecompressedRecordBytes: number;
-  /** The codec that batches are stored in (`compression.type`), and its level; undefined: the producer's. */
+  /** The codec in which batches are stored (`compression.type`), and its level. Undefined keeps the producer's codec. */
   readonly targetCodec?: number | undefined;
   readonly compressionLevel?: number | undefined;
 }
@@ -62,21 +62,21 @@ export interface BatchRules {
 export interface ValidationContext {
   readonly crc32c: Crc32c;
   readonly decompress: Decompress;
-  /** Absent: records are always looked at one by one. */
+  /** The addon's fast scan. Without it, records are always validated one by one. */
   readonly scanRecords?: ScanRecords | undefined;
-  /** Absent: batches stay in the producer's codec. */
+  /** Without this function, batches stay in the producer's codec. */
   readonly compress?: Compress | undefined;
   readonly nowMs: number;
-  /** For messages. */
+  /** The topic and partition, for error messages. */
   readonly topicName: string;
   readonly partition: number;
-  /** Produce below version 7 may not bring zstd. */
+  /** False for Produce below version 7, which may not use zstd. */
   readonly isZstdAllowed: boolean;
 }
 
-/** A smaller batch is walked here in less time than the call into the addon takes. */
+/** The smallest uncompressed batch that the addon scans. A smaller one is walked here in less time than the call into the addon takes. */
 const SCANNED_FROM_BYTES = 1024;
-/** The same for few records: the walk skips their values. */
+/** The fewest records for which the addon scans an uncompressed batch. The walk skips values, so it is fast for few records. */
 const SCANNED_FROM_RECORDS = 8;
 
 export interface RecordError {
@@ -90,7 +90,10 @@ export interface BatchRefusal {
   readonly kind: "refused";
   readonly reason: RefusalReason;
   readonly message: string;
-  /** Where it was found, which decides what Kafka tells the client besides the code: nothing; `message`; the log's start; all of these and the records. */
+  /**
+   * The stage of validation that failed. It decides what Kafka tells the client besides the error code: nothing for "request", `message`
+   * for "framing", the log start offset for "log", and all of these and the record errors for "records".
+   */
   readonly stage: "request" | "framing" | "log" | "records";
   readonly recordErrors: readonly RecordError[];
   /** The response has `message` at any stage, because the client cannot know this limit. */
@@ -103,15 +106,15 @@ export interface CheckedBatch {
   readonly bytes: Uint8Array;
   readonly recordCount: number;
   readonly maxTimestampMs: number;
-  /** -1 without idempotence. */
+  /** The producer id, or -1 for a producer that is not idempotent. */
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly baseSequence: number;
   readonly lastSequence: number;
   readonly isTransactional: boolean;
-  /** -1 unless the topic stamps append time. */
+  /** The append time, or -1 unless the topic uses LogAppendTime. */
   readonly logAppendTimeMs: number;
-  /** At least one record has a key. Absent: the batch is not a client's. */
+  /** True if at least one record has a key. It is absent if the batch is not from a client. */
   readonly hasKeys?: boolean;
 }
 
@@ -133,7 +136,7 @@ function refuseSize(sizeBytes: number, message: string, { brokerLimit }: BatchRu
   return { ...refuse("too-large", explained, "request"), isExplained: true };
 }
 
-/** Who a batch says that it is from; -1 where it says nothing. */
+/** The producer fields of a batch header. Fields that are not set are -1. */
 export interface BatchProducer {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -151,7 +154,10 @@ export function readBatchProducer(bytes: Uint8Array): BatchProducer {
   };
 }
 
-/** For a records field that has not been validated. Undefined: it is too short for a batch, or its producer is not idempotent. */
+/**
+ * Reads the producer of a records field that has not been validated. Returns undefined if the field is too short for a batch, or if the
+ * producer is not idempotent.
+ */
 export function tryReadIdempotentProducer(records: unknown): BatchProducer | undefined {
   if (!(records instanceof Uint8Array) || records.length < BATCH_HEADER_BYTES) return undefined;
   const producer = readBatchProducer(records);
@@ -159,8 +165,8 @@ export function tryReadIdempotentProducer(records: unknown): BatchProducer | und
 }
 
 /**
- * The batch in the records field of one partition, after `findFramingRefusal` has found nothing wrong; a piece of another behind it is left away, as Kafka
- * does. `bytes` may be patched in place.
+ * Validates the batch in the records field of one partition, after `findFramingRefusal` has accepted it. A partial batch after it is
+ * ignored, as in Kafka. `bytes` may be patched in place.
  */
 export function validateFramedBatch(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): CheckedBatch | BatchRefusal {
   const sizeBytes = BATCH_LOG_OVERHEAD + getInt32(bytes, LENGTH_AT);
@@ -168,7 +174,7 @@ export function validateFramedBatch(bytes: Uint8Array, rules: BatchRules, contex
   return checkHeader(batch, rules, context) ?? checkRecords(batch, rules, context);
 }
 
-/** What is wrong with the bytes before any log is asked: these come before the check of acks. */
+/** Checks the framing of a records field, which needs no log. These errors take precedence over the check of acks. */
 export function findFramingRefusal(
   bytes: Uint8Array | null,
   context: Pick<ValidationContext, "topicName" | "partition" | "isZstdAllowed">,
@@ -176,7 +182,7 @@ export function findFramingRefusal(
   return bytes === null ? refuse("invalid-record", "no records", "request") : checkFraming(bytes, context);
 }
 
-/** What the first look at a partition's bytes finds: that the first batch is transactional or not, or that it is no batch (RequestUtils.flag). */
+/** Returns whether a partition's first batch is transactional, or a rejection if the bytes are not a batch (RequestUtils.flag). */
 export function lookAtFirstBatch(bytes: Uint8Array | null): "transactional" | "plain" | BatchRefusal {
   if (bytes === null) return "plain";
   const first = measureBatch(bytes, 0);
@@ -185,7 +191,7 @@ export function lookAtFirstBatch(bytes: Uint8Array | null): "transactional" | "p
   return (getInt16(bytes, ATTRIBUTES_AT) & TRANSACTIONAL_BIT) === 0 ? "plain" : "transactional";
 }
 
-/** ByteBufferLogInputStream and ProduceRequest.validateRecords. */
+/** Applies the checks of Kafka's ByteBufferLogInputStream and ProduceRequest.validateRecords. */
 function checkFraming(
   bytes: Uint8Array,
   context: Pick<ValidationContext, "topicName" | "partition" | "isZstdAllowed">,
@@ -291,12 +297,12 @@ function checkRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationC
   return finish(stored, maxTimestampMs, rules, context, true);
 }
 
-/** Stored in another codec than the producer's. */
+/** Returns whether the batch must be recompressed, because the topic's codec differs from the producer's. */
 function isWrittenAnew(bytes: Uint8Array, rules: BatchRules): boolean {
   return rules.targetCodec !== undefined && rules.targetCodec !== (getInt16(bytes, ATTRIBUTES_AT) & COMPRESSION_MASK);
 }
 
-/** The greatest timestamp when all records are well at one look. */
+/** Validates all records in one fast scan, and returns their max timestamp. Returns undefined if they must be checked one by one. */
 function scanRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): number | undefined {
   const attributes = getInt16(bytes, ATTRIBUTES_AT);
   const codec = attributes & COMPRESSION_MASK;
@@ -317,7 +323,7 @@ function scanRecords(bytes: Uint8Array, rules: BatchRules, context: ValidationCo
   return scan.maxTimestampMs;
 }
 
-/** Record by record. */
+/** Decompresses the batch if necessary, and validates its records one by one. */
 function walkContent(bytes: Uint8Array, rules: BatchRules, context: ValidationContext): number | BatchRefusal {
   const codec = getInt16(bytes, ATTRIBUTES_AT) & COMPRESSION_MASK;
   let records = bytes;
@@ -333,7 +339,7 @@ function walkContent(bytes: Uint8Array, rules: BatchRules, context: ValidationCo
   return walkRecords(bytes, records, start, rules, context);
 }
 
-/** Answers the greatest record timestamp. */
+/** Validates the records one by one, and returns their max timestamp. */
 function walkRecords(
   bytes: Uint8Array,
   records: Uint8Array,
@@ -381,7 +387,7 @@ function walkRecords(
       errors.add(index, describeTimeType(record, getInt64(bytes, MAX_TIMESTAMP_AT), isSkimmed), true);
     }
   }
-  // What does not parse comes before what may not be.
+  // A parse error takes precedence over errors of single records.
   if (getWalkPosition() !== records.length) {
     return refuse("invalid-record", "Incorrect declared batch size, records still remaining in file");
   }
@@ -400,7 +406,7 @@ function describeTimestamp(bytes: Uint8Array, index: number, delta: number, rule
   return `Timestamp ${timestamp} of message with offset ${index} is out of range. The timestamp should be within [${from}, ${to}]`;
 }
 
-/** The record as Kafka prints it; where it has only skimmed over a compressed one, without key and value, nulls have the length -1. */
+/** Describes the record as Kafka prints it. Where Kafka skips the key and value of a compressed record, a null has the length -1. */
 function describeTimeType(record: WalkedRecord, timestamp: bigint, isSkimmed: boolean): string {
   const name = isSkimmed ? "PartialDefaultRecord" : "DefaultRecord";
   const [key, value] = [record.keyLength, record.valueLength].map((length) => (isSkimmed ? Math.max(-1, length) : Math.max(0, length)));
@@ -416,7 +422,7 @@ function toJavaLong(value: number): bigint {
   return exact > MAX_LONG ? MAX_LONG : exact;
 }
 
-/** At most this many record errors are kept and answered. */
+/** The maximum number of record errors that are kept and returned to the client. */
 const MAX_RECORD_ERRORS = 10_000;
 
 class RecordErrors {

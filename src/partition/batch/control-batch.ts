@@ -1,10 +1,12 @@
 /**
- * Control batches: the marker that ends a producer's transaction in a partition (KIP-98), one record in Kafka's bytes.
+ * Encodes and decodes control batches. Each has the marker that ends a producer's transaction in a partition (KIP-98), one record in
+ * Kafka's bytes.
  *
  *   record key:    int16 version (0), int16 type (0 abort, 1 commit)
  *   record value:  int16 version (0), int32 coordinator epoch
  *
- * A reader takes newer versions of key and value for 0, as Kafka's ControlRecordType and EndTransactionMarker do: fields are only ever added.
+ * Newer versions of key and value are read as version 0, as in Kafka's ControlRecordType and EndTransactionMarker, because fields are only
+ * ever added.
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -22,14 +24,17 @@ export const MARKER_BYTES = BATCH_HEADER_BYTES + RECORD_BYTES;
 const KEY_AT = 5;
 const VALUE_AT = KEY_AT + 4 + 1;
 
-/** A wrong clock of a coordinator must not change the retention of a partition by more. */
+/**
+ * The maximum difference between a marker's commit time and this broker's clock. It limits how far a coordinator's wrong clock can change
+ * the retention of a partition.
+ */
 const MAX_COMMIT_DISTANCE_MS = 900_000;
 
 export function chooseMarkerTime({ commitMs }: TransactionMarker, nowMs: number): number {
   return commitMs !== undefined && Math.abs(commitMs - nowMs) <= MAX_COMMIT_DISTANCE_MS ? commitMs : nowMs;
 }
 
-/** The batch without base offset and leader epoch, which the append patches in. */
+/** Builds the control batch without base offset and leader epoch, which the append patches in. */
 export function makeMarker(marker: TransactionMarker, timestampMs: number, isLogAppendTime: boolean, crc32c: Crc32c): Uint8Array {
   const { producerId, producerEpoch } = marker;
   const attributes = TRANSACTIONAL_BIT | CONTROL_BIT | (isLogAppendTime ? LOG_APPEND_TIME_BIT : 0);
@@ -51,7 +56,7 @@ export interface StoredMarker {
   readonly coordinatorEpoch: number;
 }
 
-/** What a stored control batch says; undefined when it is not the end of a transaction, or compaction has emptied it. */
+/** Decodes a stored control batch. Returns undefined if it is not a transaction marker, or if compaction has emptied it. */
 export function readMarker(bytes: Uint8Array, view: DataView, batch: StoredBatch): StoredMarker | undefined {
   assert((batch.attributes & CONTROL_BIT) !== 0, "only control batches hold markers");
   if (batch.recordCount === 0) return undefined;

@@ -8,7 +8,7 @@ import { newBatch, patchOffsetAndEpoch, type StoredBatch } from "./batch-layout.
 
 /** The most offsets that one batch can cover: its last offset delta is an int32. */
 export const MAX_EMPTY_OFFSETS = 2 ** 31;
-/** No search by time finds it. */
+/** The timestamp of an empty batch. No search by timestamp finds it. */
 export const NO_TIMESTAMP = -1;
 
 /** The base sequence of an empty batch with `isLoss`. Nothing else reads the sequence of a batch without a producer. */
@@ -16,10 +16,10 @@ const LOSS_SEQUENCE = -2;
 
 export interface EmptyBatch {
   readonly baseOffset: number;
-  /** 1 to MAX_EMPTY_OFFSETS. */
+  /** The number of offsets that the batch covers, from 1 to MAX_EMPTY_OFFSETS. */
   readonly offsets: number;
   readonly leaderEpoch: number;
-  /** The source of a link has deleted the records between the batch before and this one's end before they were copied. */
+  /** True if a link's source deleted the records between the previous batch and this batch's end before they were copied. */
   readonly isLoss?: boolean;
 }
 

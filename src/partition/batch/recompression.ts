@@ -1,8 +1,9 @@
 /**
- * Stores a batch in the codec that its topic's `compression.type` names (LogValidator.buildRecordsAndAssignOffsets). Records stay byte by byte as the
- * producer made them; of the attributes only codec and transactional bit are kept, and `finish` in batch-validation sets the time type and the CRC.
+ * Stores a batch in the codec that its topic's `compression.type` names (LogValidator.buildRecordsAndAssignOffsets). The records keep their
+ * bytes. Of the attributes, only the codec and the transactional bit are set here, and `finish` in batch-validation sets the time type and
+ * the CRC.
  *
- * Markers never come here: Kafka does not compress control batches either.
+ * Transaction markers are never recompressed, as in Kafka.
  */
 import { getInt16, setInt16, setInt32 } from "../../protocol/big-endian.ts";
 import {
@@ -16,7 +17,7 @@ import {
 import { CODEC_NONE } from "./batch-layout.ts";
 import { type Compress, type Decompress, MAX_DECOMPRESSED_BATCH_BYTES } from "./record-content.ts";
 
-/** A new batch; its CRC is still that of the old one. `bytes` have passed the checks. */
+/** Returns a new batch, which still has the CRC of the old one. `bytes` must have passed validation. */
 export function recompressBatch(
   bytes: Uint8Array,
   codec: number,

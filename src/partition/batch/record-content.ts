@@ -1,18 +1,18 @@
 /** The interfaces for decompressing, scanning and recompressing a record batch. `api/produce/content-codecs.ts` implements them. */
 
-/** What all records of a batch that is whole and in order have in common. */
+/** The summary of the records of a well-formed batch. */
 export interface RecordScan {
-  /** -1 when none is set. */
+  /** The highest timestamp, or -1 if no record has one. */
   readonly maxTimestampMs: number;
-  /** Least of those that are set; Infinity when none is. */
+  /** The lowest timestamp, or Infinity if no record has one. */
   readonly minTimestampMs: number;
   readonly keyless: number;
   readonly longestRecordBytes: number;
 }
 
 /**
- * A fast look at the records in bytes[start, end); undefined when anything about them is odd, then they are looked at one by one. `codec` is 0..4,
- * `baseTimestampMs` a safe integer.
+ * Scans the records in bytes[start, end) quickly. Returns undefined if anything about them is unusual, and the caller then checks them one
+ * by one. `codec` is 0..4, and `baseTimestampMs` is a safe integer.
  */
 export type ScanRecords = (
   codec: number,
@@ -27,8 +27,8 @@ export type ScanRecords = (
 /** Compresses a batch's records; `codec` is 0..4, `level` the codec's own (undefined: Kafka's default). */
 export type Compress = (codec: number, content: Uint8Array, level: number | undefined) => Uint8Array;
 
-/** Content of a compressed batch; throws when it is damaged or larger than `maxBytes`. `codec` is 1..4. */
+/** Decompresses a batch's records. Throws if they are corrupt or larger than `maxBytes`. `codec` is 1..4. */
 export type Decompress = (codec: number, bytes: Uint8Array, start: number, end: number, maxBytes: number) => Uint8Array;
 
-/** Bound of the memory that one compressed batch may take where its content is needed as a whole. */
+/** The maximum decompressed size of a batch. It bounds the memory wherever a batch's whole content is needed. */
 export const MAX_DECOMPRESSED_BATCH_BYTES = 128 * 1024 * 1024;

@@ -1,7 +1,7 @@
 /**
- * Walks the records of one batch (message format v2) without decoding them into objects: lengths, deltas, keys, values and headers must fill
- * their record exactly, as Kafka's DefaultRecord checks them. One walk at a time (the cursor is module state: nothing here awaits), so that
- * walking makes no garbage.
+ * Walks the records of one batch (message format v2) without decoding them into objects. Lengths, deltas, keys, values and headers must
+ * fill their record exactly, as Kafka's DefaultRecord checks them. The cursor is module state, so that a walk allocates nothing. Only one
+ * walk can run at a time, and nothing here awaits.
  *
  * Neighbours: `batch-validation.ts` (what clients send), `record-search.ts` (time look-ups).
  */
@@ -68,7 +68,7 @@ export interface WalkedRecord {
   timestampDelta: number;
   hasKey: boolean;
   sizeBytes: number;
-  /** -1: null. `keyAt` and `valueAt` mean something when there is a key or value. */
+  /** The length is -1 for null. `keyAt` and `valueAt` are valid only if there is a key or a value. */
   keyLength: number;
   keyAt: number;
   valueLength: number;
@@ -96,7 +96,7 @@ export function getWalkPosition(): number {
   return cursor;
 }
 
-/** Reads one record below `end`; undefined when its structure is wrong. The same object each time. */
+/** Reads one record below `end`, or returns undefined if it is malformed. Every call returns the same object. */
 export function nextRecord(bytes: Uint8Array, end: number): WalkedRecord | undefined {
   isBroken = false;
   const sizeBytes = readVarint(bytes, end);
@@ -123,7 +123,7 @@ export function nextRecord(bytes: Uint8Array, end: number): WalkedRecord | undef
   return isBroken || cursor !== recordEnd ? undefined : current;
 }
 
-/** For the record that `nextRecord` has just read. A null value has a negative length. */
+/** Visits the headers of the record that `nextRecord` has just read. A null value has a negative length. */
 export function walkHeaders(
   bytes: Uint8Array,
   record: WalkedRecord,

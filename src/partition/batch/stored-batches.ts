@@ -19,8 +19,8 @@ export function forEachBatch(bytes: Uint8Array, view: DataView, visit: (batch: S
 const HEADER_COPY_BYTES = 128;
 
 /**
- * Visits the headers of a slice's batches without copying their records, except those of control batches. `bytes` holds the batch at `batch.start` during the
- * visit. The slice stays the caller's to release. Rejects with a Trouble.
+ * Visits the headers of a slice's batches without copying their records, except those of control batches. `bytes` holds the batch at
+ * `batch.start` during the visit. The caller must still release the slice. Rejects with a Trouble.
  */
 export async function forEachHeader(slice: RecordsSlice, visit: (batch: StoredBatch, bytes: Uint8Array) => void): Promise<void> {
   const header = new Uint8Array(HEADER_COPY_BYTES);
@@ -45,7 +45,7 @@ async function copyLoaded(slice: RecordsSlice, from: number, target: Uint8Array)
   assert(slice.tryCopy(from, target.length, target, 0), "a loaded slice cannot be copied");
 }
 
-/** A private copy of a slice's bytes; the slice stays the caller's to release. Rejects with a Trouble. */
+/** Returns a private copy of a slice's bytes. The caller must still release the slice. Rejects with a Trouble. */
 export async function copySlice(slice: RecordsSlice): Promise<Uint8Array> {
   const bytes = new Uint8Array(slice.sizeBytes);
   if (slice.sizeBytes > 0 && !slice.tryCopy(0, bytes.length, bytes, 0)) await copyLoaded(slice, 0, bytes);

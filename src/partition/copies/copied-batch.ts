@@ -19,7 +19,7 @@ import {
 import { CODEC_NONE, CODEC_ZSTD, readStoredBatch, type StoredBatch } from "../batch/batch-layout.ts";
 import { readMarker } from "../batch/control-batch.ts";
 
-/** It leaves room below 2^53 for gaps, and for the topic's life after the link. */
+/** The highest offset that a link copies. It leaves room below 2^53 for gaps, and for the topic's life after the link. */
 export const MAX_COPIED_OFFSET = 2 ** 52;
 
 export interface CopyContext {
@@ -28,7 +28,7 @@ export interface CopyContext {
   readonly largestBatchBytes: number;
 }
 
-/** It lies at bytes[start, end). */
+/** A validated batch, which lies at bytes[start, end). */
 export interface CopiedBatch extends StoredBatch {
   readonly kind: "checked";
   readonly bytes: Uint8Array;
@@ -53,7 +53,7 @@ export function refuseOffset(offset: number): CopyRefusal {
   return refuseCopy("offset-unsupported", message, "Exclude the topic from the link.");
 }
 
-/** The batch at `start` of a fetch's records. "incomplete": the fetch has cut it off, or nothing is left. */
+/** Validates the batch at `start` of a fetch's records. Returns "incomplete" if the fetch has truncated it, or if no bytes are left. */
 export function checkCopiedBatch(bytes: Uint8Array, start: number, context: CopyContext): CopiedBatch | "incomplete" | CopyRefusal {
   if (bytes.length - start <= MAGIC_AT) return "incomplete";
   const magic = getInt8(bytes, start + MAGIC_AT);

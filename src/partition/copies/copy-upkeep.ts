@@ -22,7 +22,7 @@ export interface CopyUpkeepOptions {
 }
 
 const FOLLOW_STARTS_MS = 5_000;
-/** A failover is completed later if the partition is frozen or the WAL has no room. */
+/** The interval at which a failover is retried while the partition is frozen or the WAL is full. */
 const RETRY_FAILOVER_MS = 50;
 const STARTS_PER_CHANGE = 1_000;
 const CHANGE_DEADLINE_MS = 60_000;
@@ -52,7 +52,10 @@ export class CopyUpkeep {
     );
   }
 
-  /** A failed-over partition is a copy until `add` has found its failover complete. One that was added later has a lower leader epoch. */
+  /**
+   * Returns whether the log is treated as a link's copy. A failed-over partition is one until `add` has found its failover complete. A
+   * partition that was added to the topic later has a lower leader epoch.
+   */
   isLinked({ topicId, leaderEpoch }: PartitionLog): boolean {
     const entry = LINKED_TOPICS.get(this.#options.metadata.image, topicId);
     // An ordinary topic that a resync has stopped has the first leader epoch 0, and no copied records.
@@ -60,7 +63,7 @@ export class CopyUpkeep {
     return isCopy(entry);
   }
 
-  /** Before the log serves. */
+  /** Makes the log a copy if its topic is linked or being restored. Call it before the log serves. */
   prepare(log: PartitionLog): void {
     const mark = this.#findRestoreMark(log);
     if (mark !== undefined) log.beginCopy(mark.leaderEpoch);
@@ -72,7 +75,7 @@ export class CopyUpkeep {
     return findRestoreMark(this.#options.metadata.image.getTopicById(topicId));
   }
 
-  /** The log has begun to serve. */
+  /** Registers a log that has begun to serve. */
   add(log: PartitionLog): void {
     this.#noteLastStart(log);
     if (log.copy === undefined || this.#findRestoreMark(log) !== undefined) return;
@@ -131,7 +134,10 @@ export class CopyUpkeep {
     return true;
   }
 
-  /** A start never passes the committed end, so a copy whose WAL is lost can fetch again from there. */
+  /**
+   * Advances the log start offsets to those of the source. A log start offset never passes the committed end, so a copy whose WAL is lost
+   * can fetch again from there.
+   */
   async #followLogStarts(): Promise<void> {
     const { metadata, logger } = this.#options;
     const starts: LogStart[] = [];

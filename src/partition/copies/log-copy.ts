@@ -1,8 +1,8 @@
 /**
  * The behaviour of a partition log while a cluster link copies its topic from another cluster, or while it is restored.
  *
- * A batch keeps its bytes, so also its offsets and its leader epoch. Storage needs entries without holes, and keeps their offsets apart from
- * their bytes. So an entry begins at the log's end, wherever its batch begins.
+ * A batch keeps its bytes, including its offsets and its leader epoch. Storage needs entries without holes, and keeps their offsets apart
+ * from their bytes. So an entry begins at the log's end, wherever its batch begins.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { SOURCE_END_STEP } from "../../metadata/links/link-maps.ts";
@@ -17,10 +17,12 @@ import type { OpenTransaction } from "../transaction-ports.ts";
 import { type CopiedBatch, type CopyRefusal, MAX_COPIED_OFFSET, refuseCopy, refuseOffset } from "./copied-batch.ts";
 import { ReadersAhead } from "./readers-ahead.ts";
 
-/** "known": wholly below the log's end. "not-owner": the log is closed, frozen or no copy any more. */
+/**
+ * "known" means that the batch is entirely below the log end offset. "not-owner" means that the log is closed, frozen or no longer a copy.
+ */
 export type CopyOutcome = "appended" | "known" | "not-owner" | CopyRefusal;
 
-/** What `PartitionLog` shows of itself. */
+/** The part of `PartitionLog` that a copy reads. */
 export interface CopiedLog {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
@@ -29,11 +31,11 @@ export interface CopiedLog {
   listOpenTransactions(): readonly OpenTransaction[];
 }
 
-/** What only a copy may do to its log. */
+/** The operations on a log that only a copy may use. */
 export interface CopyAccess {
   readonly crc32c: Crc32c;
   readonly epochs: LeaderEpochs;
-  /** Appends the batch as it is, and notes what it says of producers, transactions and epochs. */
+  /** Appends the batch unchanged, and updates the producer state, the transactions and the leader epochs from it. */
   store(batch: StoredBatch, bytes: Uint8Array, reservation: Reservation, nowMs: number): void;
   /** Ends the producer's open transaction as committed, without a marker. */
   settle(producerId: number): void;
@@ -41,13 +43,13 @@ export interface CopyAccess {
 
 export class LogCopy {
   readonly readersAhead = new ReadersAhead();
-  /** Checkpoints have it instead of the state that the batches give (`restored-log.ts`). */
+  /** The state from a backup. If it is set, checkpoints store it instead of the state derived from the batches (`restored-log.ts`). */
   restoredState: Omit<CheckpointInput, "endOffset"> | undefined;
   readonly #log: CopiedLog;
   readonly #access: CopyAccess;
-  /** This epoch and those above it are this cluster's. */
+  /** The first leader epoch that belongs to this cluster and not to the source. */
   readonly #firstOwnEpoch: number;
-  /** Behind the last record that was copied since the log was opened. */
+  /** The offset after the last record that was copied since the log was opened. */
   #recordsEndOffset = 0;
   #sourceLogStartOffset = 0;
   #isFailingOver = false;
@@ -67,7 +69,7 @@ export class LogCopy {
     return this.#isFailingOver;
   }
 
-  /** The newest epoch and later ones have no end yet: a consumer may have read further at the source. */
+  /** Returns an unbounded end for the newest epoch and later ones, because a consumer may have read further at the source. */
   findOpenEpoch(epoch: number): EpochEnd | undefined {
     return epoch >= (this.#access.epochs.latest ?? 0) ? { epoch, endOffset: Number.MAX_SAFE_INTEGER } : undefined;
   }
@@ -94,7 +96,10 @@ export class LogCopy {
     return offset < this.#recordsEndOffset || this.#log.listOpenTransactions().some(({ firstOffset }) => firstOffset >= offset);
   }
 
-  /** One empty batch at the last offset covers any distance. It is too short to be taken for the gap of a lost WAL. */
+  /**
+   * Advances the log end to `offset`. One empty batch at the last offset covers any distance. It is too short to be mistaken for the gap of
+   * a lost WAL.
+   */
   skipTo(offset: number, reservation: Reservation, isLoss = false): CopyOutcome {
     const { logEndOffset } = this.#log;
     if (!Number.isInteger(offset) || offset > MAX_COPIED_OFFSET) return refuseOffset(offset);
@@ -103,7 +108,10 @@ export class LogCopy {
     return "appended";
   }
 
-  /** The marker takes an offset at which the source has no record. It has no time, so a search by time finds what it finds at the source. */
+  /**
+   * Appends an abort marker at an offset at which the source has no record. The marker has no timestamp, so a search by timestamp has the
+   * same result as at the source.
+   */
   abort(open: OpenTransaction, reservation: Reservation, nowMs: number): void {
     this.#storeOwn(this.#makeAbort(open, NO_TIMESTAMP, this.#log.epochOf(this.#log.logEndOffset) ?? -1), reservation, nowMs);
   }
@@ -122,15 +130,15 @@ export class LogCopy {
     this.#access.store(readStoredBatch(viewOf(bytes), 0), bytes, reservation, nowMs);
   }
 
-  /** Nothing more is copied. */
+  /** Stops the copying. */
   beginFailover(): void {
     this.#isFailingOver = true;
   }
 
   /**
-   * Appends what the log lacks of a failover: the gap of `offset-gap.ts`, and an abort marker for each open transaction of the source.
-   * The log itself shows how far an earlier owner has come. False: `reserve` had no room for a marker's size, and the call must be repeated.
-   * The source has reached `sourceEndOffset`, so a log that is far below it skips there first.
+   * Appends the missing parts of a failover: the gap of `offset-gap.ts`, and an abort marker for each open transaction of the source. The
+   * log itself shows how far an earlier leader has come. Returns false if `reserve` had no room for a marker, and the call must be
+   * repeated. The source has reached `sourceEndOffset`, so a log that is far below it skips there first.
    */
   tryFailOver(reserve: () => Reservation | undefined, nowMs: number, sourceEndOffset = 0): boolean {
     const log = this.#log;
@@ -163,7 +171,7 @@ export class LogCopy {
     return this.#log.logEndOffset - gapStartOffset === 2 * MAX_EMPTY_OFFSETS;
   }
 
-  /** The epoch of the gap's next batch, of which it has two. Undefined: the gap is complete. */
+  /** Returns the leader epoch for the next of the gap's two batches, or undefined if the gap is complete. */
   #findGapEpoch(): number | undefined {
     const [first, second] = this.#listOwnEpochs();
     if (first === undefined) return this.#log.leaderEpoch - 1;
@@ -175,8 +183,9 @@ export class LogCopy {
   }
 
   /**
-   * The source has decided all transactions that begin below this offset, and their markers were copied. One that is still open has no
-   * marker there, and counts as committed. That is so where a Weir source was forked or resynced inside it (`forking.ts`).
+   * Treats open transactions that begin below `stableOffset` as committed. The source has decided all of them, and their markers were
+   * copied. So one that is still open has no marker at the source. That happens if a Weir source was forked or resynced inside it
+   * (`forking.ts`).
    */
   settleBelow(stableOffset: number): void {
     for (const { producerId, firstOffset } of this.#log.listOpenTransactions())

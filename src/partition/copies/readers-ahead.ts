@@ -4,15 +4,18 @@
  * range, as it is at the source.
  */
 
-/** The high watermark of a new leader at the source can be too low for a moment. */
+/**
+ * The time for which a consumer may be beyond the source's end. The high watermark of a new leader at the source can be too low for a
+ * moment.
+ */
 const PATIENCE_MS = 2_000;
 const MAX_OFFSETS = 256;
 
 export class ReadersAhead {
-  /** By offset. `sinceMs` is a monotonic time after the reader's first fetch. */
+  /** The waiting consumers by fetch offset. `sinceMs` is a monotonic time after the consumer's first fetch. */
   #waiting: Map<number, { sinceMs?: number; isBeyond?: boolean }> | undefined;
 
-  /** For a fetch beyond the copy's end. */
+  /** Returns whether a fetch offset beyond the copy's end is known to be beyond the source's end too. */
   isBeyondSource(offset: number): boolean {
     this.#waiting ??= new Map();
     const known = this.#waiting.get(offset);
@@ -22,7 +25,7 @@ export class ReadersAhead {
     return false;
   }
 
-  /** A request that was sent at `askedAtMs` has reported this end. */
+  /** Notes the source's end offset, from a request that was sent at `askedAtMs`. */
   noteSourceEnd(endOffset: number, askedAtMs: number, nowMs: number): void {
     if (this.#waiting === undefined) return;
     for (const [offset, reader] of this.#waiting) {

@@ -37,13 +37,16 @@ export interface RestoredPart extends RestorePiece {
   readonly log: PartitionLog;
 }
 
-/** Other work has its turn after so many bytes. A batch counts with at least the second size. */
+/** The number of bytes after which the restore yields to other work. Each batch counts as at least `LEAST_BATCH_BYTES`. */
 const SHARE_BYTES = 1024 * 1024;
 const LEAST_BATCH_BYTES = 2_048;
 
 const refuse = (message: string): Trouble => nonRetryable("restore-refused", message);
 
-/** False: a log is closed or frozen. Rejects with Trouble "restore-refused", one of the WAL, or `signal.reason`. */
+/**
+ * Appends the restored batches. Returns false if a log is closed or frozen. Rejects with the Trouble "restore-refused", a Trouble of the
+ * WAL, or `signal.reason`.
+ */
 export async function appendRestored(parts: readonly RestoredPart[], step: RestoreStep): Promise<boolean> {
   const { clock, crc32c, config } = step;
   const context = { crc32c, largestBatchBytes: config.sizeLimits.largestBatchBytes };
@@ -83,7 +86,9 @@ async function store(
   }
 }
 
-/** Uploads each complete log with its checkpoint, and moves its log start. False, and rejects, as `appendRestored`. */
+/**
+ * Uploads each complete log with its checkpoint, and advances its log start offset. It returns false and rejects as `appendRestored` does.
+ */
 export async function storeCheckpoints(all: readonly RestoredPart[], step: RestoreStep): Promise<boolean> {
   const { storage, metadata, signal, deadlineMs } = step;
   const parts = all.filter(({ log, endOffset }) => endOffset > 0 && log.logEndOffset >= endOffset);
@@ -93,7 +98,7 @@ export async function storeCheckpoints(all: readonly RestoredPart[], step: Resto
     const producers = new ProducerState();
     for (const snapshot of snapshots) producers.restore(snapshot);
     log.copy!.restoredState = { leaderEpochs, aborted, producers: [...producers.entries()] };
-    // Another command may have received its success. A further batch could then be recovered without this state.
+    // Another command may already have been told that the restore succeeded. A further batch could then be recovered without this state.
     if (await isStored(part, step)) continue;
     const isAppended = await store(BATCH_HEADER_BYTES, step, (room) => {
       log.requireCheckpoint();
@@ -116,7 +121,7 @@ async function isStored({ log, endOffset }: RestoredPart, { storage }: RestoreSt
   return log.isServing && stored !== undefined && Buffer.compare(stored, log.encodeState()) === 0;
 }
 
-/** A partition could not be opened with leader epochs that are out of order. */
+/** Decodes and validates the checkpoint, because a partition with leader epochs out of order could not be opened. */
 function readState({ log, bytes, endOffset }: RestoredPart, crc32c: Crc32c): PartitionCheckpoint {
   let state: PartitionCheckpoint;
   try {

@@ -3,8 +3,8 @@
  * is unavailable, and its first request waits for no read (decision 0067).
  *
  * - A *busy* partition was written a moment before it moved here. Its clients are on their way, so it is opened at once.
- * - The others are opened in small rounds, the most recently written first, until their memory reaches a limit. A round waits for the
- *   openings that anybody else has asked for, and for a full network. After a round in which the bucket has failed, the pause doubles.
+ * - The others are opened in small rounds, the most recently written first, until their memory reaches a limit. A round waits while
+ *   requested openings run, and while the network is saturated. After a round in which the bucket has failed, the pause doubles.
  *
  * Three kinds are left to their first request. A partition without uploaded records needs no read. A topic that is being restored has no
  * clients. A fork without records of its own may never get any, and opening it can append markers.
@@ -39,12 +39,15 @@ export interface BackgroundOpeningOptions extends PeriodicOptions {
 }
 
 interface Candidate extends StreamId {
-  /** The time of its newest record. 0 if it has only a checkpoint. */
+  /** The timestamp of the partition's newest record, or 0 if it has only a checkpoint. */
   readonly writtenMs: number;
 }
 
 const BUSY_MS = 10_000;
-/** A broker opens at most 100 partitions a second, so that a whole cluster that starts at once stays within the bucket's request rate. */
+/**
+ * The number of partitions in a round. A broker thus opens at most 100 partitions a second, so that a whole cluster that starts at once
+ * stays within the bucket's request rate.
+ */
 export const ROUND_SIZE = 10;
 const ROUND_PAUSE_MS = 100;
 /** The first round waits for about a second, in which clients ask for the partitions that they need. */
@@ -52,7 +55,7 @@ const BACKOFF: Backoff = { firstPauseMs: 1_500, maxPauseMs: 30_000, shares: [0.5
 /** Estimates of an open log without its state, and of each producer or aborted transaction in it. */
 export const LOG_BYTES = 6 * 1024;
 export const ENTRY_BYTES = 256;
-/** That is about 5,000 partitions with a few producers each. */
+/** The memory limit for logs that are opened in the background. It is enough for about 5,000 partitions with a few producers each. */
 const MEMORY_BYTES = 32 * 1024 * 1024;
 const LOG_EVERY_MS = 30_000;
 
@@ -62,13 +65,13 @@ export class BackgroundOpening {
   readonly #rounds: PeriodicTask;
   /** The partitions that have arrived since the last round. */
   #arrived: Iterable<StreamId>[] = [];
-  /** The last one is opened next. */
+  /** The partitions to open. The last one is opened next. */
   #queue: Candidate[] = [];
   /** The estimated bytes of the logs that rounds have opened, until they are closed. */
   readonly #charged = new Map<string, number>();
   #freeBytes: number;
   #failedRounds = 0;
-  /** Undefined while there is nothing to do. */
+  /** The progress of the current pass, or undefined while there is nothing to open. */
   #pass: { readonly startedMs: number; loggedMs: number; openedCount: number } | undefined;
 
   constructor(options: BackgroundOpeningOptions) {
@@ -113,7 +116,10 @@ export class BackgroundOpening {
     this.#charged.delete(key);
   }
 
-  /** Their checkpoints are read while the former owner tells the clients where the partitions are. A round repeats what fails here. */
+  /**
+   * Opens recently written partitions at once. Their checkpoints are read while the former leader redirects the clients. A later round
+   * retries the partitions that fail here.
+   */
   #openAtOnceIfBusy(ids: readonly StreamId[]): Promise<void> {
     const { partitions, clock } = this.#options;
     const sinceMs = clock.earliestWallMs() - BUSY_MS;
@@ -123,7 +129,7 @@ export class BackgroundOpening {
     });
   }
 
-  /** Undefined: the partition is open, is not this broker's, or is left to its first request. */
+  /** Returns undefined if the partition is open, is not led by this broker, or is left to its first request. */
   #findCandidate(id: StreamId): Candidate | undefined {
     const { partitions, metadata, ranges } = this.#options;
     const { topicId, partition } = id;
@@ -155,7 +161,7 @@ export class BackgroundOpening {
     if (!this.#tasks.isClosed) this.#report(this.#pass);
   }
 
-  /** The queue keeps only as many as could ever fit into the memory. */
+  /** Adds the arrived partitions to the queue, which keeps only as many as could ever fit into the memory limit. */
   async #enqueueArrived(): Promise<void> {
     const { clock, memoryBytes = MEMORY_BYTES } = this.#options;
     const turns = new Turns(clock, OPENING);
@@ -179,21 +185,21 @@ export class BackgroundOpening {
     return round;
   }
 
-  /** False: it will be tried again, after all others. */
+  /** Opens one partition. Returns false if it will be retried, after all others. */
   async #open(candidate: Candidate): Promise<boolean> {
     const { partitions } = this.#options;
     const { topicId, partition } = candidate;
     try {
       const log = await partitions.open(topicId, partition);
       if (typeof log !== "string") this.#charge(log);
-      // A hand-over may still be given up.
+      // The hand-over of a frozen partition may still be abandoned, so that partition is retried.
       if (typeof log !== "string" || !partitions.isFrozen(candidate)) return true;
     } catch (error) {
       const { code, message } = keepTrouble(error);
       if (this.#tasks.isClosed) return true;
       const topic = this.#options.metadata.image.getTopicById(topicId)?.name ?? topicId;
       this.#options.logger.warn("partition.open-failed", `a partition log could not be opened: ${message}`, { topic, partition, code });
-      // Damage does not pass by itself. `partition-faults.ts` reports it, and notices a repair.
+      // Corruption is not transient. `partition-faults.ts` reports it, and notices a repair.
       if (!code.startsWith("store-") && code !== "catch-up-busy") return true;
     }
     this.#queue.unshift(candidate);

@@ -22,7 +22,7 @@ import type { TopicRulesCache } from "../topic-rules.ts";
 
 export interface LogSources {
   readonly storage: Storage;
-  /** Where committed data lies: what is kept below a log start for its producer state. */
+  /** The locations of committed data, including data below the log start offset that is kept for its producer state. */
   readonly ranges: CommittedRangesPort;
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly config: Config;
@@ -43,15 +43,15 @@ export interface LogLoaderOptions extends LogSources {
 type LogPlace = Pick<PartitionView, "leaderEpoch" | "logStartOffset" | "committedEndOffset">;
 
 /**
- * If more logs than this are being opened, they take turns. One response of the bucket can bring the checkpoints of a thousand partitions
- * that have moved here, and pings would wait until all of them are open.
+ * The number of concurrent openings above which they are queued and spread over event-loop iterations. One response of the bucket can bring
+ * the checkpoints of a thousand partitions that have moved here, and pings would wait until all of them are open.
  */
 const OPENED_AT_ONCE = 32;
 /** The name of this work, as in `noteWork`. */
 export const OPENING = "opening partitions";
 /** Bytes read at once while producer state is rebuilt. */
 const REBUILD_READ_BYTES = 4 * 1024 * 1024;
-/** The sizes of at most so many ranges are added up for one read. */
+/** The maximum number of ranges whose sizes are added up to size one read. */
 const SIZED_RANGES = 64;
 
 export class LogLoader {
@@ -66,7 +66,7 @@ export class LogLoader {
     this.#turns = new TaskQueue(options.clock, OPENING, (resume) => resume());
   }
 
-  /** It rises while any log is getting closer to being open. The reads of consumers count too, because a log may wait behind them. */
+  /** A counter that rises while any opening makes progress. The reads of consumers count too, because a log may wait behind them. */
   get progress(): number {
     return this.#stepCount + this.#options.storage.answeredReadCount;
   }
@@ -125,19 +125,22 @@ export class LogLoader {
     }
   }
 
-  /** Up to where the checkpoint of a fork's source is true for the fork. */
+  /** Returns the offset up to which the checkpoint of a fork's source is valid for the fork. */
   #findSharedEnd(id: StreamId): number {
     const { ranges } = this.#options;
     return ranges.getCheckpoint(id)?.sharedEnd ?? ranges.getStateEnd(id);
   }
 
-  /** A fork's next upload frees it from its source's checkpoint. It also corrects the end that the metadata log has for a restated one. */
+  /**
+   * Returns whether the next upload must take a checkpoint. That frees a fork from its source's checkpoint. For a restated checkpoint, it
+   * also corrects the end offset in the metadata log.
+   */
   #lacksOwnCheckpoint(id: StreamId, checkpointEnd: number): boolean {
     const { ranges } = this.#options;
     return checkpointEnd <= (ranges.getForkedEnd(id) ?? -1) || checkpointEnd < ranges.getStateEnd(id);
   }
 
-  /** The newest checkpoint. `forkedEnd`: it is that of the topic that this one was forked from, up to there. */
+  /** Reads the newest checkpoint. If `forkedEnd` is set, the checkpoint belongs to the fork's source, and the fork point is that offset. */
   async #readState(id: StreamId): Promise<{ readonly bytes: Uint8Array | undefined; readonly forkedEnd: number | undefined }> {
     const { storage, ranges } = this.#options;
     const findForkedEnd = (): number | undefined => {
@@ -147,17 +150,17 @@ export class LogLoader {
     for (;;) {
       const forkedEnd = findForkedEnd();
       const bytes = await storage.readCheckpoint(id);
-      // An upload that had begun when the log was closed may have brought the first one of its own.
+      // An upload that was running when the log was closed may have stored the fork's first own checkpoint meanwhile.
       if (findForkedEnd() === forkedEnd) return { bytes, forkedEnd };
     }
   }
 
-  /** Log compaction has been below at most. A run may rewrite a range beyond the end that it notes. */
+  /** Returns an upper bound for the offsets that log compaction has touched. A run may rewrite a range beyond the end that it records. */
   #findCompactedEnd(id: StreamId): number {
     return this.#isCompacted(id.topicId) ? this.#options.ranges.getCommittedEnd(id) : 0;
   }
 
-  /** Brings the state up to `endOffset`; answers the number of batches read. */
+  /** Replays batches up to `endOffset`, and returns their number. */
   async #replay(log: PartitionLog, stream: Stream, fromOffset: number, endOffset: number): Promise<number> {
     const nowMs = this.#options.clock.latestWallMs();
     let batches = 0;
@@ -167,7 +170,7 @@ export class LogLoader {
       try {
         if (slice.sizeBytes === 0) {
           if (await this.#isCompactedAway(stream, at, endOffset)) break;
-          // Unreadable is not absent: producer state without these batches would take duplicates for new ones.
+          // Unreadable batches must not be skipped, because producer state without them would accept duplicates.
           throw unreadable(log, at, endOffset);
         }
         await forEachHeader(slice, (batch, bytes) => {
@@ -184,8 +187,8 @@ export class LogLoader {
   }
 
   /**
-   * A read holds its whole limit of the catch-up memory while it waits for the bucket. With 4 MiB each, only 16 logs could be loaded at a
-   * time, although most quiet partitions have a few hundred bytes to read.
+   * Returns the size limit for the next read. A read holds its whole limit of the catch-up memory while it waits for the bucket. With 4 MiB
+   * each, only 16 logs could be loaded at a time, although most quiet partitions have a few hundred bytes to read.
    */
   #findReadBytes(id: StreamId, fromOffset: number, endOffset: number): number {
     let bytes = 0;

@@ -17,7 +17,7 @@ import type { Lookup } from "../partition-registry.ts";
 
 export interface RecoveredOpeningOptions extends PeriodicOptions {
   readonly open: (topicId: string, partition: number) => Promise<Lookup>;
-  /** The stream is not this broker's: what the WAL holds of it need not be kept, if the metadata log agrees. */
+  /** Called for a stream that this broker does not lead. Its data in the WAL need not be kept, if the metadata log agrees. */
   readonly drop: (id: StreamId) => void;
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly random: Random;
@@ -31,7 +31,7 @@ interface Item {
 
 const MAX_PARALLEL = 8;
 const BACKOFF: Backoff = { firstPauseMs: 100, maxPauseMs: 15_000, shares: [0.5, 1] };
-/** An opening that takes longer is told of, and then again at this interval. */
+/** The time after which a slow opening is logged, and the interval of further log lines. */
 const PROGRESS_EVERY_MS = 2_000;
 
 export class RecoveredOpening {
@@ -54,7 +54,7 @@ export class RecoveredOpening {
     this.#progress = new PeriodicTasks(options);
   }
 
-  /** Once. Resolves when none is left; never when closed before. Rejects on a bug. */
+  /** Opens the streams, and may be called only once. Resolves when none is left, or never if `close` comes first. Rejects on a bug. */
   run(streams: readonly StreamId[]): Promise<void> {
     const { clock, metadata } = this.options;
     const isInternal = (id: StreamId): boolean => metadata.image.getTopicById(id.topicId)?.isInternal === true;

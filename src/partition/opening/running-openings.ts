@@ -25,25 +25,30 @@ export interface RunningOpeningsOptions<Result> {
 interface Opening<Result> {
   readonly result: Promise<Result>;
   readonly firstTick: number;
-  /** Made for the first client that waits. */
+  /** The promise for clients, which is created for the first one that waits. */
   forClients: PromiseWithResolvers<Result> | undefined;
-  /** Why it is stuck. */
+  /** The error that explains why the opening is stuck. */
   stuckBy: unknown;
 }
 
 interface Failure {
   readonly error: unknown;
-  /** By the monotonic clock. Until then no client causes another attempt. */
+  /** The monotonic time until which no client causes another attempt. */
   readonly pauseEndMs: number;
 }
 
-/** Time is counted in ticks, so that a process that has stood still does not take its own pause for silence of the bucket. */
+/** The length of a tick. Time is counted in ticks, so that a paused process does not mistake its own pause for silence of the bucket. */
 const TICK_MS = 250;
-/** A bucket that takes 3 s is only slow, and a read on a dead connection is sent again after 4 s (`objectstore/hung-calls.ts`). */
+/**
+ * The time without progress after which openings count as stuck. A bucket that takes 3 s is only slow, and a read on a dead connection is
+ * retried after 4 s (`objectstore/hung-calls.ts`).
+ */
 export const SILENT_MS = 6_000;
-/** An opening that needs no read, or a few quick ones, ends within this time. The first tick may come at once. */
+/**
+ * The minimum age of a stuck opening. One that needs no read, or a few quick ones, ends within this time. The first tick may come at once.
+ */
 export const GRACE_MS = 2 * TICK_MS;
-/** A quicker failure holds up no connection, so the next request may try again. */
+/** The duration from which a failed retry causes a pause. A quicker failure blocks no connection, so the next request may try again. */
 export const SLOW_FAILURE_MS = 100;
 export const RETRY_PAUSE_MS = 2_000;
 
@@ -63,7 +68,7 @@ export class RunningOpenings<Result> {
     this.#options = options;
   }
 
-  /** The openings that are not stuck. */
+  /** The number of running openings that are not stuck. */
   get promisingCount(): number {
     return this.#running.size - this.#stuckCount;
   }
@@ -87,7 +92,7 @@ export class RunningOpenings<Result> {
     return opening.forClients.promise;
   }
 
-  /** The partition is no longer this broker's. */
+  /** Forgets the failure of a partition that this broker no longer leads. */
   forget(id: StreamId): void {
     this.#failures.delete(streamKey(id));
   }
@@ -101,7 +106,7 @@ export class RunningOpenings<Result> {
     const key = streamKey(id);
     const known = this.#running.get(key);
     if (known !== undefined) return known;
-    // Silence counts only while something shows it.
+    // Time without progress counts only while an opening is running or has failed.
     if (this.#running.size + this.#failures.size === 0) this.#progressTick = this.#tick;
     const { clock } = this.#options;
     const beganMs = clock.monotonicMs();

@@ -5,22 +5,22 @@
 import { assert } from "../../base/assert.ts";
 
 export interface FetchWaiter {
-  /** It waits for what lies below the last stable offset. */
+  /** True if the fetch waits only for records below the last stable offset. */
   readonly isReadCommitted: boolean;
-  /** `sizeBytes` became readable in a partition it waits on. */
+  /** Called when `sizeBytes` have become readable in a partition that the fetch waits for. */
   addBytes(sizeBytes: number): void;
-  /** A change that ends no wait: only the high watermark has risen, or the log is being handed over. */
+  /** Called for a change that ends no wait. Only the high watermark has risen, or the log is being handed over. */
   noteChange?(): void;
-  /** Something else changed: look again. */
+  /** Called for any other change, after which the fetch must check its partitions again. */
   wake(): void;
 }
 
 /** A waiter's place in one list. Only the list reads its fields. */
 export interface WaiterPlace<Waiter = FetchWaiter> {
-  /** Undefined: it has left. */
+  /** The waiter, or undefined after its removal. */
   waiter: Waiter | undefined;
   previous: WaiterPlace<Waiter> | undefined;
-  /** It stays when the waiter leaves during a walk, so that the walk can go on from here. */
+  /** This link is kept if the waiter is removed during an iteration, so that the iteration can continue from here. */
   next: WaiterPlace<Waiter> | undefined;
 }
 

@@ -1,10 +1,11 @@
 /**
  * Long polls. A waiting fetch is one promise, a place in the waiter lists of its partitions, and a place in a shared deadline heap: no
- * timer of its own, no polling. A release wakes only the waiters of the partitions that it touched, and those only when enough bytes came.
+ * timer of its own, no polling. A WAL commit wakes only the waiters of its own partitions, and only when enough bytes have arrived.
  *
- * Waking says "look again", not "there is enough": the handler repeats its read and may wait again.
+ * A wake-up does not guarantee enough data. The handler repeats its read and may wait again.
  *
- * Waits that end together continue a few at a time. Those with news have a queue of their own, so they never wait behind expired ones.
+ * Waits that end together continue a few at a time. Those with new records have a queue of their own, so they never wait behind expired
+ * ones.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -14,7 +15,7 @@ import { TaskQueue } from "../../base/work/task-queue.ts";
 import type { PartitionLog } from "../partition-log.ts";
 import { type FetchWaiter, WaiterList, type WaiterPlace } from "./fetch-waiter.ts";
 
-/** Deadlines are met up to this much late, so that one timer serves many. */
+/** The granularity of deadlines. A wait may end late by this time, so that one timer serves many waits. */
 const TICK_MS = 5;
 
 /** A log, or something that passes on the events of several logs. */
@@ -26,13 +27,13 @@ interface Resumable {
 
 class Waiter implements FetchWaiter {
   readonly isReadCommitted: boolean;
-  /** Those of its logs, of its deadline and of its abort signal. */
+  /** The waiter lists of the fetch's logs, of its deadline and of its abort signal. */
   readonly #lists: readonly WaiterList[];
   readonly #places: readonly WaiterPlace[];
   readonly #woken: TaskQueue<Waiter>;
   #missingBytes: number;
   #isWoken = false;
-  /** Undefined: the wait has ended. */
+  /** The fetch to resume, or undefined once the wait has ended. */
   #fetch: Resumable | undefined;
 
   constructor(lists: readonly WaiterList[], woken: TaskQueue<Waiter>, missingBytes: number, isReadCommitted: boolean, fetch: Resumable) {
@@ -101,12 +102,12 @@ export class FetchWaiters {
     return this.#count;
   }
 
-  /** No fetch waits any more: each is answered with what there is. */
+  /** True if fetches no longer wait, and each returns the records that are available. */
   get isDraining(): boolean {
     return this.#isDraining;
   }
 
-  /** Ends all waits, and those to come at once: a drain is not held up by consumers that have nothing to read. */
+  /** Ends all current and future waits at once, so that idle consumers do not delay a drain. */
   drain(): void {
     this.#isDraining = true;
     for (const bucket of this.#buckets.values()) bucket.forEach(wake);

@@ -1,13 +1,16 @@
-/** Several logs as one, for fetches that wait for the same logs. Each then needs a place in one list, and not in that of every log. */
+/**
+ * Combines several logs into one, for fetches that wait for the same logs. Each fetch then joins one waiter list, and not that of every
+ * log.
+ */
 import { type FetchWaiter, WaiterList, type WaiterPlace } from "./fetch-waiter.ts";
 import type { Awaitable } from "./fetch-waiters.ts";
 
 export class JointLogs implements Awaitable, FetchWaiter {
   readonly waiters = new WaiterList();
-  /** The same for all of its waiters. */
+  /** The isolation level, which all of its waiters share. */
   readonly isReadCommitted: boolean;
   readonly #logs: readonly Awaitable[];
-  /** In the order of `#logs`. Undefined: it is in none of their lists. */
+  /** Its entries in the logs' waiter lists, in the order of `#logs`. It is undefined while it is in none of them. */
   #places: readonly WaiterPlace[] | undefined;
 
   constructor(logs: readonly Awaitable[], isReadCommitted: boolean) {
@@ -15,7 +18,7 @@ export class JointLogs implements Awaitable, FetchWaiter {
     this.isReadCommitted = isReadCommitted;
   }
 
-  /** Call it after a waiter has come or left. It is in the lists of the logs while it has waiters. */
+  /** Joins or leaves the logs' waiter lists, so that it is in them only while it has waiters. Call it after adding or removing a waiter. */
   follow(): void {
     if (this.waiters.size > 0) this.#places ??= this.#logs.map((log) => log.waiters.add(this));
     else {
