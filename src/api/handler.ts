@@ -54,7 +54,7 @@ export interface ConnectionView extends Who, Reader {
   /** Aborts when the connection closes; waits of its requests end with it. It is made on first use, so frequent requests ask `hasClosed`. */
   readonly closed: AbortSignal;
   readonly isClosed?: boolean;
-  /** Requests that arrive are served; nothing more is read for so long. */
+  /** Stops reading from the connection for `delayMs`. Requests that still arrive are served. */
   pauseReading(delayMs: number): void;
   /** The connection then takes no more requests, and ends when those before are answered. Missing where a relay has it. */
   endAfter?(delayMs: number): void;

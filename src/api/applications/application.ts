@@ -22,13 +22,13 @@ import type { WrittenRecords } from "./written-records.ts";
 
 const PERIOD_MS = 30_000;
 export const REMEMBERED_MS = 3_600_000;
-/** A hint stays for so long after the habit has last shown. */
+/** The time for which a hint is kept after the client last showed the behaviour. */
 const HINT_MS = 300_000;
 const MAX_ERRORS = 10;
 const MAX_TOPICS = 50;
 const MAX_VALUES = 5;
 const MAX_TEXT_CHARS = 500;
-/** An error that repeats is explained again after so long. */
+/** The minimum interval at which the explanation of a repeated error is computed again. */
 const EXPLAIN_EVERY_MS = 1_000;
 
 export type ErrorKey = Pick<ClientErrorFields, "api" | "error" | "topic" | "group" | "transactionalId" | "isRoutine">;

@@ -45,7 +45,7 @@ export const MAX_APPLICATIONS = 2_000;
 export const OTHER_CLIENTS = "(further clients)";
 const REPLACED_PER_S = 20;
 const REPLACED_WINDOW_S = 10;
-/** A new connection counts as so many requests, for its handshakes. */
+/** The number of requests that a new connection counts as, because of its handshakes. */
 const CONNECTION_REQUESTS = 4;
 const MAX_CLAIMS = 1_000;
 

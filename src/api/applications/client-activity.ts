@@ -43,7 +43,7 @@ import { WrittenRecords } from "./written-records.ts";
 /** Further errors of one response are only counted. */
 const MAX_ERRORS_OF_RESPONSE = 10;
 
-/** A connection that had to share an entry asks for one of its own again after so long. */
+/** The time after which a connection that had to share an entry asks again for an entry of its own. */
 const SHARED_MS = 1_000;
 
 /** The `keyType` of FindCoordinator for a group. */

@@ -12,13 +12,13 @@ import type { ListOffsetsRequest } from "../../protocol/messages/list-offsets.ts
 
 /** For all connections together. Each takes about 150 bytes. */
 export const MAX_POSITIONS = 100_000;
-/** So many connections of one client id and host are reported for a partition. */
+/** The maximum number of connections of one client id and host that are reported for a partition. */
 const MAX_FETCHERS = 8;
 /** A consumer asks for the end of a few topics. A monitoring tool asks for all. */
 const MAX_LISTED_TOPICS = 8;
 const MAX_TOPIC_KEY_CHARS = 255;
 const READ_EVERY_MS = 5_000;
-/** Each fetch is read for so long after ListOffsets, so that the first offset in a partition is exact. */
+/** The time after a ListOffsets request in which every fetch is examined, so that the first offset in a partition is exact. */
 const BEGINNING_MS = 10_000;
 /** A larger request is not kept in memory. */
 const MAX_KEPT_BYTES = 4_096;

@@ -5,19 +5,22 @@
 import { renderBytes } from "../../base/text/render-bytes.ts";
 import type { ClientHintFields } from "../../protocol/clients/clients-report.ts";
 
-/** A habit must show so often. */
+/** The minimum number of times that a client must show a behaviour before it gets a hint. */
 const MIN_COUNT = 20;
 /** The values of `batch.size` that are recognized. Java's default is the first. Above the last, a larger one gains little. */
 const BATCH_SIZES = [16_384, 32_768, 65_536, 131_072];
 /** A producer estimates how well records compress, so its full batches stay a little below `batch.size`. */
 const FULL_SHARE = 0.85;
-/** An idempotent producer has so many requests in flight at most. */
+/** The maximum number of in-flight requests of an idempotent producer. */
 export const MAX_IN_FLIGHT = 5;
 /** Responses from a WAL on a device come sooner, and then five small batches in flight carry enough. */
 const SLOW_MS = 15;
 /** A request of this size has full batches of many partitions. `max.request.size` limits it then. */
 const LARGE_REQUEST_BYTES = 512 * 1024;
-/** A consumer with a `fetch.max.wait.ms` of 10 would need half a minute for so many. */
+/**
+ * The minimum number of empty fetches for the hint `busy-polling`. A consumer with a `fetch.max.wait.ms` of 10 would need half a minute to
+ * send them.
+ */
 const MIN_EMPTY_FETCHES = 3_000;
 export const SHORT_WAIT_MS = 10;
 

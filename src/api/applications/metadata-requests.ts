@@ -11,7 +11,7 @@ const RETRY_MIN_MS = 250;
 const RETRY_MAX_MS = 3_000;
 /** librdkafka's producer may give up after nine retries in 18 s. */
 const MIN_RETRIES = 7;
-/** Retries belong to one series until they pause for so long. librdkafka picks one of its bootstrap servers at random for each try. */
+/** The longest pause between two retries of one series. librdkafka picks one of its bootstrap servers at random for each try. */
 const PAUSE_MS = 45_000;
 const MIN_SERIES_MS = 10_000;
 /** A healthy client has done something else by then. */

@@ -4,7 +4,7 @@ import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { WrittenError } from "../../protocol/writer.ts";
 
 export const MAX_USED_NAMES = 20;
-/** A connection that keeps using a name tells its application again after so long. */
+/** The interval at which a connection that keeps using a name reports it to its application again. */
 const RENEW_MS = 30_000;
 
 /** The names of one kind that an application has used. Times are by the monotonic clock. */

@@ -7,7 +7,7 @@ import type { TopicWrites } from "./topic-writes.ts";
 const LATE_MS = 60_000;
 /** Fewer are taken for late events. */
 const MIN_OLD_RECORDS = 5;
-/** If only current records have come for so long, the producer is taken as fixed. */
+/** The time without old records after which a producer that sends current records counts as fixed. */
 const FIXED_MS = 60_000;
 /** As seconds, such a timestamp lies between 2011 and 2106. As milliseconds, it lies in January or February 1970. */
 const SECONDS = { min: 1_293_840_000, max: 2 ** 32 };

@@ -12,7 +12,7 @@ import type { ConnectionView } from "../handler.ts";
 const ANNOUNCED_PARTITIONS = 64;
 /** A consumer that wants one record sends a second fetch before it leaves. */
 const UNANNOUNCED_FETCHES = 2;
-/** If storage has had no room for the request's first partition for so long, the answer waits for that partition. */
+/** The maximum time for which storage may lack room for the request's first partition. After it, the response waits for that partition. */
 const STARVING_MS = 500;
 
 /** What this needs of a `TargetRead`. */

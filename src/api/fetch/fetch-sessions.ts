@@ -145,7 +145,7 @@ export class FetchSessions {
     }
   }
 
-  /** Whether `create` would found a session with so many partitions now. */
+  /** Returns whether `create` would now create a session with `size` partitions. */
   hasRoom(size: number): boolean {
     return this.#sessions.size < this.#maxSessions || this.#findVictim(size, this.#clock.monotonicMs()) !== undefined;
   }

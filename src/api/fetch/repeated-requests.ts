@@ -10,7 +10,10 @@ import type { Crc32c } from "../../base/crc32c.ts";
 import { type FetchRequest, fetchApi } from "../../protocol/messages/fetch.ts";
 import { Reader } from "../../protocol/reader.ts";
 
-/** A request is kept when it has arrived so often. For the few groups of a busy topic, keeping it would cost more than it saves. */
+/**
+ * The number of times that a request must arrive before it is cached. For the few groups of a busy topic, caching would cost more than it
+ * saves.
+ */
 export const REPEATS = 8;
 /** About 120 partitions. */
 const MAX_REQUEST_BYTES = 4096;

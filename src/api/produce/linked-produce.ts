@@ -40,7 +40,10 @@ type Services = Pick<ApiServices, "clock" | "crc32c" | "metadata" | "partitions"
 
 /** A promotion takes 10 s at most. */
 const HOLD_MS = 12_000;
-/** A partition that has just been opened follows after its first fetch. For so long, its batches wait for that. */
+/**
+ * The maximum time for which batches wait until their partition follows the source. A partition that has just been opened follows only
+ * after its first fetch.
+ */
 const FOLLOWING_WAIT_MS = 1_000;
 const POLL_MS = 20;
 /** Batches that were in flight behind a failed one have arrived by then. */

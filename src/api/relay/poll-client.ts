@@ -57,7 +57,7 @@ export interface PolledPartition {
 }
 
 export const RESULT_KEPT_MS = 1_000;
-/** After a failure of the bucket, records come over the connection for so long. */
+/** The time after a failure of the bucket in which records are sent over the connection instead. */
 const DIRECT_MS = 5_000;
 const NO_HEAD = new Uint8Array(0);
 
