@@ -24,7 +24,9 @@ export interface StartedBrokersOptions {
   readonly clock: Clock;
 }
 
-/** A broker has just started until it has served for so long. While this broker has just started, it waits for all others. */
+/**
+ * The time for which a broker counts as just started after it begins to serve. While this broker has just started, it waits for all others.
+ */
 export const JUST_STARTED_MS = 15_000;
 export const STARTED_WITHIN_MS = 5_000;
 
