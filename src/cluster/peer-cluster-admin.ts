@@ -96,7 +96,7 @@ export const STATUS = peerCall<null, Status>("status");
 const MAX_ROUNDS = 3;
 /** A report is worth no longer wait, whatever the client's deadline. */
 const STATUS_WITHIN_MS = 2_000;
-/** A report does not wait for a broker that has not answered pings for so long. */
+/** The time without a ping response after which a report no longer waits for a broker. */
 const KNOWN_SILENT_MS = 1_000;
 
 export class PeerClusterAdmin implements ClusterAdmin {

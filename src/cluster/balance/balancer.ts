@@ -49,7 +49,10 @@ const FILL_STEP = { everyMs: 5_000, leastPauseMs: 1_000 };
 const AFTER_FAILURES: Backoff = { firstPauseMs: 1_000, maxPauseMs: 60_000 };
 const ASK_WITHIN_MS = 2_000;
 const GIVE_WITHIN_MS = 20_000;
-/** So long after a change of members, a newcomer has its share even if other brokers still exchange partitions. */
+/**
+ * The maximum time after a change of members in which a new broker is filled. After it, the new broker counts as having its share, even if
+ * other brokers still exchange partitions.
+ */
 const FILL_LIMIT_MS = 120_000;
 const REPEAT_HOLD_MS = 600_000;
 

@@ -2,7 +2,10 @@
 import { RETURN_AFTER_MS } from "./exile-watch.ts";
 
 const LOOK_EVERY_MS = 10_000;
-/** A look reads every topic, which takes about a millisecond per thousand. So many topics make it rarer. */
+/**
+ * The polling interval for each topic of the cluster. A poll reads every topic, which takes about a millisecond per thousand topics. So a
+ * cluster with very many topics is polled less often than `LOOK_EVERY_MS`.
+ */
 const PAUSE_PER_TOPIC_MS = 3;
 
 export class GapWatch {

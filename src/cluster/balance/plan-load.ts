@@ -44,7 +44,7 @@ export interface LoadPlan {
 const FIT = 0.75;
 /** A giver's batches pause one after the other. */
 export const TAKERS_PER_GIVER = 4;
-/** By so much of the mean, the last partition may take a broker beyond its goal. */
+/** The share of the mean load by which the last moved partition may take a broker beyond its goal. */
 const OVERSHOOT = FINE_TOLERANCE / 2;
 /** A batch with less of the giver's work is not worth its pause. */
 const LEAST_SHARE = 0.005;

@@ -36,7 +36,10 @@ export interface PlannerOptions extends SurveyOptions {
 export const BALANCE = peerCall<BalanceRequest, BalanceReport<StreamId> | null>("balance");
 
 const MARK_WITHIN_MS = 2_000;
-/** The mark of a volume that is still slow is renewed so long before its end, or partitions would return for a moment. */
+/**
+ * The time before its expiry at which the cordon (mark) of a volume that is still slow is renewed. Without the renewal, partitions would
+ * return to the broker for a moment.
+ */
 const RENEW_BEFORE_MS = 60_000;
 
 export class Planner {

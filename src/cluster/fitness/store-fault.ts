@@ -45,8 +45,9 @@ export interface StoreFaultOptions {
 /** After an outage for all, a request that hangs is given up and repeated within this time. Until then, a probe that succeeds excuses it. */
 const EXCUSED_MS = 70_000;
 /**
- * So long after the last success of another broker, a failed check does not undo the proof, because the wait for a takeover would begin
- * again. It is shorter than that wait, so an outage for all does.
+ * The grace period after another broker's last success. Within it, a failed check does not undo the proof that the fault is this broker's
+ * own, because the wait for a takeover would begin again. The period is shorter than that wait, so an outage for all brokers does undo the
+ * proof.
  */
 const GRACE_MS = 7_500;
 /** `count` probes of this broker must fail in a row. `slowCount` are enough if they have taken `slowMs` together. */

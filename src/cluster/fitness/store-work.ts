@@ -22,7 +22,7 @@ export interface StoreRequest {
   readonly bytes: number;
 }
 
-/** Requests have failed or moved no byte for so long, and none has succeeded. */
+/** A period of `forMs` in which requests have failed or transferred no bytes, and none has succeeded. */
 export interface Stall extends StoreRequest {
   readonly forMs: number;
   /** Undefined: they have no answer. */

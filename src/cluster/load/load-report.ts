@@ -66,7 +66,7 @@ export interface LoadReport extends WorkTotals, Health {
 export interface ScalingStats {
   readonly use: number;
   readonly brokersWanted: number;
-  /** How long ago so many were needed. The next planner continues the window with it. */
+  /** The time since `brokersWanted` brokers were last needed. The next planner continues the window with it. */
   readonly wantedAgoMs: number;
 }
 

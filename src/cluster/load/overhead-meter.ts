@@ -27,7 +27,10 @@ const PERIOD_MS = 10_000;
 const PERIODS = 6;
 /** A loop that is busier than its requests explain has another cause, such as a neighbour. */
 const MOST_REQUEST_MS = 0.25;
-/** `broker.capacity` allows for so much. An estimate counts in full from twice this share on, and in part between the two. */
+/**
+ * The share of overhead that `broker.capacity` already allows for. An estimate counts in full from twice this share on, and in part between
+ * the two.
+ */
 const ORDINARY_SHARE = 0.1;
 
 export class OverheadMeter {

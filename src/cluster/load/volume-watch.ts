@@ -36,7 +36,7 @@ export interface VolumeWatchOptions {
 export const SLOW_WRITE = { leastMs: 20, timesOthers: 3 };
 /** In samples of 2 s. */
 const SAMPLES = { window: 40, slow: 30, quick: 5 };
-/** No kind of volume needs so long for a write when it is healthy. */
+/** The write delay that is slow for any kind of volume. No healthy volume takes this time for a write. */
 const SLOW_FOR_ANY_MS = 100;
 const ALLOWED_RATE_SHARE = 0.5;
 

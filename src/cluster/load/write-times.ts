@@ -8,7 +8,7 @@ export interface Percentile {
   /** How many periods count. */
   readonly periods: number;
   readonly leastWrites: number;
-  /** How many of so many writes may be slower than the result. */
+  /** Returns how many of `total` writes may be slower than the percentile. */
   readonly countSlower: (total: number) => number;
 }
 

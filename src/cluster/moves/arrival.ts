@@ -65,11 +65,11 @@ const DIAL_WITHIN_MS = 2_000;
 const ASK_WITHIN_MS = DIAL_WITHIN_MS + 1_000;
 const MARK_WITHIN_MS = 5_000;
 const EVERY_MS = { untried: 100, waiting: 1_000 };
-/** The check is given up if no other broker responds for so long. */
+/** The time after which the check is given up if no other broker has responded. */
 const TRIED_WITHIN_MS = 5_000;
 /** One failed attempt does not take its partitions from a broker. */
 const SHED_AFTER_MS = 2_500;
-/** Clients pause, so a listener counts as used for so long. */
+/** The time for which a listener counts as used after a client last reached it. It allows for clients that pause. */
 const USED_WITHIN_MS = 600_000;
 const LONGEST_WAIT_MS = 300_000;
 /** A load balancer may serve only ready brokers. The time is below the two minutes that scripts commonly wait for readiness. */

@@ -33,7 +33,10 @@ export interface DepartureOptions extends Giver {
   readonly whenReleased: Promise<boolean>;
   /** Hand-overs that began before the drain. Their partitions cannot be part of another one. */
   readonly underWay: Promise<unknown>;
-  /** The empty broker sends its clients to the others for so long, but not beyond that time of the monotonic clock. It stays longer while `isAwaited`. */
+  /**
+   * After its last hand-over, the broker keeps directing its clients to the other brokers for `forMs`, but not beyond `untilMs` on the
+   * monotonic clock. It stays longer while `isAwaited` returns true.
+   */
   readonly linger: { readonly forMs: number; readonly untilMs: number; readonly isAwaited?: (() => boolean) | undefined };
   readonly clock: Clock;
   /** Ends the work that needs the other brokers. They refuse a broker that has left. */

@@ -103,7 +103,7 @@ export class Leaving {
     this.#steps.wake();
   }
 
-  /** Sets the mark `notice` for so long. */
+  /** Sets the cordon (mark) `notice` for the next `forMs`. */
   avoidFor(forMs: number): void {
     if (!this.#options.isShared) return;
     this.#avoidUntilMs = this.#options.clock.wallMs() + forMs;

@@ -24,7 +24,7 @@ export interface OwnerStreamOptions {
 
 /** An owner sends something every second. A stream that brings nothing for a whole period is closed. */
 const SILENCE_MS = 30_000;
-/** An owner that leaves so many answers unread loses its connection. */
+/** The maximum number of responses that the WAL's broker may leave unread. Above it, the connection is closed. */
 const WAITING_ANSWERS_MAX = 4096;
 
 export class OwnerStream implements ConnectionEvents, ReplicaOwner {

@@ -7,7 +7,7 @@ import { longestPauseMs } from "../../base/backoff.ts";
 
 const PAUSE = { firstPauseMs: 500, maxPauseMs: 60_000 };
 const LIMIT = { leastMs: 3_000, ageShare: 1 / 20 };
-/** A failure so long after the end of the last pause begins a new series. */
+/** The time after the end of the last pause from which a failure begins a new series. */
 const SERIES_GAP_MS = 10_000;
 
 export class FailureSeries {

@@ -39,7 +39,10 @@ export const SLICES = 10;
 const LEAST_SLICES = 3;
 /** A smaller saving changes nothing. The cost model counts with it. */
 export const LEAST_SAVING = 0.05;
-/** After a full network, a peer is avoided for so many windows. In a zone bucket the broker cannot see whether a peer would be full again. */
+/**
+ * The number of windows for which a peer is avoided after the network was saturated. While the replica is in a zone bucket, the broker
+ * cannot see whether a peer would saturate the network again.
+ */
 const FULL_WINDOWS = 6;
 
 /** With AWS's prices, both savings are reached at about 25 MB/s. */
