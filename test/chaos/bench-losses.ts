@@ -3,7 +3,7 @@
  *
  *   bun test/chaos/bench-losses.ts [--server weir|kafka] [WORDS OF A CASE ...]
  *
- * It prints the verdict of each case. The exit code is 1 if a loss passes, or if another case does not.
+ * It prints the verdict of each case. The exit code is 1 if a case has another result than it should.
  */
 import { cpSync, readFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -58,8 +58,8 @@ class Scene {
     await waitUntil("more records are written", async () => (await this.readOffset(LATEST)) >= end, { everyMs: 250 });
   }
 
-  async awaitDeletion(): Promise<void> {
-    await waitUntil("retention has deleted records", async () => (await this.readOffset(EARLIEST)) > 0, { everyMs: 250 });
+  async awaitDeletion(offset = 0): Promise<void> {
+    await waitUntil("retention has deleted records", async () => (await this.readOffset(EARLIEST)) > offset, { everyMs: 250 });
   }
 
   async deleteRecords(offset: bigint): Promise<void> {
@@ -96,7 +96,7 @@ class Scene {
 
 export interface LossCase {
   readonly name: string;
-  readonly isLoss: boolean;
+  readonly fails: boolean;
   readonly only?: ServerKind;
   /** Of both servers, and of Weir alone. */
   readonly settings?: Readonly<Record<string, string>>;
@@ -119,7 +119,7 @@ function damage(path: string): void {
 export const LOSS_CASES: readonly LossCase[] = [
   {
     name: "a lost WAL",
-    isLoss: true,
+    fails: true,
     weirSettings: { "upload.interval.ms": "600000" },
     // Kafka has no WAL. After a power cut, it lacks the ends of its segments.
     act: (scene) =>
@@ -134,14 +134,14 @@ export const LOSS_CASES: readonly LossCase[] = [
   },
   {
     name: "deleted objects",
-    isLoss: true,
+    fails: true,
     weirSettings: OFTEN,
     words: SHORT_SEGMENTS,
     act: (scene) => scene.whileDown("stop", () => rmSync(scene.listFiles()[1]!)),
   },
   {
     name: "deleted objects of a broker that keeps running",
-    isLoss: true,
+    fails: true,
     only: "weir",
     weirSettings: { ...OFTEN, "ring.capacity.bytes": "16MiB" },
     words: ["--record-size", "50000"],
@@ -153,15 +153,28 @@ export const LOSS_CASES: readonly LossCase[] = [
     },
   },
   {
+    name: "missing objects that expire before the end",
+    fails: true,
+    only: "weir",
+    weirSettings: OFTEN,
+    words: ["--topic-config", "retention.ms=50s"],
+    act: async (scene) => {
+      await scene.whileDown("stop", () => rmSync(scene.listFiles()[1]!));
+      await scene.awaitRecords(100);
+      await scene.awaitDeletion(await scene.readOffset(LATEST));
+    },
+    shows: ({ failure }) => failure?.includes("until those records were deleted") === true,
+  },
+  {
     name: "damaged objects",
-    isLoss: true,
+    fails: true,
     weirSettings: OFTEN,
     words: SHORT_SEGMENTS,
     act: (scene) => scene.whileDown("stop", () => damage(scene.listFiles()[1]!)),
   },
   {
     name: "a disk that is set back",
-    isLoss: true,
+    fails: true,
     weirSettings: OFTEN,
     act: async (scene) => {
       const [folder, snapshot] = [scene.server.dataFolder, `${scene.server.dataFolder}-snapshot`];
@@ -176,14 +189,14 @@ export const LOSS_CASES: readonly LossCase[] = [
   },
   {
     name: "deleted records",
-    isLoss: true,
+    fails: true,
     act: (scene) => scene.deleteRecords(50n),
     shows: ({ violations }) =>
       JSON.stringify(violations.map(({ kind, offset, records }) => [kind, offset, records])) === '[["deleted",0,50]]',
   },
   {
     name: "records that are deleted early, and would have expired by the end",
-    isLoss: true,
+    fails: true,
     words: ["--topic-config", "retention.ms=10m", ...SHORT_SEGMENTS],
     weirSettings: OFTEN,
     act: async (scene) => {
@@ -195,14 +208,28 @@ export const LOSS_CASES: readonly LossCase[] = [
     shows: (result) => has(result, "deleted"),
   },
   {
+    name: "compaction that is turned on, which it cannot judge",
+    fails: true,
+    only: "kafka",
+    settings: { "log.cleaner.backoff.ms": "500" },
+    words: ["--keys", "10", ...SHORT_SEGMENTS],
+    act: async (scene) => {
+      await scene.run("config", "set", "topic", scene.topic, "cleanup.policy=compact", "--accept-data-loss");
+      const readFirst = () =>
+        scene.run("consume", scene.topic, "--partition", "0", "--from", "beginning", "--max-messages", "1", "--format", "%o");
+      await waitUntil("the log is compacted", async () => Number(await readFirst()) > 0, { everyMs: 1_000 });
+    },
+    shows: ({ verdict, failure }) => verdict === "incomplete" && failure?.includes("compact") === true,
+  },
+  {
     name: "a kill",
-    isLoss: false,
+    fails: false,
     act: (scene) => scene.whileDown("kill", () => {}),
     shows: ({ secondReading, records }) => secondReading.atOffsets === records.acknowledged,
   },
   {
     name: "a short retention.ms, with transactions",
-    isLoss: false,
+    fails: false,
     weirSettings: OFTEN,
     words: ["--topic-config", "retention.ms=4000", "--transactions", "--producers", "2", ...SHORT_SEGMENTS],
     act: (scene) => scene.awaitDeletion(),
@@ -210,7 +237,7 @@ export const LOSS_CASES: readonly LossCase[] = [
   },
   {
     name: "a retention.ms that is lowered and raised again",
-    isLoss: false,
+    fails: false,
     weirSettings: OFTEN,
     words: SHORT_SEGMENTS,
     act: async (scene) => {
@@ -222,7 +249,7 @@ export const LOSS_CASES: readonly LossCase[] = [
   },
   {
     name: "the broker's log.retention.bytes",
-    isLoss: false,
+    fails: false,
     settings: { "log.retention.bytes": "150000" },
     weirSettings: OFTEN,
     words: SHORT_SEGMENTS,
@@ -231,7 +258,7 @@ export const LOSS_CASES: readonly LossCase[] = [
   },
   {
     name: "quotas",
-    isLoss: false,
+    fails: false,
     act: async (scene) => {
       await scene.setQuotas(50_000);
       await scene.awaitRecords(200);
@@ -262,7 +289,7 @@ export async function checkLossCase(kind: ServerKind, each: LossCase, say: (line
   if (result === undefined) return `there is no result: ${stderr}`;
   const kinds = [...new Set(result.violations.map((violation) => violation.kind))];
   say(`${each.name} | ${kind} | exit code ${exitCode} | ${result.verdict} ${kinds} | ${describeVerdict(result)}`);
-  if (exitCode === (each.isLoss ? 1 : 0) && each.shows?.(result, kind) !== false) return undefined;
+  if (exitCode === (each.fails ? 1 : 0) && each.shows?.(result, kind) !== false) return undefined;
   return JSON.stringify({ ...summarize(end), secondReading: result.secondReading, retention: result.retention, errors: result.errors });
 }
 

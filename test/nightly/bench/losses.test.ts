@@ -9,7 +9,7 @@ import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 for (const kind of ["weir", "kafka"] as const)
   for (const each of listLossCases(kind))
     testIf(hasWeir && (kind === "weir" || hasKafkaTools), hasWeir ? noKafkaTools : weirMissing)(
-      `on ${kind}, the bench ${each.isLoss ? "fails" : "passes"} after ${each.name}`,
+      `on ${kind}, the bench ${each.fails ? "fails" : "passes"} after ${each.name}`,
       async () => expect(await checkLossCase(kind, each, console.log)).toBeUndefined(),
       400_000,
     );

@@ -5,7 +5,7 @@ import { benchTest } from "../../../support/bench-broker.ts";
 
 for (const name of ["a lost WAL", "deleted records", "a retention.ms that is lowered and raised again"]) {
   const each = LOSS_CASES.find((other) => other.name === name)!;
-  benchTest(`the bench ${each.isLoss ? "fails" : "passes"} after ${name}`, async () => {
+  benchTest(`the bench ${each.fails ? "fails" : "passes"} after ${name}`, async () => {
     expect(await checkLossCase("weir", each, () => {})).toBeUndefined();
   });
 }
