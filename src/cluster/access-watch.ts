@@ -20,7 +20,7 @@ const MODES = {
   acls: "obeys ACLs",
   "acls-or-everybody": "enforces ACLs, and allows everybody to use resources without one",
 } as const;
-/** Brokers tell each other this word. */
+/** The authorizer mode as brokers report it to each other. */
 export type AuthorizerMode = keyof typeof MODES;
 
 export function readAuthorizerMode(config: Pick<Config, "get" | "getBoolean">): AuthorizerMode {
@@ -35,7 +35,10 @@ export interface AccessWatchOptions {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly onBug: (error: unknown) => void;
-  /** By node id, this broker included. Brokers that do not answer are missing, and older releases say nothing. */
+  /**
+   * Returns the authorizer modes by node id, including this broker's. Brokers that do not respond are missing, and older releases report no
+   * mode.
+   */
   readonly askAuthorizerModes: (deadlineMs: number) => Promise<ReadonlyMap<number, string | undefined>>;
 }
 
@@ -54,7 +57,7 @@ export class AccessWatch {
     );
   }
 
-  /** "broker 1 obeys ACLs; broker 2 has no authorizer, broker 3 has no authorizer"; undefined while all are alike. */
+  /** Describes how the brokers differ, such as "broker 1 obeys ACLs; broker 2 has no authorizer". It is undefined while all are alike. */
   get difference(): string | undefined {
     return this.#difference;
   }

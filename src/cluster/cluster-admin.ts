@@ -8,14 +8,17 @@ import type { BuildReport, WalReport } from "../protocol/broker-report.ts";
 import type { StreamId } from "../storage/types.ts";
 import type { KnownWait } from "./takeover/wal-waits.ts";
 
-/** A partition and the broker that is to own it. undefined: the one that owns it now, so a move that is under way is cancelled. */
+/** A partition and its new leader. If `toNodeId` is undefined, the current leader stays, so a move in progress is cancelled. */
 export interface MoveRequest extends StreamId {
   readonly toNodeId: number | undefined;
   /** The move only empties its broker, so it does not pin the partition. */
   readonly isDrain?: true;
 }
 
-/** "idle": there was nothing to cancel. "unreachable": the partition's owner does not answer, and what it does is not known. */
+/**
+ * "idle" means that there was nothing to cancel. "unreachable" means that the partition's leader does not respond, so the outcome is
+ * unknown.
+ */
 export type MoveOutcome = "accepted" | "idle" | "unreachable";
 
 export interface OngoingMove extends StreamId {
@@ -24,8 +27,11 @@ export interface OngoingMove extends StreamId {
 }
 
 /**
- * "serving": it answers. "draining": it answers, and is about to stop. "silent": it is registered and does not answer. "stopped": it has stopped, and partitions may wait for its next start. "left": it has
- * left the cluster, or it died and others have its partitions.
+ * - "serving": the broker responds.
+ * - "draining": it responds, and is about to stop.
+ * - "silent": it is registered and does not respond.
+ * - "stopped": it has stopped, and partitions may wait for its next start.
+ * - "left": it has left the cluster, or it died and other brokers have its partitions.
  */
 export type BrokerCondition = "serving" | "draining" | "silent" | "stopped" | "left";
 
@@ -33,19 +39,19 @@ export interface BrokerReport {
   readonly nodeId: number;
   readonly condition: BrokerCondition;
   readonly walId: string;
-  /** As in the setting `wal`, without options; "" when its registration does not say it. */
+  /** The WAL's location as in the setting `wal`, without options. It is "" if the broker's registration does not have it. */
   readonly walPlace: string;
-  /** The newest cluster format that its release reads. Undefined: its registration does not say it. */
+  /** The newest cluster format that the broker's release reads, or undefined if its registration does not have it. */
   readonly formatLevel?: number | undefined;
-  /** The remote side that it is configured for. Undefined: it has none, or it does not answer. */
+  /** The broker's configured remote WAL replica, or undefined if it has none or does not respond. */
   readonly walRemote?: WalRemoteConfig | undefined;
   /** As `SideManager.reason`. */
   readonly sideReason?: string | undefined;
   /** As `SideManager.obstacle`. */
   readonly sideObstacle?: string | undefined;
-  /** Wall time at which it began to serve; undefined when it does not answer. */
+  /** The wall-clock time at which the broker began to serve, or undefined if it does not respond. */
   readonly startedAtMs: number | undefined;
-  /** Up to which slot it has read the metadata log; undefined when it does not answer. */
+  /** The slot up to which the broker has read the metadata log, or undefined if it does not respond. */
   readonly slot: number | undefined;
   /** Feature levels that its release understands; undefined when it does not answer. */
   readonly features: readonly SupportedFeature[] | undefined;
@@ -60,26 +66,34 @@ export interface BrokerReport {
 }
 
 export interface ClusterAdmin {
-  /** Whom clients should ask to change the cluster: the controller while it can be reached, else this broker, which can do it too. */
+  /**
+   * The broker that clients should ask to change the cluster. It is the controller while that is reachable, and otherwise this broker,
+   * which can do it too.
+   */
   readonly controllerNodeId: number;
   /**
-   * The metadata log lists the broker as running, but clients are not sent to it. Either it answers neither this broker nor its suspicion,
-   * or it is leaving and has no partitions.
+   * Returns true if the metadata log lists the broker as running, but clients are not sent to it. Either it responds neither to this broker
+   * nor to its suspicion, or it is leaving and has no partitions.
    */
   isDown(nodeId: number): boolean;
-  /** Answers when the owners have taken the moves, which go on after that. In the order of `requests`. */
+  /** Resolves when the leaders have accepted the moves, which continue after that. The outcomes are in the order of `requests`. */
   move(requests: readonly MoveRequest[], deadlineMs: number): Promise<readonly MoveOutcome[]>;
   listMoves(deadlineMs: number): Promise<readonly OngoingMove[]>;
   /** All registered brokers in order of node id. */
   describeBrokers(deadlineMs: number): Promise<readonly BrokerReport[]>;
-  /** By node id, for brokers as `describeBrokers` has found them. */
+  /** Describes the WALs of brokers that `describeBrokers` has returned, by node id. */
   describeWals(brokers: readonly BrokerReport[]): Promise<ReadonlyMap<number, WalReport>>;
-  /** Undefined: there is no balancer (`cluster.brokers=one`). Rejects with a Trouble if the planner does not answer. */
+  /** Resolves with undefined if there is no balancer (`cluster.brokers=one`). Rejects with a Trouble if the planner does not respond. */
   describeBalance(question: BalanceRequest, deadlineMs: number): Promise<BalanceReport<StreamId> | undefined>;
   /** Every owner uploads the newest records of these topics. Rejects with a Trouble. */
   uploadTopics(topicIds: readonly string[], deadlineMs: number): Promise<void>;
-  /** Sets or removes the operator's mark. Returns why not. Rejects with a Trouble when the metadata log cannot be written in time. */
+  /**
+   * Sets or removes the operator's cordon (mark), or returns why that is refused. Rejects with a Trouble if the metadata log cannot be
+   * written in time.
+   */
   keepEmpty(nodeId: number, isKeptEmpty: boolean, deadlineMs: number): Promise<string | undefined>;
-  /** Forgets a broker that has left. Returns why not. Rejects with a Trouble when the metadata log cannot be written in time. */
+  /**
+   * Removes a broker that has left, or returns why that is refused. Rejects with a Trouble if the metadata log cannot be written in time.
+   */
   removeBroker(nodeId: number, deadlineMs: number): Promise<string | undefined>;
 }

@@ -14,13 +14,18 @@ import type { Logger, Metrics } from "../telemetry/telemetry.ts";
 
 export const LEASE_MS = 10_000;
 const LOOK_EVERY_MS = 1_000;
-/** A broker that is alone reads the log every 4 s. So a healthy broker never pays for a check of its replica. */
+/**
+ * The time without a read of the metadata log after which the replica is checked. A broker that is alone reads the log every 4 s, so a
+ * healthy broker never pays for that check.
+ */
 const CHECK_REPLICA_AFTER_MS = 5_000;
 
 export const NO_LEASE = `this broker has reached neither the metadata log nor its WAL replica for ${LEASE_MS / 1000} s, and its partitions may have failed over`;
 
 export interface LeaseOptions {
-  /** When the newest question began that the listed holder has confirmed, by the monotonic clock. Negative infinity: never. */
+  /**
+   * Returns the monotonic start time of the newest request that the replica's listed holder has confirmed, or -Infinity if there is none.
+   */
   readonly getHolderConfirmedMs: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -37,7 +42,7 @@ export class Lease {
   #replicaCheckedMs = Number.NEGATIVE_INFINITY;
   #wasHeld = true;
 
-  /** The broker has just registered. */
+  /** The lease begins now, so the broker must have just registered. */
   constructor(options: LeaseOptions) {
     this.#options = options;
     this.#renewedMs = options.clock.monotonicMs();
@@ -50,19 +55,19 @@ export class Lease {
     options.metrics.observedGauge("weir_lease_held", help, () => (this.isHeld ? 1 : 0));
   }
 
-  /** It reads the clock, so it is right in the first turn after a freeze, before any timer has run. */
+  /** It reads the clock, so it is right in the first event-loop iteration after a pause of the process, before any timer has run. */
   get isHeld(): boolean {
     const { clock, getHolderConfirmedMs } = this.#options;
     const sinceMs = clock.monotonicMs() - LEASE_MS;
     return this.#renewedMs > sinceMs || this.#replicaCheckedMs > sinceMs || getHolderConfirmedMs() > sinceMs;
   }
 
-  /** Since the newest read of the log began that has shown no takeover of this broker. */
+  /** The time since the start of the newest read of the metadata log that has shown no takeover of this broker. */
   get unreadMs(): number {
     return this.#options.clock.monotonicMs() - this.#renewedMs;
   }
 
-  /** A read of the log that began at `beganMs` has shown no takeover of this broker. */
+  /** Renews the lease, because a read of the metadata log that began at `beganMs` has shown no takeover of this broker. */
   renew(beganMs: number): void {
     this.#renewedMs = Math.max(this.#renewedMs, beganMs);
   }
@@ -84,7 +89,10 @@ export class Lease {
     this.#tasks.close();
   }
 
-  /** Checks overlap. One after the other, checks of 6 s each would leave 12 s between a check's begin and the next result. */
+  /**
+   * Starts a check of the replica. Checks overlap, because sequential checks of 6 s each would leave 12 s between one check's start and the
+   * next result.
+   */
   #renewByReplica(): void {
     const { clock, onBug } = this.#options;
     const beganMs = clock.monotonicMs();

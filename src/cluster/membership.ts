@@ -29,7 +29,7 @@ export function followMembers({ metadata, peers, nodeId, logger }: MembershipOpt
       if (id !== nodeId && !endedBefore.has(id))
         logger.info("broker.ended", `broker ${id} has left the cluster; other brokers lead its partitions`, { peer: id });
     }
-    // When this broker has left, the others cut it off: there is nobody to miss.
+    // When this broker has left, the others disconnect from it, so it expects no peers.
     const isCutOff = ended.has(nodeId);
     if (!isCutOff) peers.setPeers(listPeers(image, nodeId));
     if (image.controllerNodeId === nodeId) tellNewSlot({ metadata, peers, nodeId });
@@ -49,7 +49,7 @@ interface SlotNews {
   readonly nodeId: number;
 }
 
-/** So that the others have the slot at once, mostly without reading it from the object store. */
+/** Sends the newest slot to the other brokers, so that they have it at once, mostly without reading it from the object store. */
 export function tellNewSlot({ metadata, peers, nodeId }: SlotNews): void {
   const { image, newestSlot } = metadata;
   const news = newestSlot ?? { slot: image.slot };
@@ -65,7 +65,10 @@ function listEnded(image: ClusterImage): ReadonlySet<number> {
   );
 }
 
-/** A WAL may be lost: another broker cannot be reached, or partitions depend on a WAL that its broker does not have. */
+/**
+ * Returns whether a WAL may be lost. That is so if another broker is unreachable, or if partitions depend on a WAL that its broker does not
+ * have.
+ */
 export function isWalMissing(image: ClusterImage, peers: Pick<PeerNetwork, "getState">, nodeId: number): boolean {
   if (listPeers(image, nodeId).some((peer) => peers.getState(peer.nodeId)?.isConnected !== true)) return true;
   return [...image.wals()].some((wal) => image.getBroker(wal.nodeId)?.walId !== wal.walId && image.hasPartitionsOf(wal.walId));

@@ -1,6 +1,6 @@
 /**
- * Administers the cluster from any broker: what concerns a partition goes to its owner, and reports come from everybody. A broker that does not answer in time
- * is left out, so that the others can be seen and moved while it is ill.
+ * Administers the cluster from any broker. A request about a partition goes to its owner, and reports are collected from all brokers. A
+ * broker that does not respond in time is left out, so that the others can be inspected and moved while it is unhealthy.
  */
 
 import type { Clock } from "../base/clock.ts";
@@ -50,7 +50,7 @@ export interface ClusterAdminOptions extends Pick<ClusterAdmin, "describeBalance
   readonly build: Build;
   /** As `LoopBusy.readShare`. */
   readonly readBusyShare: () => number | undefined;
-  /** How this broker checks its clients. */
+  /** This broker's authorizer mode. */
   readonly stance: AuthorizerMode;
   /** As `SideManager.reason`. */
   readonly explainSide?: () => Pick<SideManager, "reason" | "obstacle"> | undefined;
@@ -64,11 +64,14 @@ interface Status {
   readonly startedAtMs: number;
   readonly moves: readonly PartitionMove[];
   readonly isLeaving: boolean;
-  /** Only older releases send it, while they take their share. */
+  /** Only older releases send it, while they take their share of the partitions. */
   readonly hasClaimed?: boolean;
   /** Missing in older releases. */
   readonly stance?: string;
-  /** Never `express:` or `auto:`, which older releases cannot read. They take `auto:` for `express:`, or without zone buckets for `peer:`. */
+  /**
+   * This is never `express:` or `auto:`, which older releases cannot read. They see `auto:` as `express:`, or as `peer:` if there are no
+   * zone buckets.
+   */
   readonly walRemote?: WalRemoteConfig;
   readonly isExpress?: true;
   readonly auto?: { readonly reason?: string | undefined };
@@ -84,7 +87,7 @@ interface Status {
   readonly inMemory?: MemoryStorage | undefined;
 }
 
-/** "elsewhere": the partition has another owner by now. */
+/** "elsewhere" means that the partition has another leader by now. */
 type OwnerAnswer = "accepted" | "idle" | "elsewhere";
 
 /** Asks the owner of partitions to start or cancel their moves. The reply is in the order of the request. */
@@ -92,9 +95,12 @@ export const REASSIGN = peerCall<readonly MoveRequest[], readonly OwnerAnswer[]>
 /** Asks a broker for what only its process knows. */
 export const STATUS = peerCall<null, Status>("status");
 
-/** An owner that says "elsewhere" has read on; so does the asker, and finds the new one. */
+/**
+ * The maximum number of attempts to find a partition's leader. A broker that replies "elsewhere" has read further in the metadata log. The
+ * sender then does so too, and finds the new leader.
+ */
 const MAX_ROUNDS = 3;
-/** A report is worth no longer wait, whatever the client's deadline. */
+/** The maximum wait for a broker's status, whatever the client's deadline is. */
 const STATUS_WITHIN_MS = 2_000;
 /** The time without a ping response after which a report no longer waits for a broker. */
 const KNOWN_SILENT_MS = 1_000;
@@ -110,7 +116,10 @@ export class PeerClusterAdmin implements ClusterAdmin {
     options.peers.handle(STATUS, async () => this.#describeSelf());
   }
 
-  /** The metadata log names whoever wrote to it last. That can be a dead broker, in whose name another process gave its partitions away. */
+  /**
+   * The metadata log names as controller the broker that wrote to it last. That can be a dead broker, in whose name another process gave
+   * its partitions away.
+   */
   get controllerNodeId(): number {
     const { metadata, peers, nodeId } = this.#options;
     const { controllerNodeId } = metadata.image;
@@ -123,9 +132,9 @@ export class PeerClusterAdmin implements ClusterAdmin {
   }
 
   /**
-   * Another broker for clients, if this one is leaving and has no partitions. Clients read Metadata when its last partitions move, and
-   * then perhaps not for minutes. They would keep its address, which may vanish with its machine, and time out on it. The same
-   * holds for a broker that they cannot reach.
+   * Returns another broker to name to clients, if broker `nodeId` is leaving and has no partitions. Clients read Metadata when its last
+   * partitions move, and then perhaps not for minutes. They would keep its address, which may vanish with its machine, and time out on it.
+   * The same holds for a broker that they cannot reach.
    */
   #findStandIn(nodeId: number): number | undefined {
     const { metadata, offline } = this.#options;
@@ -145,7 +154,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
       if (round > 0) await metadata.reach(metadata.image.slot + 1);
       const ownerOf = ({ topicId, partition }: MoveRequest): number => metadata.image.getPartition(topicId, partition)?.ownerNodeId ?? -1;
       const work = [...Map.groupBy(left, ownerOf)].map(async ([owner, asked]) => {
-        // A partition that is being handed over has no answer before that has ended.
+        // The response for a partition that is being handed over waits until that has ended.
         const answers = await (owner === nodeId
           ? withDeadline(this.#options.clock, deadlineMs, this.#takeMoves(asked))
           : this.#ask(owner, REASSIGN, asked, deadlineMs));
@@ -220,7 +229,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
     const broker = metadata.image.getBroker(nodeId);
     if (broker === undefined || !isRunning(broker)) return `broker ${nodeId} is not running`;
     if (isKeptEmpty) return metadata.mark(broker, "operator", deadlineMs);
-    // The operator has removed the cause of a fault. If not, the broker is marked again.
+    // The operator is assumed to have fixed the cause of any fault. If not, the broker is cordoned again.
     const marks = ["operator" as const, ...FAULT_MARKS.filter((mark) => hasMark(metadata.image, broker, mark))];
     return (await Promise.all(marks.map((mark) => metadata.unmark(broker, mark, deadlineMs)))).find((refusal) => refusal !== undefined);
   }
@@ -269,7 +278,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
     return answers;
   }
 
-  /** By node id: this broker and all others that answer. */
+  /** Returns the status of this broker and of all others that respond, by node id. */
   async #askAll(deadlineMs: number, isAsked: (nodeId: number) => boolean = () => true): Promise<ReadonlyMap<number, Status>> {
     const { metadata, nodeId } = this.#options;
     const statuses = new Map([[nodeId, this.#describeSelf()]]);
@@ -282,7 +291,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
     return statuses;
   }
 
-  /** undefined: no answer. */
+  /** Resolves with undefined if there is no response. */
   async #ask<Request, Reply>(
     toNodeId: number,
     call: PeerCall<Request, Reply>,

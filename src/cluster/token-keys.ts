@@ -10,7 +10,10 @@ import { TOKEN_KEY_NOTES } from "../metadata/maps/broker-notes.ts";
 import type { TokenStore } from "../security/token-store.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
-/** A broker leaves its mark after it has registered. Until then it looks like one without a key. */
+/**
+ * The time that a broker gets to store its key's fingerprint (mark) after it has registered. Until then it looks like a broker without a
+ * key.
+ */
 const MARK_WITHIN_MS = 5_000;
 
 export interface TokenKeysOptions {
@@ -27,7 +30,7 @@ export async function compareTokenKeys({ metadata, tokens, nodeId, clock, logger
   const markOf = (id: number): string | undefined => TOKEN_KEY_NOTES.get(metadata.image, id);
   const former = markOf(nodeId);
   try {
-    // Before the comparison: of two brokers that start at once, at least one sees the other's mark.
+    // The fingerprint is stored before the comparison. So of two brokers that start at once, at least one sees the other's.
     if (former !== mark) await metadata.alterConfigs(TOKEN_KEY_NOTES.planChanges(metadata.image, [[nodeId, mark]]), deadlineMs);
   } catch (error) {
     if (!(error instanceof Trouble)) throw error;

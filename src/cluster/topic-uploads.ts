@@ -1,4 +1,7 @@
-/** Has all owners of some topics upload their newest records now. An owner that has uploaded everything of them sends no request to the bucket. */
+/**
+ * Makes all leaders of some topics upload their newest records now. A leader that has already uploaded all of them sends no request to the
+ * bucket.
+ */
 import type { Clock } from "../base/clock.ts";
 import { Trouble } from "../base/trouble.ts";
 import { CallTimeout } from "../base/waits/call-timeout.ts";
@@ -20,7 +23,7 @@ interface UploadRequest {
   readonly withinMs: number;
 }
 
-/** Answered when the receiver's partitions of these topics are committed as far as they were at the call. */
+/** The reply comes when the receiver has uploaded and committed all records that its partitions of these topics had at the call. */
 export const UPLOAD = peerCall<UploadRequest, null>("upload");
 
 export class TopicUploads {
@@ -45,7 +48,7 @@ export class TopicUploads {
 
   async #uploadOwn({ topicIds, withinMs }: UploadRequest): Promise<null> {
     const { storage, clock } = this.#options;
-    // What recovery has found is uploaded only after its partition is opened.
+    // Recovered WAL data is uploaded only after its partition is opened.
     const streams = [...this.#listPartitions(topicIds)].filter((stream) => !storage.isRecovering(stream));
     if (storage.getWaitingBytes(streams) === 0) return null;
     const late = (): Trouble => new Trouble({ code: "upload-late", message: `no upload within ${withinMs} ms`, retryable: true });

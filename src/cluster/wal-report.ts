@@ -30,7 +30,7 @@ type FindWait = (nodeId: number, walId: string) => WalWait;
 const MOVABLE_DISK = "a network disk also survives its machine, and a regional disk its zone";
 const NO_RECORDS: Protection = { survives: null, caveat: null, degraded: null };
 
-/** By node id, for each of `brokers`. */
+/** Describes the WAL of each of `brokers`, by node id. */
 export function reportWals(
   image: ReportedImage,
   objectStore: StorePlace,
@@ -123,7 +123,7 @@ function judgeBucket({ image, objectStore, zoneBuckets }: Evidence, report: Brok
   return { survives: "all-machines", caveat, degraded };
 }
 
-/** Null: the WAL is in the bucket that its broker is configured for, or the broker has not said what that is. */
+/** Returns null if the WAL is in the bucket that its broker is configured for, or if the broker has not reported its configuration. */
 function describeFallback(configured: WalRemoteConfig | undefined, store: string, objectStore: StorePlace): string | null {
   if (configured === undefined || (configured.kind === "bucket" && configured.store === store)) return null;
   if (configured.kind === "auto")
@@ -144,7 +144,7 @@ function findTakeover(image: ReportedImage, { nodeId, walId }: BrokerReport): Ta
   return { phase: "suspected", by: suspicion.senderNodeId === nodeId ? null : suspicion.senderNodeId, attempt: 0 };
 }
 
-/** By the node id of their owner: the partitions that nobody serves, counted for each WAL that they depend on. */
+/** Counts the partitions that no broker serves, by their leader's node id and by the WAL that they depend on. */
 function findWaiting({ image, reports }: Evidence, findWait: FindWait): ReadonlyMap<number, readonly WaitingWal[]> {
   const isServed = (owner: BrokerState | undefined, walId: string): boolean =>
     owner?.walId === walId && statusOf(owner) !== "left" && isAnswered(reports.get(owner.nodeId));

@@ -33,19 +33,19 @@ export interface BalancerOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "onChange" | "reach">;
   readonly peers: Pick<PeerNetwork, "getState">;
   readonly brokers: Pick<AnyBroker, "ask">;
-  /** For brokers of earlier releases. */
+  /** Moves the partitions of brokers that run earlier releases. */
   readonly admin: Pick<ClusterAdmin, "move" | "listMoves">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly onBug: (error: unknown) => void;
 }
 
-/** Brokers that are restarted one after another mostly come back within it. */
+/** The time without a change of members before the balancer plans. Brokers in a rolling restart mostly come back within it. */
 const STABLE_MS = 5_000;
 const BETWEEN_ROUNDS_MS = 4_000;
-/** The steps that fill a newcomer begin 5 s apart, so that slow hand-overs do not add up. */
+/** The steps that fill a new broker begin 5 s apart, so that slow hand-overs do not add up. */
 const FILL_STEP = { everyMs: 5_000, leastPauseMs: 1_000 };
-/** After rounds in which every move has failed. Each attempt may pause partitions, for 2 s if the object store is slow. */
+/** The backoff after rounds in which every move has failed. Each attempt may pause partitions, for 2 s if the object store is slow. */
 const AFTER_FAILURES: Backoff = { firstPauseMs: 1_000, maxPauseMs: 60_000 };
 const ASK_WITHIN_MS = 2_000;
 const GIVE_WITHIN_MS = 20_000;
@@ -64,14 +64,17 @@ export class Balancer {
   readonly #localTopics: LocalTopics;
   readonly #zonedTopics: ZonedTopics;
   readonly #stability: Stability;
-  /** By node id: when the broker last had nothing to give. */
+  /** The time at which each broker last had no partition to give, by node id. */
   readonly #stuckMs = new Map<number, number>();
-  /** By rule and broker. */
+  /** The time at which each reason for waiting was last logged, by rule and broker. */
   readonly #loggedMs = new Map<string, number>();
-  /** Newcomers whose share lies with silent brokers, by the list of those that reported then. */
+  /** The new brokers whose share is on brokers that do not report. They wait until the list of reporting brokers (`reporting`) changes. */
   #parked = { reporting: "", nodeIds: new Set<number>() };
   #pausedUntilMs = 0;
-  /** After a plan without moves. A broker with a hot partition stays uneven for as long as that lasts. */
+  /**
+   * The earliest time of the next plan, after one that had no moves or met an obstacle. A broker with a hot partition stays uneven for as
+   * long as that lasts.
+   */
   #planAgainMs = 0;
   #failed = { rounds: 0, untilMs: 0 };
   #isInRound = false;
@@ -89,7 +92,7 @@ export class Balancer {
     });
   }
 
-  /** By the monotonic clock. */
+  /** The earliest time of the next round, by the monotonic clock. */
   get notBeforeMs(): number {
     return Math.max(this.#stability.changedMs + STABLE_MS, this.#pausedUntilMs, this.#failed.untilMs);
   }
@@ -98,7 +101,7 @@ export class Balancer {
     return { patienceMs: this.#moveDelay.patienceMs };
   }
 
-  /** This broker has become the planner. A round of the former one may still run. */
+  /** Called when this broker has become the planner. A round of the former planner may still be running. */
   begin(): void {
     this.#pausedUntilMs = this.#options.clock.monotonicMs() + BETWEEN_ROUNDS_MS;
     this.#moveDelay.reset();
@@ -109,7 +112,7 @@ export class Balancer {
     this.#isClosed = true;
   }
 
-  /** Call it with each survey. A round that it begins runs in the background. */
+  /** Checks whether a round is due, and starts it in the background. Call it with each survey. */
   look(surveyed: readonly Surveyed[]): void {
     const { metadata, clock, onBug } = this.#options;
     if (this.#isInRound) return;
@@ -176,7 +179,10 @@ export class Balancer {
     return situation;
   }
 
-  /** A newcomer gets the partitions of its zone first. Otherwise it would be filled with others, and then have too many. */
+  /**
+   * Returns the wait before partitions return to this home zone. A new broker gets the partitions of its zone at once. Otherwise it would
+   * be filled with others, and then have too many.
+   */
   #getHomeWaitMs(situation: Situation, zone: string): number {
     return hasNewcomer(situation, zone) ? 0 : this.#exiles.getWaitMs(zone, this.#options.clock.monotonicMs());
   }
@@ -189,7 +195,7 @@ export class Balancer {
     return listOpenZones(situation).filter((zone) => this.#getGapWaitMs(situation, zone) === 0);
   }
 
-  /** While a newcomer is being filled, the other brokers are evened out too, without the delay. */
+  /** While a new broker is being filled, the other brokers are evened out too, without the delay. */
   #getIsDue({ isByLoad, usages, mean }: Situation): IsDue {
     const nowMs = this.#options.clock.monotonicMs();
     const isFilling = usages.some((usage) => isNewcomer(usage) && usage.share === "begun");
@@ -243,7 +249,7 @@ export class Balancer {
     const moving = await this.#findMoving(surveyed);
     if (moving !== undefined) return this.#logHolds([moving]);
     await this.#localTopics.refresh(surveyed);
-    // What was moved until now counts.
+    // Catch up with the metadata log, so that the plan includes all moves so far.
     await metadata.reach(Math.max(...surveyed.map(({ slot }) => slot)));
     const situation = this.#assess(surveyed);
     const isHomeDue: IsHomeDue = (zone) => this.#getHomeWaitMs(situation, zone) === 0;
@@ -284,7 +290,7 @@ export class Balancer {
     await Promise.all(situation.usages.filter(isNewcomer).map(tell));
   }
 
-  /** Answers `fromNodeId` if partitions have moved. */
+  /** Asks a broker to move these batches. Returns `fromNodeId` if partitions have moved. */
   async #give(fromNodeId: number, batches: readonly Batch[]): Promise<number | undefined> {
     const { metadata, brokers, admin } = this.#options;
     if (knowsBalancer(metadata.image, fromNodeId)) {
@@ -297,7 +303,7 @@ export class Balancer {
     return (await admin.move(moves, ASK_WITHIN_MS)).includes("accepted") ? fromNodeId : undefined;
   }
 
-  /** The name may be a typo, or the zone may be lost. */
+  /** Warns of home zones without a broker. The zone's name may be a typo, or the zone may be lost. */
   #warnOfEmptyZones({ exiles }: Situation): void {
     const { metadata, clock, logger } = this.#options;
     for (const exile of exiles) {
@@ -324,7 +330,7 @@ function hasNewcomer({ usages }: Situation, zone: string): boolean {
   return usages.some((usage) => usage.zone === zone && isNewcomer(usage));
 }
 
-/** Those that could receive the partitions that topics lack there. */
+/** Lists the zones that have room for the partitions that topics lack there. */
 function listOpenZones({ usages }: Situation): readonly string[] {
   return [...new Set(usages.filter(hasRoomForGaps).flatMap(({ zone }) => zone ?? []))];
 }

@@ -18,7 +18,7 @@ export function knowsBalancer(image: ClusterImage, nodeId: number): boolean {
   return member !== undefined && allows(member, "balance");
 }
 
-/** As the broker `ownId` sees it. */
+/** Returns the planner's node id, from the point of view of the broker `ownId`. */
 export function findPlanner(image: ClusterImage, peers: Pick<PeerNetwork, "getState">, ownId: number): number | undefined {
   const isThere = (nodeId: number): boolean => {
     const state = peers.getState(nodeId);

@@ -1,7 +1,10 @@
 /** Tracks how long partitions have been outside their topic's `weir.zone`: when the balancer moves them back, and when it warns. */
 import type { Exile } from "./home-zones.ts";
 
-/** Without it, partitions would return to a zone's only broker while `weir cluster drain` still waits for them to arrive. */
+/**
+ * The delay before partitions return to their home zone. Without it, they would return to a zone's only broker while `weir cluster drain`
+ * still waits for them to arrive elsewhere.
+ */
 export const RETURN_AFTER_MS = 30_000;
 const REPEAT_WARNING_MS = 600_000;
 

@@ -66,7 +66,7 @@ export function explainEmptyZone(image: ClusterImage, { zone, partitions }: Exil
   return { rule: "zone-empty", partition: toId(partitions[0]!), message: `${describeExile(zone, partitions.length)}: ${why}` };
 }
 
-/** For each home zone whose partitions do not return now. `planned` is the next round without its waits. */
+/** Explains each home zone whose partitions do not return now. `planned` is the next round as it would be without delays. */
 export function explainExiles(
   image: ClusterImage,
   { exiles, usages }: Situation,
@@ -87,7 +87,9 @@ export function explainExiles(
   });
 }
 
-/** For each zone in which topics lack partitions, and do not get them now. `planned` is the next round without its waits. */
+/**
+ * Explains each zone in which topics lack partitions and do not get them now. `planned` is the next round as it would be without delays.
+ */
 export function explainGaps(situation: Situation, planned: readonly Batch[], getWaitMs: (zone: string) => number): readonly Hold[] {
   return [...situation.listGaps()].flatMap(([zone, { length }]): Hold[] => {
     const gap = `${length} ${length === 1 ? "topic has" : "topics have"} too few partitions in zone ${JSON.stringify(zone)}`;
@@ -108,7 +110,7 @@ function toId({ topicId, partition }: StreamId): StreamId {
   return { topicId, partition };
 }
 
-/** For each giver whose difference has not lasted for the delay. */
+/** Explains each overloaded broker whose imbalance has not yet lasted for the move delay. */
 export function explainDelays({ usages, mean }: Situation, moveDelay: MoveDelay, nowMs: number): readonly Hold[] {
   const takers = usages.filter(mayTake);
   return usages.flatMap((giver) => {
@@ -122,7 +124,7 @@ export function explainDelays({ usages, mean }: Situation, moveDelay: MoveDelay,
   });
 }
 
-/** The rules that hold however long the load lasts. */
+/** Lists the reasons against moves that apply however long the load lasts. */
 export function explainUsages(image: ClusterImage, surveyed: readonly Usage[]): readonly Hold[] {
   if (!surveyed.some(({ isBalanced }) => isBalanced))
     return [{ rule: "off", message: "auto.leader.rebalance.enable is false on every broker" }];

@@ -9,7 +9,7 @@ const LOOK_EVERY_MS = 10_000;
 const PAUSE_PER_TOPIC_MS = 3;
 
 export class GapWatch {
-  /** By zone. */
+  /** The time since which each zone has had gaps. */
   #sinceMs = new Map<string, number>();
   #lookedMs = Number.NEGATIVE_INFINITY;
 
@@ -18,17 +18,17 @@ export class GapWatch {
     this.#lookedMs = nowMs;
     const before = this.#sinceMs;
     const zones = await listZonesWithGaps();
-    // The look is dropped if it was postponed meanwhile.
+    // The result of this poll is dropped if `postpone` was called meanwhile.
     if (this.#sinceMs !== before) return;
     this.#sinceMs = new Map(Array.from(zones, (zone) => [zone, this.#sinceMs.get(zone) ?? nowMs]));
   }
 
-  /** A plan had nothing for these zones. If they still have gaps, their wait begins again. */
+  /** Restarts the wait of zones for which a plan had no moves, if they still have gaps. */
   forget(zones: readonly string[]): void {
     for (const zone of zones) this.#sinceMs.delete(zone);
   }
 
-  /** While an operator moves partitions. */
+  /** Restarts all waits. It is called while an operator moves partitions. */
   postpone(): void {
     this.#sinceMs = new Map();
   }

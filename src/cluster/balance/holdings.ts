@@ -25,9 +25,9 @@ interface Shelf {
 export class Holdings {
   readonly #image: ClusterImage;
   readonly #wallMs: number;
-  /** By node id. Partitions that wait for another WAL are left out. */
+  /** The partitions of each broker, by node id. Partitions that wait for another WAL are left out. */
   readonly #shelves = new Map<number, { readonly walId: string; readonly ordinary: Shelf; readonly internal: Shelf }>();
-  /** By topic id. It lacks topics whose zone has no broker that can own partitions. */
+  /** The home zone of each topic, by topic id. It lacks topics whose zone has no broker that can lead partitions. */
   readonly #homeZones = new Map<string, string>();
   readonly #heldZones: ReadonlySet<string>;
   readonly #hasPins: boolean;
@@ -75,7 +75,7 @@ export class Holdings {
     return shelf.counts.get(topicId) ?? 0;
   }
 
-  /** Not pinned, and not assigned to a serving broker. Those of one topic are neighbours. */
+  /** Lists the partitions that are neither pinned nor assigned to a serving broker. Those of one topic are adjacent. */
   listMovable(nodeId: number, isInternal: boolean): Held[] {
     return this.#canGive(nodeId) ? this.#listUnpinned(this.#getShelf(nodeId, isInternal), (assignee) => assignee === undefined) : [];
   }
@@ -88,7 +88,7 @@ export class Holdings {
     return Map.groupBy(strayed, (held) => this.#findAssignee(held));
   }
 
-  /** A move needs an upload, and each attempt pauses its partitions. */
+  /** Returns false for a broker that cannot write to the bucket. A move needs an upload, and each attempt pauses its partitions. */
   #canGive(nodeId: number): boolean {
     const broker = this.#image.getBroker(nodeId);
     return broker === undefined || !hasMark(this.#image, broker, "unwritable");

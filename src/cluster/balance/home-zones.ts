@@ -7,19 +7,19 @@ import type { Held, Holdings } from "./holdings.ts";
 import type { Batch } from "./round.ts";
 import { mayTake, type Usage, useOf } from "./usage.ts";
 
-/** A giver's batches pause one after the other. */
+/** The maximum number of target brokers in a zone for one source broker. The source's batches pause one after the other. */
 const TAKERS_PER_ZONE = 4;
 
 /** The partitions that are outside one home zone. */
 export interface Exile {
   readonly zone: string;
-  /** False: no broker of the zone can own partitions. */
+  /** False if no broker of the zone can lead partitions. */
   readonly isHeld: boolean;
-  /** Not empty. */
+  /** The list is never empty. */
   readonly partitions: readonly Held[];
 }
 
-/** It reads only the partitions of topics that have a home zone. */
+/** Lists the partitions outside their home zones. It reads only topics that have a home zone. */
 export function listExiles(image: ClusterImage, topics: Iterable<TopicState>): readonly Exile[] {
   const zoned = [...topics].filter((topic) => getHomeZone(topic) !== undefined);
   if (zoned.length === 0) return [];
@@ -37,7 +37,9 @@ function listOutside(image: ClusterImage, { topicId, partitions }: TopicState, z
   return outside;
 }
 
-/** Each topic is spread by number over the brokers of its zone. Balancing by work follows. */
+/**
+ * Plans the moves back to the home zones. Each topic is spread by partition count over its zone's brokers. Balancing by load follows later.
+ */
 export function planHomecomings(holdings: Holdings, usages: readonly Usage[], zones: readonly string[]): readonly Batch[] {
   const receivers = usages.filter((usage) => mayTake(usage) && zones.some((zone) => zone === usage.zone));
   if (receivers.length === 0) return [];
@@ -59,7 +61,7 @@ export function planHomecomings(holdings: Holdings, usages: readonly Usage[], zo
   });
 }
 
-/** What the takers receive in this round. */
+/** Counts the partitions that the target brokers receive in this round. */
 class Gains {
   readonly #holdings: Holdings;
   readonly #totals = new Map<number, number>();
@@ -74,7 +76,7 @@ class Gains {
     return this.#holdings.count(nodeId, false) + (this.#totals.get(nodeId) ?? 0);
   }
 
-  /** The node id of the taker with the fewest partitions of the topic, and then of all. It gains one. */
+  /** Assigns one partition to the target broker with the fewest partitions of the topic, and then in total. Returns its node id. */
   pick(takers: readonly Usage[], topicId: string): number {
     const gainOf = (nodeId: number): number => this.#ofTopics.get(`${nodeId} ${topicId}`) ?? 0;
     const countOf = ({ nodeId }: Usage): number => this.#holdings.countOfTopic(nodeId, topicId) + gainOf(nodeId);

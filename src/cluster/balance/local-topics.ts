@@ -9,13 +9,16 @@ import type { AnyBroker } from "../load/any-broker.ts";
 import { INFLOW, type TopicInflow } from "../load/load-report.ts";
 import type { Usage } from "./usage.ts";
 
-/** Producers that ignore zones reach a half with two zones, and less with more. */
+/**
+ * The share of a zone's bytes that must come from its own producers. Producers that ignore zones reach a half with two zones, and less with
+ * more.
+ */
 const LOCAL_SHARE = 0.7;
-/** A zone with less of the topic's bytes is not judged. */
+/** The share of a topic's bytes below which a zone is ignored. */
 const LEAST_ZONE_SHARE = 0.05;
-/** In bytes a second. A few records may be local by chance. */
+/** The lowest produce rate, in bytes a second, at which a topic can count as local. A few records may be local by chance. */
 const LEAST_INFLOW = 1_000;
-/** Shorter than the shortest moveDelay. */
+/** The time for which a result is reused. It is shorter than the shortest move delay. */
 const FRESH_MS = 8_000;
 const ASK_WITHIN_MS = 1_000;
 
@@ -30,7 +33,7 @@ export class LocalTopics {
     this.#clock = clock;
   }
 
-  /** As of the last `refresh`. */
+  /** The ids of the local topics, as of the last `refresh`. */
   get ids(): ReadonlySet<string> {
     return this.#ids;
   }
@@ -46,7 +49,7 @@ export class LocalTopics {
   }
 }
 
-/** `zones` has the answers of all brokers of each zone. */
+/** `zones` has, for each zone, the responses of all its brokers. */
 export function findLocalTopics(zones: readonly (readonly TopicInflow[])[]): ReadonlySet<string> {
   const sum = (inflows: readonly TopicInflow[], key: "local" | "all"): number => inflows.reduce((total, each) => total + each[key], 0);
   const ofZones = zones.flatMap((inflows) =>

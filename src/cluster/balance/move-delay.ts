@@ -15,11 +15,11 @@ const EPISODE_LIMIT_MS = 150_000;
 
 export class MoveDelay {
   #delayMs = FIRST_MS;
-  /** By node id: since when the broker has been the giver of an uneven pair, and since when the taker. */
+  /** The times since which each broker has been the higher, and the lower, side of an uneven pair, by node id. */
   #highSinceMs = new Map<number, number>();
   #lowSinceMs = new Map<number, number>();
   #episodeBeganMs: number | undefined;
-  /** Givers that were urgent in this episode. They stay so when their first moves have lowered their use. */
+  /** The source brokers that were urgent in this episode. They stay urgent after their first moves have lowered their utilization. */
   readonly #urgentIds = new Set<number>();
   #movedMs = Number.NEGATIVE_INFINITY;
 
@@ -27,13 +27,13 @@ export class MoveDelay {
     return this.#delayMs;
   }
 
-  /** After a change of members or marks. */
+  /** Resets the delay after a change of members or cordons (marks). */
   reset(): void {
     this.#delayMs = FIRST_MS;
     this.#forgetPairs();
   }
 
-  /** While an operator moves partitions. What that leaves uneven counts from its end. */
+  /** Restarts the wait while an operator moves partitions. An imbalance that remains counts from the end of those moves. */
   postpone(): void {
     this.#forgetPairs();
   }
@@ -60,7 +60,7 @@ export class MoveDelay {
     this.#forgetPairs();
   }
 
-  /** How much longer the difference must last. Undefined: the two are not counted as uneven. */
+  /** Returns how much longer the imbalance must last, or undefined if the two brokers do not count as uneven. */
   getWaitMs(giver: Usage, taker: Usage, nowMs: number): number | undefined {
     const [highSinceMs, lowSinceMs] = [this.#highSinceMs.get(giver.nodeId), this.#lowSinceMs.get(taker.nodeId)];
     if (highSinceMs === undefined || lowSinceMs === undefined) return undefined;
@@ -68,7 +68,7 @@ export class MoveDelay {
     return Math.max(0, Math.max(highSinceMs, lowSinceMs) + (isUrgent ? URGENT.patienceMs : this.#delayMs) - nowMs);
   }
 
-  /** Partitions of these givers have moved because the delay had passed. */
+  /** Notes that partitions of these brokers have moved because the delay had passed. */
   noteMoves(givers: readonly Usage[], nowMs: number): void {
     this.#episodeBeganMs ??= nowMs;
     this.#movedMs = nowMs;

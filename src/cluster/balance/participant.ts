@@ -38,7 +38,7 @@ export class Participant {
     this.#received = metrics.counter("weir_balance_partitions_total", "Partitions that were to move to this broker because it had joined.");
     brokers.handle(GIVE, (from, batches) => this.#giveAll(from, batches));
     brokers.handle(SHARE, async (_from, { asked }) => this.#noteShare(asked));
-    // An operator who moves partitions away from a newcomer does not want it filled.
+    // An operator who moves partitions away from a new broker does not want it filled.
     moves.onRequested(() => {
       this.#share = "taken";
     });
@@ -51,7 +51,7 @@ export class Participant {
     return { isBalanced, share: this.#share, isMoving: moves.isBusy };
   }
 
-  /** It is filled like a broker that has joined. */
+  /** Asks the balancer to fill this broker like one that has just joined. */
   wantShare(): void {
     this.#share = "wanted";
     this.#askedCount = 0;

@@ -21,14 +21,15 @@ export interface LoadPlanInputs {
   readonly mean: Averages;
   readonly holdings: Holdings;
   readonly spread: ZoneSpread;
-  /** By the node id of each giver: its busy partitions. */
+  /** The busy partitions of each source broker (giver), by node id. */
   readonly busy: ReadonlyMap<number, readonly PartitionWork[]>;
   readonly isDue: (giver: Usage, taker: Usage) => boolean;
 }
 
 /**
- * Why a giver gives nothing. "hot": `partition` alone keeps it above the mean. "pinned": too little of its work may be moved. Too little may
- * leave its zone because of home zones ("zone"), local producers ("local") or the partitions that the zone needs ("spread").
+ * The reason why an overloaded broker gives no partitions. With "hot", `partition` alone keeps it above the mean. With "pinned", too little
+ * of its load may be moved. The other rules say why too little may leave its zone: home zones ("zone"), local producers ("local") or the
+ * partitions that the zone needs ("spread").
  */
 export interface Obstacle {
   readonly nodeId: number;
@@ -42,25 +43,28 @@ export interface LoadPlan {
 }
 
 const FIT = 0.75;
-/** A giver's batches pause one after the other. */
+/** The maximum number of target brokers for one source broker in a round. The source's batches pause one after the other. */
 export const TAKERS_PER_GIVER = 4;
 /** The share of the mean load by which the last moved partition may take a broker beyond its goal. */
 const OVERSHOOT = FINE_TOLERANCE / 2;
-/** A batch with less of the giver's work is not worth its pause. */
+/** The smallest share of the source broker's load for which a batch is worth its pause. */
 const LEAST_SHARE = 0.005;
-/** A newcomer's code and caches are cold. In a round its use rises by a third of the mean, or by this if it is more. */
+/**
+ * The smallest step for a new broker, whose code and caches are cold. In a round its utilization rises by a third of the mean, or by this
+ * value if that is more.
+ */
 const LEAST_STEP_USE = 0.05;
 
 export interface Candidate extends Held, Averages {}
 
-/** A broker as the batches of this round leave it. */
+/** A broker with the load that it will have after the batches of this round. */
 interface Party {
   readonly usage: Usage;
   readonly capacity: number;
   readonly work: { short: number; long: number };
-  /** As a taker, it stops at this use. */
+  /** The utilization at which the broker stops receiving partitions. */
   readonly goal: number;
-  /** By topic id: the partitions that it gains in this round. */
+  /** The number of partitions that the broker gains in this round, by topic id. */
   readonly gains: Map<string, number>;
 }
 
@@ -98,7 +102,7 @@ function isHot({ hottest, capacity }: Usage, mean: Averages): boolean {
   return hottest.short > mean.short * capacity;
 }
 
-/** The use that a cold broker may gain in one round. */
+/** Returns the utilization that a cold broker may gain in one round. */
 export function getStep(mean: Averages): number {
   return Math.max(mean.short / 3, LEAST_STEP_USE);
 }
@@ -109,7 +113,7 @@ function makeParty(usage: Usage, mean: Averages): Party {
   return { usage, capacity: usage.capacity, work: { ...usage.work }, goal, gains: new Map() };
 }
 
-/** The large ones first. */
+/** Lists a broker's movable partitions with their load, the largest first. */
 export function listCandidates(holdings: Holdings, nodeId: number, busy: readonly PartitionWork[]): Candidate[] {
   const known = new Map<string, Map<number, Averages>>();
   for (const work of busy) known.getOrInsertComputed(work.topicId, () => new Map()).set(work.partition, work);
@@ -153,12 +157,12 @@ function mayGo({ holdings, spread }: LoadPlanInputs, topicId: string, fromZone: 
   return holdings.mayCross(topicId, fromZone, toZone) && (fromZone === toZone || !spread.isLocal(topicId, fromZone));
 }
 
-/** A step of a newcomer is not topped up with crumbs. */
+/** Returns whether the broker is below its goal. A new broker's step that is almost reached is not topped up with tiny partitions. */
 function hasRoom(taker: Party, mean: Averages): boolean {
   return useOf(taker) < taker.goal - (taker.goal < mean.short ? OVERSHOOT * mean.short : 0);
 }
 
-/** The lowest. Among those that are nearly as low, one in the giver's zone wins. */
+/** Returns the target broker with the lowest utilization. Among those that are nearly as low, one in the source broker's zone wins. */
 function findTaker(giver: Party, takers: readonly Party[], mean: Averages): Party | undefined {
   const open = takers
     .filter((taker) => hasRoom(taker, mean) && areUneven(giver, taker, mean, FINE_TOLERANCE))
@@ -168,7 +172,10 @@ function findTaker(giver: Party, takers: readonly Party[], mean: Averages): Part
   return open.find((taker) => taker.usage.zone === giver.usage.zone && isNear(taker)) ?? lowest;
 }
 
-/** First from the topics of which the giver has most more than the taker at that time, so that each topic is spread. */
+/**
+ * Orders the candidates so that each topic is spread. First come the topics in which the source broker has the largest surplus of
+ * partitions over the target at that point.
+ */
 function order(holdings: Holdings, giver: Party, taker: Party, bySize: readonly Candidate[]): readonly Candidate[] {
   const ratio = giver.capacity / taker.capacity;
   const wanted = (taker.goal - useOf(taker)) * taker.capacity;
@@ -184,7 +191,7 @@ function order(holdings: Holdings, giver: Party, taker: Party, bySize: readonly 
 }
 
 /**
- * Every `stride`-th partition first. A newcomer that got only the largest ones would have nothing small enough to give when the next
+ * Puts every `stride`-th partition first. A new broker that got only the largest ones would have nothing small enough to give when the next
  * broker joins.
  */
 function mix(bySize: readonly Candidate[], stride: number): readonly Candidate[] {
@@ -196,10 +203,10 @@ interface Pair {
   readonly giver: Party;
   readonly taker: Party;
   readonly spread: ZoneSpread;
-  /** The giver stops at this use. */
+  /** The utilization at which the source broker stops giving partitions. */
   readonly floor: number;
   readonly slack: number;
-  /** In partitions. */
+  /** The maximum number of partitions to choose. */
   readonly room: number;
 }
 
@@ -224,7 +231,7 @@ function choose({ giver, taker, spread, floor, slack, room }: Pair, ordered: rea
   }
   const leastWork = LEAST_SHARE * giver.work.short;
   if (chosen.length === room || to.work.short - taker.work.short >= leastWork) return chosen;
-  // All that matter are too large for the goals. The smallest of them still makes the pair more even.
+  // All significant partitions are too large for the goals. The smallest of them still makes the pair more even.
   const large = ordered.filter(
     (candidate) => candidate.short >= leastWork && fits(candidate, giver, taker) && !isNeeded(candidate, useOf(giver), 0),
   );

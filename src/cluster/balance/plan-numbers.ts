@@ -6,9 +6,15 @@ import type { Held, Holdings } from "./holdings.ts";
 import type { Batch } from "./round.ts";
 import { isKeptEmpty, isNewcomer, mayTake, type Usage, useOf } from "./usage.ts";
 
-/** A newcomer is filled to its share. Other brokers may differ by a little more. */
+/**
+ * The tolerated difference in the number of coordinator partitions. A new broker is filled to its share. Others may differ by a little
+ * more.
+ */
 const EVEN_WITHIN = { newcomer: 1, other: 2 };
-/** For each taker and round. Their groups and transactions wait while the partitions are loaded. Empty partitions do not count. */
+/**
+ * The maximum number of non-empty coordinator partitions that a broker receives in a round. Their groups and transactions wait while the
+ * partitions are loaded.
+ */
 const MAX_LOADED = 8;
 const EMPTYING_TAKERS = 4;
 
@@ -24,7 +30,10 @@ export function planReturns(holdings: Holdings, usages: readonly Usage[], newcom
   });
 }
 
-/** A broker that is kept empty has partitions if it once was the only one that could take them. Balancing by work follows. */
+/**
+ * Plans the moves off brokers that are kept empty. Such a broker has partitions if it once was the only one that could take them. Balancing
+ * by load follows later.
+ */
 export function planEmptying(holdings: Holdings, usages: readonly Usage[]): readonly Batch[] {
   const byUse = usages.filter(mayTake).sort((left, right) => useOf(left) - useOf(right));
   return usages.filter(isKeptEmpty).flatMap((giver) => {
@@ -53,7 +62,7 @@ interface Coordinator {
   readonly nodeId: number;
   readonly evenWithin: number;
   count: number;
-  /** What may move, with records and without. */
+  /** The movable partitions, with records and without. */
   readonly used: Held[];
   readonly empty: Held[];
   usedCount: number;

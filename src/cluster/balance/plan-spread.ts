@@ -11,7 +11,10 @@ import type { Batch } from "./round.ts";
 import { countGivers, isNewcomer, mayTake, type Usage, useOf } from "./usage.ts";
 import type { ZoneSpread } from "./zone-spread.ts";
 
-/** A taker stays below it. A full broker may give these partitions away again, so the distance to FULL_USE prevents a cycle. */
+/**
+ * The utilization below which a target broker stays. A full broker may give these partitions away again, so the distance to FULL_USE
+ * prevents a cycle.
+ */
 export const SPREAD_USE = FULL_USE - 0.1;
 
 export interface SpreadInputs {
@@ -23,15 +26,15 @@ export interface SpreadInputs {
   readonly gaps: ReadonlyMap<string, readonly string[]>;
   /** The zones whose gaps may be filled now. */
   readonly zones: readonly string[];
-  /** Undefined: the broker does not answer. */
+  /** Asks a broker for its busy partitions. Resolves with undefined if it does not respond. */
   readonly askWork: (nodeId: number) => Promise<readonly PartitionWork[] | undefined>;
 }
 
 interface Taker {
   readonly usage: Usage;
-  /** The use that it gains in this round. */
+  /** The utilization that the broker gains in this round. */
   gainedUse: number;
-  /** By topic id. */
+  /** The number of partitions that the broker gains, by topic id. */
   readonly gains: Map<string, number>;
 }
 
@@ -71,7 +74,7 @@ export async function planSpread(inputs: SpreadInputs): Promise<readonly Batch[]
 /** What one broker can give, and what it gives in this round. */
 class Offer {
   readonly giver: Usage;
-  /** By topic id. The smallest is last. */
+  /** The remaining candidates by topic id, the smallest last. */
   readonly left: ReadonlyMap<string, Candidate[]>;
   readonly #given = new Map<Usage, Candidate[]>();
   #givenCount = 0;

@@ -32,7 +32,7 @@ export interface PlannerOptions extends SurveyOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** Any broker asks the planner. Null: the receiver is not the planner. */
+/** The request for the balancer's report, which any broker sends to the planner. The reply is null if the receiver is not the planner. */
 export const BALANCE = peerCall<BalanceRequest, BalanceReport<StreamId> | null>("balance");
 
 const MARK_WITHIN_MS = 2_000;
@@ -71,7 +71,7 @@ export class Planner {
 
   start(): void {
     const { balancer, clock } = this.#options;
-    // The balancer's pauses end between two surveys.
+    // Wake up early if a pause of the balancer ends between two surveys.
     const getPauseMs = (): number => {
       const leftMs = Math.ceil(balancer.notBeforeMs - clock.monotonicMs());
       return leftMs > 0 ? Math.min(leftMs, SURVEY_EVERY_MS) : SURVEY_EVERY_MS;
@@ -144,7 +144,7 @@ export class Planner {
       const message = `the ${times === undefined ? "volume" : "WAL"} of broker ${nodeId} is slow; it receives no partitions, and its capacity counts half`;
       logger.warn("balance.slow-broker", message, { peer: nodeId, ...times });
     } catch (error) {
-      // The next survey finds it again.
+      // The next survey finds the slow broker again.
       if (!(error instanceof Trouble)) throw error;
     }
   }

@@ -10,14 +10,17 @@ export interface Batch {
   readonly fromNodeId: number;
   readonly toNodeId: number;
   readonly reason: MoveReason;
-  /** For operators. It names no topic. */
+  /** The reason for the move, for operators. It names no topic. */
   readonly why: string;
   readonly partitions: readonly Held[];
 }
 
-/** The planner asks the giver. The answer comes when the batches have moved or were dropped, and counts the moved partitions of each. */
+/**
+ * The planner's request to a source broker. The reply comes when the batches have moved or were dropped, and counts the moved partitions of
+ * each.
+ */
 export const GIVE = peerCall<readonly Batch[], readonly number[]>("give");
-/** The planner tells a newcomer how many partitions it has asked for in its name. 0: it has its share. */
+/** The planner tells a new broker how many partitions it has requested for it. 0 means that the broker has its share. */
 export const SHARE = peerCall<{ readonly asked: number }, void>("share");
 
 export function formatUse(use: number): string {

@@ -5,7 +5,7 @@
  */
 import type { LoadReport } from "../load/load-report.ts";
 
-/** The use that the busiest of the others is taken to have at most. */
+/** The highest utilization that is assumed for the busiest broker without a measured capacity. */
 const ASSUMED_USE = 0.8;
 
 export function assumeSharedLimit<Broker extends Pick<LoadReport, "capacity" | "work" | "measuredShare">>(

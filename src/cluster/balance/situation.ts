@@ -30,22 +30,22 @@ export type IsDue = (giver: Usage, taker: Usage) => boolean;
 export type IsHomeDue = (zone: string) => boolean;
 
 export interface PlanRequest {
-  /** For takers that are no newcomers. */
+  /** Returns whether a move between two brokers is due. It is not asked if the target is a new broker. */
   readonly isDue: IsDue;
   readonly isHomeDue: IsHomeDue;
   /** The zones that may receive the partitions that topics lack there. */
   readonly gapZones: readonly string[];
-  /** When the broker last had nothing to give. Such brokers are asked last, so that they keep no other one out of the round. */
+  /** Returns when the broker last had nothing to give. Such brokers are asked last, so that they keep no other broker out of the round. */
   readonly getStuckMs: (nodeId: number) => number;
-  /** Undefined: the broker does not answer. */
+  /** Asks a broker for its busy partitions. Resolves with undefined if it does not respond. */
   readonly askWork: (nodeId: number) => Promise<readonly PartitionWork[] | undefined>;
 }
 
-/** Where only numbers count, all capacities are this. */
+/** The capacity of every broker when the balancer goes only by partition counts. */
 const NOMINAL_CAPACITY = 250_000_000;
 
 export class Situation {
-  /** False: the cluster's format has no marks and pins. Brokers that join are filled by number, and nothing else moves. */
+  /** False if the cluster format has no marks and pins. Brokers that join are then filled by partition count, and nothing else moves. */
   readonly isByLoad: boolean;
   readonly usages: readonly Usage[];
   readonly mean: Averages;
@@ -94,7 +94,7 @@ export class Situation {
     return this.#gaps.keys();
   }
 
-  /** Reads the partitions in turns, so that `plan` and `listGaps` need not read them at once. */
+  /** Reads the partitions over several event-loop iterations, so that `plan` and `listGaps` need not read them all at once. */
   async prepare(turns: Turns): Promise<void> {
     this.#holdings ??= await Holdings.makeInTurns(this.#image, this.#wallMs, turns);
     await this.findGapZones(turns);
@@ -150,7 +150,7 @@ export class Situation {
     return { batches: [...batches, ...planCoordinators(this.#image, holdings, usages, filled)], obstacles };
   }
 
-  /** The moves that come before those by work. A round has only one kind of them. */
+  /** Plans the moves that take precedence over those by load. A round has only one kind of them. */
   #planByRules(isHomeDue: IsHomeDue): readonly Batch[] {
     const { holdings, usages, exiles } = this;
     const returns = planReturns(holdings, usages, usages.filter(isNewcomer));

@@ -7,12 +7,12 @@
  */
 import type { Health, LoadReport } from "../load/load-report.ts";
 
-/** A p99 covers 10 s, so a hiccup of 60 s shows for 70 s. */
+/** The thresholds for a slow WAL. A p99 covers 10 s, so a hiccup of 60 s shows for 70 s, which is below `forMs`. */
 const SLOW = { aboveMs: 20, timesMedian: 3, forMs: 75_000 };
-/** Larger commits take longer. A broker with more work than this multiple of the median is left to the ordinary balancing. */
+/** The multiple of the median load above which a broker is left to the ordinary balancing, because larger commits take longer. */
 const COMPARABLE_WORK = 1.5;
 const LEAST_OF_KIND = 3;
-/** The load of a slow broker may make the next one slow. */
+/** The minimum time between two cordons (marks). The load of a slow broker may make the next one slow. */
 const BETWEEN_MARKS_MS = 600_000;
 export const SLOW_MARK_MS = 1_800_000;
 const RECOVERED_MS = 10_000;
@@ -22,11 +22,11 @@ type Timed = Health & Pick<LoadReport, "work">;
 
 export interface SlowBroker {
   readonly nodeId: number;
-  /** Absent: the broker has found its volume slow, which has taken a minute already. */
+  /** The times are absent if the broker has itself found its volume slow, which has taken a minute already. */
   readonly times?: { readonly commitP99Ms: number; readonly medianMs: number };
 }
 
-/** Uploads fail, or over a third of the brokers wait for them. */
+/** Returns whether uploads fail, or over a third of the brokers wait for them. */
 export function isStoreTroubled(healths: readonly Health[]): boolean {
   return (
     healths.some(({ isUploadFailing }) => isUploadFailing) || healths.filter(({ waitsForRoom }) => waitsForRoom).length > healths.length / 3
@@ -58,7 +58,7 @@ export class SlowBrokers {
     return lasting.sort((left, right) => (right.times?.commitP99Ms ?? Number.MAX_VALUE) - (left.times?.commitP99Ms ?? Number.MAX_VALUE));
   }
 
-  /** For a broker with the mark, as of the last `observe`. */
+  /** Returns whether the cordon (mark) of a slow broker may end, as of the last `observe`. */
   hasRecovered(nodeId: number, nowMs: number): boolean {
     return nowMs - (this.#doubtedMs.get(nodeId) ?? nowMs) >= RECOVERED_MS && !this.#unmarkedMs.has(nodeId);
   }

@@ -6,7 +6,7 @@ import { isServing } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 
 export class Stability {
-  /** The last change of the members, their marks, or the partitions that a takeover has left to do. */
+  /** The time of the last change of the members, their marks, or the number of partitions that a takeover still has to move. */
   changedMs: number;
 
   constructor(metadata: Pick<BrokerMetadata, "image" | "onChange">, clock: Pick<Clock, "monotonicMs">, onChange: () => void) {

@@ -69,7 +69,7 @@ export class Survey {
       if (kept?.brokerEpoch !== brokerEpoch || image.getSuspicion(nodeId) !== undefined) return [];
       const marks = listMarks(image, broker);
       const capacity = kept.report.capacity / (marks.includes("slow") ? 2 : 1);
-      // That fault is its own, and says nothing of the store. So it must not stop the moves between the others.
+      // That fault is the broker's own, and says nothing about the object store. So it must not stop the moves between the other brokers.
       const excused = marks.includes("unwritable") ? { isUploadFailing: false, waitsForRoom: false, isMoving: false } : {};
       return [{ ...kept.report, ...excused, nodeId, zone: rack, marks, capacity }];
     });
@@ -79,7 +79,7 @@ export class Survey {
     const { metadata, clock } = this.#options;
     const { image } = metadata;
     const surveyed = this.list();
-    // The load of a suspect goes to the others, or waits for it.
+    // The load of a suspected broker goes to the others, or waits for it.
     const isMissing = ({ nodeId, walId }: BrokerState): boolean =>
       image.hasPartitionsOf(walId) && image.getSuspicion(nodeId) === undefined && !surveyed.some((each) => each.nodeId === nodeId);
     const isComplete = surveyed.length > 0 && !listServing<BrokerState>(image).some(isMissing);

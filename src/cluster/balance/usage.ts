@@ -6,23 +6,23 @@ import { type Averages, type LoadReport, NO_WORK } from "../load/load-report.ts"
 export interface Usage extends Pick<LoadReport, "work" | "hottest" | "share" | "isBalanced" | "doubt"> {
   readonly nodeId: number;
   readonly zone: string | undefined;
-  /** Halved if the broker is slow. */
+  /** The broker's capacity, which is halved if the broker is slow. */
   readonly capacity: number;
   readonly marks: readonly Mark[];
 }
 
 type Loaded = Pick<Usage, "work" | "capacity">;
 
-/** Two brokers are uneven if their uses differ by more than this part of the mean. */
+/** Two brokers are uneven if their utilizations differ by more than this share of the mean. */
 export const TOLERANCE = 0.1;
-/** What has begun goes on to a smaller difference, so that noise does not start it again. */
+/** The tolerance once balancing has begun. It is smaller, so that noise does not start the balancing again. */
 export const FINE_TOLERANCE = TOLERANCE / 2;
 
 export function useOf({ work, capacity }: Loaded, average: keyof Averages = "short"): number {
   return work[average] / capacity;
 }
 
-/** The work by which the giver is ahead, measured against the smaller capacity. */
+/** Returns the load by which the source broker exceeds the target, measured against the smaller capacity. */
 export function gapOf(giver: Loaded, taker: Loaded, average: keyof Averages): number {
   return (useOf(giver, average) - useOf(taker, average)) * Math.min(giver.capacity, taker.capacity);
 }
@@ -31,7 +31,7 @@ export function isAhead(giver: Loaded, taker: Loaded, mean: Averages, tolerance:
   return useOf(giver, average) - useOf(taker, average) > tolerance * mean[average];
 }
 
-/** In both averages. */
+/** Returns whether the source broker exceeds the target in both the short and the long average. */
 export function areUneven(giver: Loaded, taker: Loaded, mean: Averages, tolerance: number): boolean {
   return isAhead(giver, taker, mean, tolerance, "short") && isAhead(giver, taker, mean, tolerance, "long");
 }
@@ -53,14 +53,14 @@ export function countGivers(usages: readonly Usage[]): number {
   return Math.max(4, Math.ceil(usages.length / 4));
 }
 
-/** The use that balancing can reach. */
+/** Returns the mean utilization that balancing can reach. */
 export function findMean(usages: readonly Usage[]): Averages {
   return usages.length === 0 ? NO_WORK : { short: findLevel(usages, "short"), long: findLevel(usages, "long") };
 }
 
 /**
- * Total work by total capacity. A broker below the mean that may take nothing is left out. So is a partition that alone is above the
- * mean, with its broker's capacity.
+ * Returns the total load divided by the total capacity. A broker below the mean that may take nothing is left out. So is a partition that
+ * alone is above the mean, with its broker's capacity.
  */
 function findLevel(usages: readonly Usage[], average: keyof Averages): number {
   let counted = usages;

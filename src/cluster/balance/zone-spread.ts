@@ -16,15 +16,15 @@ import type { BrokerState, TopicState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 
 export class ZoneSpread {
-  /** Those with a broker that can own partitions. Empty if there are fewer than two. */
+  /** The zones with a broker that can lead partitions. The list is empty if there are fewer than two. */
   readonly zones: readonly string[];
   readonly #image: ClusterImage;
   readonly #localIds: ReadonlySet<string>;
-  /** In the order of `zones`: the zone's part of all brokers. */
+  /** Each zone's share of all brokers, in the order of `zones`. */
   readonly #weights: readonly number[];
-  /** By node id: an index of `zones`. */
+  /** The index of each broker's zone in `zones`, by node id. */
   readonly #indexes = new Map<number, number>();
-  /** By topic id, in the order of `zones`. Undefined: no rule applies. */
+  /** The partition counts of each topic, in the order of `zones`. They are undefined if no rule applies to the topic. */
   readonly #counts = new Map<string, number[] | undefined>();
 
   constructor(image: ClusterImage, localIds: ReadonlySet<string>) {
@@ -42,14 +42,14 @@ export class ZoneSpread {
     return this.#localIds.has(topicId) && this.#indexOf(zone) >= 0 && this.#getCounts(topicId) !== undefined;
   }
 
-  /** How many partitions the zone has beyond those that it needs. Negative: it lacks some. */
+  /** Returns how many partitions the zone has beyond those that it needs. The result is negative if it lacks some. */
   countSpare(topicId: string, zone: string | undefined): number {
     const index = this.#indexOf(zone);
     const counts = index < 0 ? undefined : this.#getCounts(topicId);
     return counts === undefined ? Number.POSITIVE_INFINITY : counts[index]! - this.#countNeeded(this.#image.getTopicById(topicId)!, index);
   }
 
-  /** Such a zone gives to those that lack partitions. */
+  /** Returns whether the zone has more than its quota. Such a zone gives partitions to zones that lack some. */
   isAboveQuota(topicId: string, zone: string | undefined): boolean {
     const index = this.#indexOf(zone);
     const counts = this.#getCounts(topicId);
@@ -64,7 +64,7 @@ export class ZoneSpread {
     if (to >= 0) counts[to]!++;
   }
 
-  /** By zone: the topics that lack partitions there in the image. It reads every partition. */
+  /** Returns, for each zone, the topics that lack partitions there in the image. It reads every partition. */
   listGaps(): ReadonlyMap<string, readonly string[]> {
     const gaps = new Map<string, string[]>();
     if (this.zones.length > 0) for (const topic of this.#image.topics()) this.#addGaps(topic, gaps);
@@ -90,7 +90,7 @@ export class ZoneSpread {
     return zone === undefined ? -1 : this.zones.indexOf(zone);
   }
 
-  /** Rounded, so that a whole quota is not missed by a rounding error. */
+  /** The quota is rounded, so that a whole number is not missed by a floating-point error. */
   #getQuota({ partitionCount }: Counted, index: number): number {
     return Math.round((1 + (partitionCount - this.zones.length) * this.#weights[index]!) * 1000) / 1000;
   }

@@ -5,7 +5,7 @@ import type { TopicState } from "../../metadata/entities.ts";
 
 export class ZonedTopics {
   readonly #metadata: Pick<BrokerMetadata, "image">;
-  /** Undefined: the next `list` reads all topics. */
+  /** The ids of the topics with a zone. If it is undefined, the next `list` reads all topics. */
   #ids: Set<string> | undefined;
 
   constructor(metadata: Pick<BrokerMetadata, "image" | "onChange">) {

@@ -1,4 +1,4 @@
-/** Looks at client activity on other brokers. It is all that a broker can learn of clients that cannot reach it. */
+/** Queries the client activity on other brokers. It is all that a broker can learn of clients that cannot reach it. */
 import { ignoreTrouble } from "../../base/trouble.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { PeerNetwork } from "../../peer/peer-network.ts";
@@ -13,11 +13,14 @@ export interface OtherOwnersOptions {
 }
 
 const ASK_WITHIN_MS = 1_000;
-/** Fewer than a broker waits for clients, so the activity from before a move does not count. */
+/**
+ * The number of samples that count as recent. A broker waits longer than that for clients, so the activity from before a move does not
+ * count.
+ */
 const RECENT_SAMPLES = 3;
 const COMPARED_BROKERS = 3;
 
-/** Those of `partitions` that clients use at whichever other brokers own them. */
+/** Returns those of `partitions` that clients use at their current leaders. */
 export async function findResumed(options: OtherOwnersOptions, partitions: readonly StreamId[]): Promise<readonly PartitionWork[]> {
   const owners = partitions.flatMap((id) => options.metadata.image.getPartition(id.topicId, id.partition)?.ownerNodeId ?? []);
   const keys = new Set(partitions.map(streamKey));
@@ -25,7 +28,7 @@ export async function findResumed(options: OtherOwnersOptions, partitions: reado
   return measured.filter((work) => keys.has(streamKey(work)) && isRecent(work));
 }
 
-/** Those of `own` whose topic has regular clients at half of its partitions on some other brokers. */
+/** Returns those of `own` whose topic has regular clients on at least half of its partitions at a few other brokers. */
 export async function findBusyElsewhere(options: OtherOwnersOptions, own: readonly StreamId[]): Promise<readonly StreamId[]> {
   const byTopic = Map.groupBy(own, ({ topicId }) => topicId);
   const topics = [...options.metadata.image.topics()].filter(({ topicId }) => byTopic.has(topicId));

@@ -32,7 +32,7 @@ export interface ReachabilityOptions extends OtherOwnersOptions {
   readonly shedding: Pick<Shedding, "isPossible" | "shed">;
   /** The listeners that clients have used after that time. Default: within the last seconds. */
   readonly listReached: (sinceMs?: number) => readonly string[];
-  /** Clients that came now might not be served. */
+  /** Returns true if clients that connected now might not be served. */
   readonly isHindered: () => boolean;
   /** `auto.leader.rebalance.enable` */
   readonly isBalanced: boolean;
@@ -41,41 +41,47 @@ export interface ReachabilityOptions extends OtherOwnersOptions {
   readonly metrics: Metrics;
 }
 
-/** Partitions whose clients have not come. */
+/** Partitions whose clients have not connected to this broker. */
 interface Missed {
   readonly partitions: readonly StreamId[];
-  /** Those of their clients that nobody has reached here. Empty: any listener. */
+  /** The listeners of their clients that no client has reached here. An empty list stands for any listener. */
   listeners: readonly string[];
 }
 
 /** The wait is in samples of the work meter, so a pause of this process does not count. */
 interface Awaited extends Missed {
   readonly arrivedMs: number;
-  /** Clients came shortly before the arrival. Since then the listener has broken, or the load has ended. */
+  /** True if clients connected shortly before the partitions arrived. Since then the listener has broken, or the load has ended. */
   readonly wasReached: boolean;
-  /** The longest that their clients have made. */
+  /** The longest pause that their clients have made, in samples. */
   readonly pause: number;
   samples: number;
 }
 
 interface Returned extends Missed {
-  /** They are watched at their next owners until then. */
+  /** The time until which the partitions are watched at their next leaders. */
   watchedUntilMs: number;
-  /** No partitions are wanted until then. */
+  /** The time until which this broker wants no partitions. */
   readonly untilMs: number;
   hasOtherCause: boolean;
 }
 
 const WAIT = { leastSamples: 5, pauses: 4 };
 const DESERTED_SAMPLES = 10;
-/** librdkafka gives a connection 30 s before it looks for another leader. */
+/** The time within which clients must resume at the next leader. librdkafka gives a connection 30 s before it looks for another leader. */
 const RESUME_WITHIN_MS = 35_000;
-/** The clients of a lost machine wait for up to 90 s before they look for another leader. */
+/**
+ * The time after partitions arrive in which this broker is not compared with others. The clients of a lost machine wait for up to 90 s
+ * before they look for another leader.
+ */
 const AFTER_ARRIVAL_MS = 90_000;
-/** Each new attempt stalls the clients of one step of the balancer, so the pauses are 10 s, 40 s, 160 s and so on. */
+/**
+ * The backoff before an unreachable broker is tried again. Each attempt stalls the clients of one step of the balancer, so the pauses are
+ * 10 s, 40 s, 160 s and so on.
+ */
 const HOLD = { firstPauseMs: 10_000, maxPauseMs: 1_800_000 };
 const WITHOUT_PROOF = { firstPauseMs: RESUME_WITHIN_MS, maxPauseMs: HOLD.maxPauseMs };
-/** Keys may send all records to the partitions of other brokers. */
+/** The backoff before this broker is compared with others again. Record keys may send all records to the partitions of other brokers. */
 const AFTER_DESERTED = { firstPauseMs: 1_800_000, maxPauseMs: 86_400_000 };
 const RETURNED =
   "no client has connected to this broker; it has moved busy partitions back to other brokers, and accepts none for now. Their clients may have stopped";
@@ -87,7 +93,7 @@ export class Reachability {
   readonly #count: (outcome: "proven" | "quiet" | "unclear" | "unreachable") => void;
   #awaited: Awaited[] = [];
   #returned: Returned | undefined;
-  /** Since clients last came. */
+  /** These counts are reset whenever clients follow partitions to this broker. */
   #counts = { returns: 0, verdicts: 0, desertions: 0 };
   #desertedSamples = 0;
   #compareFromMs = 0;
@@ -128,7 +134,7 @@ export class Reachability {
   /** Call it every second. Rejects with a Trouble. The next step tries again. */
   async step(): Promise<void> {
     const { shedding, ownership } = this.#options;
-    // It receives partitions while no other broker can, and from controllers of earlier releases.
+    // A cordoned broker still receives partitions while no other broker can, and from controllers of earlier releases.
     if (this.#isMarked)
       await shedding.shed(
         [...ownership.list()].filter((id) => !this.#isReached([]) || this.#isInternal(id)),
@@ -189,7 +195,10 @@ export class Reachability {
     return undefined;
   }
 
-  /** No move leads to new topics, to a takeover or to a listener that breaks later. A pinned partition counts only if it has had clients. */
+  /**
+   * Finds partitions without clients that no move has announced: those of new topics, of a takeover, or of a listener that breaks later. A
+   * pinned partition counts only if it has had clients.
+   */
   async #findDeserted(): Promise<Missed | undefined> {
     const { metadata, meter, ownership, isBalanced, clock, nodeId } = this.#options;
     if (!isBalanced || this.#desertedSamples < DESERTED_SAMPLES || clock.monotonicMs() < this.#compareFromMs) return undefined;
@@ -252,7 +261,7 @@ export class Reachability {
     });
   }
 
-  /** A producer that waits for one broker soon stops sending to all. */
+  /** Returns whether another leader is failing. A producer that waits for one broker soon stops sending to all. */
   #isOtherInTrouble(): boolean {
     const { metadata, nodeId } = this.#options;
     const { image } = metadata;

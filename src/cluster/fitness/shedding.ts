@@ -28,7 +28,7 @@ export interface SheddingOptions extends Surroundings {
   readonly ownership: Pick<Ownership, "leaderEpochOf">;
   readonly handOver: Pick<HandOver, "handOver">;
   readonly getWork: (id: StreamId) => number;
-  /** A hand-over would only pause the partitions. */
+  /** Returns true while uploads are stalled. A hand-over would then only pause the partitions. */
   readonly isUploadStalled: () => boolean;
 }
 
@@ -45,7 +45,7 @@ export class Shedding {
     return !this.#isClosed && hasFitReceiver(this.#options) && !this.#options.isUploadStalled();
   }
 
-  /** Those of `partitions` that are still this broker's. Returns those that have moved. Rejects with a Trouble. */
+  /** Hands over those of `partitions` that this broker still leads, and returns the ones that have moved. Rejects with a Trouble. */
   async shed(partitions: Iterable<StreamId>, why: string): Promise<readonly StreamId[]> {
     const { ownership, handOver, getWork } = this.#options;
     const unique = new Map(Array.from(partitions, ({ topicId, partition }) => [streamKey({ topicId, partition }), { topicId, partition }]));

@@ -10,7 +10,7 @@ import { type Stall, type StoreWork, WORKS, type Work } from "./store-work.ts";
 
 export interface StallWatchOptions {
   readonly work: Pick<StoreWork, "findStall">;
-  /** Undefined: the WAL has no remote side. */
+  /** It is undefined if the WAL has no remote replica. */
   readonly sides: Pick<RemoteSides, "getStallMs"> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -18,9 +18,9 @@ export interface StallWatchOptions {
 }
 
 export const LOOK_EVERY_MS = 1_000;
-/** Retries and changes of sides mend most failures sooner. */
+/** The time without success from which requests count as stalled. Retries and changes of the WAL replica fix most failures sooner. */
 const STALLED_MS = 2_000;
-/** Longer than a single failure counts. */
+/** The duration from which a stall is logged. It is longer than a single failure counts as a stall. */
 const LOG_AFTER_MS = 15_000;
 
 const NAMES: Readonly<Record<Work, string>> = {
@@ -44,14 +44,14 @@ export class StallWatch {
       options.metrics.observedGauge("weir_work_stalled_seconds", help, () => (this.find(work)?.forMs ?? 0) / 1000, { work });
   }
 
-  /** It is undefined as soon as the work goes on. */
+  /** Returns the current stall, or undefined as soon as these requests succeed again. */
   find(work: Work): Stall | undefined {
     const stall = this.#measure(work);
     const forMs = Math.min(stall?.forMs ?? 0, this.#countedMs.get(work) ?? 0);
     return stall !== undefined && forMs >= STALLED_MS ? { ...stall, forMs } : undefined;
   }
 
-  /** Undefined: it has not been stalled for `leastMs`. */
+  /** Describes the stall, or returns undefined if there is none that has lasted for `leastMs`. */
   describe(work: Work, leastMs = 0): Condition | undefined {
     const stall = this.find(work);
     if (stall === undefined || stall.forMs < leastMs) return undefined;
@@ -74,7 +74,7 @@ export class StallWatch {
     }
   }
 
-  /** A mirror may leave a bucket that fails, so only the WAL knows whether acknowledgements wait. */
+  /** A mirrored WAL may move its replica away from a failing bucket, so only the WAL knows whether acknowledgements wait. */
   #measure(work: Work): Stall | undefined {
     const stall = this.#options.work.findStall(work);
     if (work !== "wal") return stall;

@@ -21,37 +21,37 @@ export type StoreMark = "unwritable" | "unreadable";
 export interface Check {
   readonly mark: StoreMark;
   readonly bytes: number;
-  /** For writes: the bucket of the sender's WAL, as in `SidePlace`. */
+  /** For a write check, the bucket of the sender's WAL, as in `SidePlace`. */
   readonly side?: string | undefined;
-  /** For reads. */
+  /** For a read check, the key of the object to read. */
   readonly key?: string | undefined;
-  /** The receiver tries nothing, and marks this registration of the sender. `count`: as in `Quarantine`. */
+  /** If set, the receiver sends no probe, and cordons this registration of the sender. `count` is as in `Quarantine`. */
   readonly verdict?: { readonly brokerEpoch: number; readonly count: number } | undefined;
 }
 
-/** True: the receiver can do that work, or has written the mark. */
+/** The reply is true if the receiver's probe has succeeded, or if it has written the mark. */
 export const CHECK: PeerCall<Check, boolean> = peerCall("check");
 
 export interface StoreChecksOptions {
   readonly metadata: Pick<BrokerMetadata, "image" | "mark" | "alterConfigs">;
   readonly peers: Pick<PeerNetwork, "handle" | "request" | "getState">;
   readonly probe: Pick<StoreProbe, "write" | "read">;
-  /** The same kind of this broker's own work is in trouble. */
+  /** Returns whether this broker's own requests of the same kind are failing. */
   readonly isTroubled: (mark: StoreMark) => boolean;
-  /** A write that was tried for another broker has failed. */
+  /** Called when a write probe on behalf of another broker has failed. */
   readonly onWriteFailed: () => void;
   readonly nodeId: number;
 }
 
 const ASKED_AT_MOST = 3;
 const WAY_MS = 1_000;
-/** A controller that cannot write is waited for first. */
+/** The timeout for writing the mark. It includes the wait for a controller that cannot write. */
 const MARK_WITHIN_MS = 8_000;
 
 export class StoreChecks {
   readonly #options: StoreChecksOptions;
   #lastAbleId: number | undefined;
-  /** Rises with each round in which nobody was able, so that all brokers are asked in time. */
+  /** A rotation offset. It rises with each round in which no broker succeeded, so that all brokers are eventually asked. */
   #turn = 0;
 
   constructor(options: StoreChecksOptions) {
@@ -59,7 +59,7 @@ export class StoreChecks {
     options.peers.handle(CHECK, (from, check) => (check.verdict === undefined ? this.#try(check) : this.#mark(from, check, check.verdict)));
   }
 
-  /** The node id of a broker that has just done the work. `firstId` is asked first. */
+  /** Returns the node id of a broker whose probe has just succeeded. `firstId` is asked first. */
   async findAble(check: Check, firstId: number | undefined): Promise<number | undefined> {
     for (const nodeId of this.#listAsked(firstId)) {
       if (!(await this.#ask(nodeId, check, getProbeLimitMs(check.bytes)))) continue;
@@ -71,7 +71,7 @@ export class StoreChecks {
     return undefined;
   }
 
-  /** Whether that broker does the work `count` times, and fails at most `maxFailures` times in between. */
+  /** Returns whether that broker's probe succeeds `count` times, with at most `maxFailures` failures in between. */
   async isAble(nodeId: number, check: Check, count: number, maxFailures = 0): Promise<boolean> {
     for (let successes = 0, failures = 0; successes < count; ) {
       if (await this.#ask(nodeId, check, getProbeLimitMs(check.bytes))) successes++;
@@ -80,7 +80,7 @@ export class StoreChecks {
     return true;
   }
 
-  /** The image shows whether it was written. */
+  /** Asks that broker to write the mark. The image shows whether it was written. */
   async orderMark(nodeId: number, check: Check): Promise<void> {
     await this.#ask(nodeId, check, MARK_WITHIN_MS);
   }
@@ -112,7 +112,7 @@ export class StoreChecks {
     return failure === undefined;
   }
 
-  /** Both changes go into one slot. */
+  /** Writes the mark and the quarantine in one slot of the metadata log. */
   async #mark(from: number, { mark, bytes }: Check, verdict: NonNullable<Check["verdict"]>): Promise<boolean> {
     const { metadata } = this.#options;
     const broker = metadata.image.getBroker(from);

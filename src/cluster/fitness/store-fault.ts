@@ -23,18 +23,18 @@ export interface StoreFaultOptions {
   readonly aloneMs: number;
   /** How many probes of one other broker must succeed in a row. */
   readonly successes: number;
-  /** The count of the process before this one. */
+  /** The number of cordons in a row, as inherited from the previous process. */
   readonly count: number;
   readonly isStalled: () => boolean;
-  /** What others and this broker must try. */
+  /** Describes the probe that this broker and the others must run. */
   readonly makeCheck: () => Check;
   readonly probe: (check: Check) => Promise<ProbeFailure | undefined>;
   /** Whether a broker with the mark must go on asking. */
   readonly needsOthers: () => boolean;
-  /** Whether a broker with the mark needs another one to write it again. */
+  /** Returns whether a cordoned broker needs another broker to write its mark again. */
   readonly needsSlot: () => boolean;
   readonly getFirstAskedId: () => number | undefined;
-  /** Once for each mark. */
+  /** Called once for each cordon, with the broker whose probes have succeeded. */
   readonly onFound: (ableId: number) => void;
   readonly checks: Pick<StoreChecks, "findAble" | "isAble" | "orderMark">;
   readonly metadata: Pick<BrokerMetadata, "image" | "brokerEpoch" | "unmark">;
@@ -42,7 +42,9 @@ export interface StoreFaultOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
 }
 
-/** After an outage for all, a request that hangs is given up and repeated within this time. Until then, a probe that succeeds excuses it. */
+/**
+ * The time for which a successful probe excuses a stall. After an outage for all brokers, a hung request is given up and retried within it.
+ */
 const EXCUSED_MS = 70_000;
 /**
  * The grace period after another broker's last success. Within it, a failed check does not undo the proof that the fault is this broker's
@@ -52,10 +54,10 @@ const EXCUSED_MS = 70_000;
 const GRACE_MS = 7_500;
 /** `count` probes of this broker must fail in a row. `slowCount` are enough if they have taken `slowMs` together. */
 const OWN_FAILURES = { count: 12, slowCount: 2, slowMs: 6_000 };
-/** After these failures in a row, the other broker may fail too. They make up for the weaker proof. */
+/** After this number of failures in a row, the other broker's probes may fail too. The additional failures make up for the weaker proof. */
 const LASTING_FAILURES = { count: 24, slowCount: 6, slowMs: 18_000 };
 const WITH_FAILURES = { successes: 24, failures: 12 };
-/** The probes of a proof are spread over several steps, so that one good or bad second does not decide. */
+/** The number of probes in one step. A proof is spread over several steps, so that one good or bad second does not decide. */
 const PROBES_PER_STEP = 4;
 const PROBE_WHILE_MARKED_MS = 5_000;
 const FIRST_HOLD_MS = 5_000;
@@ -63,11 +65,11 @@ const RELAPSE_HOLD = { firstPauseMs: 60_000, maxPauseMs: 1_800_000 };
 const RELAPSE_WITHIN_MS = 600_000;
 const UNMARK_WITHIN_MS = 5_000;
 
-/** While another broker can do what this one cannot. */
+/** The state while another broker can do what this one cannot. */
 interface Alone {
   readonly sinceMs: number;
   ableId: number;
-  /** Those of `ableId`, in a row. */
+  /** The number of successful probes of `ableId` in a row. */
   successes: number;
   isProven: boolean;
   ableMs: number;
@@ -81,7 +83,7 @@ export class StoreFault {
   #failuresInARow = { count: 0, tookMs: 0 };
   #probeDueMs: number | undefined;
   #alone: Alone | undefined;
-  /** For a broker with the mark: since when its work has gone well. */
+  /** The time since which a cordoned broker's requests have succeeded. */
   #soundSinceMs: number | undefined;
   #count: number;
   #markedMs: number;
@@ -98,7 +100,7 @@ export class StoreFault {
     return hasMark(this.#options.metadata.image, getOwnRegistration(this.#options), this.#options.mark);
   }
 
-  /** The cause may be an outage for all. */
+  /** True if requests are stalled or a probe has failed. The cause may be an outage for all brokers. */
   get isTroubled(): boolean {
     return this.#failure !== undefined || this.#options.isStalled();
   }
@@ -107,20 +109,20 @@ export class StoreFault {
     return this.#failure;
   }
 
-  /** The broker that has last done the work, while the fault is proven to be this broker's own. */
+  /** The broker whose probe has last succeeded. It is set only while the fault is proven to be this broker's own. */
   get ableId(): number | undefined {
     const alone = this.#alone;
     if (alone?.isProven !== true) return undefined;
     return alone.hasMissed && this.#options.clock.monotonicMs() - alone.ableMs > GRACE_MS ? undefined : alone.ableId;
   }
 
-  /** Until the mark can end. Undefined: the work does not go well yet. */
+  /** The time until the cordon can end, or undefined while requests do not succeed yet. */
   get holdLeftMs(): number | undefined {
     const holdMs = this.#count <= 1 ? FIRST_HOLD_MS : longestPauseMs(RELAPSE_HOLD, this.#count - 1);
     return this.#soundSinceMs === undefined ? undefined : Math.max(0, this.#soundSinceMs + holdMs - this.#options.clock.monotonicMs());
   }
 
-  /** For a broker that may have no work of its own that could stall. */
+  /** Schedules a probe, for a broker that may have no requests of its own that could stall. */
   probeSoon(): void {
     this.#probeDueMs ??= 0;
   }
@@ -178,7 +180,7 @@ export class StoreFault {
     await checks.orderMark(ableId, { ...makeCheck(), verdict });
   }
 
-  /** The other broker has just succeeded once more. */
+  /** Adds to the proof, after the other broker has succeeded once more. */
   async #gatherProof(alone: Alone): Promise<void> {
     const { checks, makeCheck, aloneMs, successes, clock } = this.#options;
     const forMs = clock.monotonicMs() - alone.sinceMs;

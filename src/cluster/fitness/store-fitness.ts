@@ -46,11 +46,17 @@ export interface StoreFitnessOptions {
 
 const WRITES: readonly Work[] = ["wal", "uploads", "log"];
 const STEP_MS = { calm: 1_000, troubled: 2_000 };
-/** A broker that cannot read gives all its partitions away at once, so it waits longer. */
+/**
+ * The minimum time for which only this broker must fail. A broker that cannot read gives all its partitions away at once, so it waits
+ * longer.
+ */
 const ALONE_MS = { writes: 4_000, reads: 10_000 };
-/** 24 requests each, because a probe of writes has at least two. */
+/** The number of probes that another broker must pass in a row. Both amount to 24 requests, because a write probe has at least two. */
 const SUCCESSES = { writes: 12, reads: 24 };
-/** No client waits for uploads while the WAL has room. But its takeover takes longer with each record. */
+/**
+ * The duration of an upload stall after which the broker allows a takeover. No client waits for uploads while the WAL has room, but the
+ * takeover takes longer with each record.
+ */
 const YIELD_FOR_UPLOADS_MS = 30_000;
 const CHANGE_WITHIN_MS = 5_000;
 const REMEDY = "Run `weir doctor` on this machine. Compare its credentials, policy, proxy and route with those of the other brokers.";
@@ -60,7 +66,7 @@ export class StoreFitness {
   readonly #tasks: PeriodicTasks;
   readonly #writes: StoreFault;
   readonly #reads: StoreFault;
-  /** What the last stalls were about. Probes go on with it when that work has moved to other brokers. */
+  /** The sizes and the key of the last stalled requests. Probes keep using them after that work has moved to other brokers. */
   #writtenBytes: number;
   #read: StoreRequest = { key: "", bytes: 0 };
   /** When the WAL last stopped being full. That also happens when the clients that wait give up. */
@@ -106,14 +112,19 @@ export class StoreFitness {
     });
   }
 
-  /** It asks to be taken over. Only the holder can take over a peer side, so the holder must be the broker that can write. */
+  /**
+   * True if the broker asks to be taken over. Only the holder of a peer replica can take it over, so the holder must be the broker that can
+   * write.
+   */
   get isYielding(): boolean {
     const { ableId, isMarked } = this.#writes;
     const side = this.#side;
     return ableId !== undefined && isMarked && this.#shouldYield && (side?.kind !== "peer" || side.nodeId === ableId);
   }
 
-  /** Its evacuator would only fence a broker, and keep better recovering brokers waiting. */
+  /**
+   * True if this broker cannot store records. Its evacuator would only fence the failed broker, and keep better recovering brokers waiting.
+   */
   get cannotEvacuate(): boolean {
     return this.#writes.isMarked && this.#cannotStoreRecords;
   }
@@ -122,7 +133,7 @@ export class StoreFitness {
     return WORKS.some((work) => this.#options.stalls.find(work) !== undefined);
   }
 
-  /** Work is stalled or a probe has failed, for whatever reason. */
+  /** True if requests are stalled or a probe has failed, for whatever reason. */
   get isTroubled(): boolean {
     return this.#writes.isTroubled || this.#reads.isTroubled;
   }
@@ -130,7 +141,7 @@ export class StoreFitness {
   /** Call it when the broker serves. */
   start(): void {
     const { metadata } = this.#options;
-    // Its first upload would come too late: a broker that cannot upload cannot give partitions back.
+    // Probe at once. The first upload would come too late, because a broker that cannot upload cannot give partitions back.
     if (listServing(metadata.image).length > 1) this.#writes.probeSoon();
     const run = (fault: StoreFault, step: () => Promise<void>): void =>
       void this.#tasks.nowAndEvery(
@@ -145,7 +156,7 @@ export class StoreFitness {
     this.#tasks.close();
   }
 
-  /** For /readyz. Stalls that may be those of all brokers are not among them. */
+  /** Lists the faults for /readyz. Stalls that may affect all brokers are left out. */
   describe(): Conditions {
     const [problems, warnings]: [Condition[], Condition[]] = [[], []];
     const faults = [
@@ -208,7 +219,7 @@ export class StoreFitness {
     const isRecoveringBroker = [...metadata.image.remoteWals()].some(
       (each) => isInUse(each) && each.attempt?.recoveringBroker?.nodeId === nodeId,
     );
-    // Its evacuator is slow, and has the same access to the bucket.
+    // This broker's evacuator is slow, and has the same access to the bucket.
     if (isRecoveringBroker && this.#wasRecoveringBroker) this.#writes.probeSoon();
     this.#wasRecoveringBroker = isRecoveringBroker;
     await this.#writes.step();

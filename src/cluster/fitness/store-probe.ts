@@ -11,7 +11,10 @@ import type { ObjectStore, StoreCallOptions } from "../../objectstore/object-sto
 import type { StoreRequest, Work } from "./store-work.ts";
 
 export interface StoreProbeOptions {
-  /** The cluster's folder in a bucket. `place`: as in `SidePlace`, and undefined for the cluster's own store. Rejects with a Trouble. */
+  /**
+   * Returns the cluster's folder in a bucket. `place` is as in `SidePlace`, or undefined for the cluster's own store. Rejects with a
+   * Trouble.
+   */
   readonly getFolder: (place: string | undefined) => Promise<ObjectStore>;
   readonly nodeId: number;
   readonly bandwidth: Bandwidth;
@@ -24,7 +27,10 @@ export interface ProbeFailure {
 }
 
 const MAX_BYTES = 8 * 1024 * 1024;
-/** A bucket that takes 1 to 4 s is slow. A broker then blames neither itself nor another one. */
+/**
+ * The timeouts of a broker's own probe, and of one for another broker. A bucket that takes 1 to 4 s is slow, and a broker then blames
+ * neither itself nor another one.
+ */
 export const PROBE_MS = { own: 4_000, forOther: 1_000 };
 const SLOWEST_BYTES_PER_MS = 1_000;
 
@@ -41,7 +47,10 @@ export class StoreProbe {
     this.#options = options;
   }
 
-  /** All that a broker and its takeover must write. `side`: the bucket of its WAL, if that is in one. Undefined: all have succeeded. */
+  /**
+   * Probes all writes that a broker and its takeover need. `side` is the bucket of its WAL, if that is in one. Returns undefined if all
+   * have succeeded.
+   */
   async write(side: string | undefined, bytes: number, withinMs = PROBE_MS.forOther): Promise<ProbeFailure | undefined> {
     // Some stores accept only one write a second for each key.
     const number = this.#options.nodeId + this.#writeCount++;
@@ -55,7 +64,7 @@ export class StoreProbe {
     return failures.find((failure) => failure !== undefined);
   }
 
-  /** An object that is gone is an answer too. */
+  /** Probes a read. A missing object counts as a success too. */
   read({ key, bytes }: StoreRequest, withinMs = PROBE_MS.forOther): Promise<ProbeFailure | undefined> {
     return this.#try("reads", undefined, bytes, withinMs, (store, options) => store.getTail(key, limitSize(bytes), options));
   }
@@ -82,7 +91,7 @@ export class StoreProbe {
   }
 }
 
-/** A key that another probe has left is deleted too. A refusal to delete is no failure. Rejects with a Trouble. */
+/** Creates and deletes an object. A key that another probe has left is deleted too. A failed delete is ignored. Rejects with a Trouble. */
 export async function createAndDelete(store: ObjectStore, key: string, bytes: number, options?: StoreCallOptions): Promise<void> {
   await store.createOnce(key, new Uint8Array(limitSize(bytes)), options);
   await store.delete([key], { ...options, isSingleAttempt: false }).catch(() => {});

@@ -17,7 +17,7 @@ export const WORKS = ["wal", "uploads", "log", "reads"] as const;
 export type Work = (typeof WORKS)[number];
 
 export interface StoreRequest {
-  /** In the cluster's folder. */
+  /** The key within the cluster's folder. */
   readonly key: string;
   readonly bytes: number;
 }
@@ -25,11 +25,11 @@ export interface StoreRequest {
 /** A period of `forMs` in which requests have failed or transferred no bytes, and none has succeeded. */
 export interface Stall extends StoreRequest {
   readonly forMs: number;
-  /** Undefined: they have no answer. */
+  /** The last error, or undefined if the requests get no response. */
   readonly trouble: Trouble | undefined;
 }
 
-/** Longer than any pause between two attempts. Work that nobody repeats is not stalled. */
+/** The time after which a failure without a retry no longer counts as a stall. It is longer than any pause between two attempts. */
 const GIVEN_UP_MS = 10_000;
 const SLOW_FROM_MS = 1_500;
 const WRITTEN: readonly (readonly [prefix: string, work: Work])[] = [
@@ -67,16 +67,16 @@ export class StoreWork {
     const nowMs = this.#clock.monotonicMs();
     const { open, succeededMs } = this.#outcomes[work];
     const failure = this.#findFailure(work, nowMs);
-    // A request that has broken on a slow network takes long again.
+    // The retry of a request that has broken on a slow network takes long again.
     const isRetrying = failure?.trouble.retryable === true && open.values().some(({ progress }) => isSendingSlowly(progress));
     if (failure !== undefined && !isRetrying) return { ...failure, forMs: nowMs - failure.sinceMs };
-    // One that waits for its turn is not stalled, and hides none that is.
+    // A request that is still queued is not stalled, and must not hide one that is.
     const oldest = open.values().find(({ progress }) => progress.ageMs > 0);
     const forMs = Math.min(oldest?.progress.silentMs ?? 0, nowMs - succeededMs);
     return oldest !== undefined && forMs > 0 ? { key: oldest.key, bytes: oldest.bytes, forMs, trouble: undefined } : undefined;
   }
 
-  /** A request that its caller aborts says nothing. */
+  /** Records the outcome of a request. A request that its caller aborts is ignored. */
   async track<Value>(work: Work, request: Begun, signal: AbortSignal | undefined, call: () => Promise<Value>): Promise<Value> {
     const outcomes = this.#outcomes[work];
     const { key, bytes, progress } = request;

@@ -27,7 +27,9 @@ export class TakenAddress {
     this.#options = options;
   }
 
-  /** The other broker must answer, because the replacement of a lost machine may have its address. */
+  /**
+   * Describes the address conflict. The other broker must be responding, because the replacement of a lost machine may have its address.
+   */
   get problem(): string | undefined {
     const { metadata, peers, nodeId } = this.#options;
     const all = metadata.image.getBroker(nodeId)?.listeners ?? [];

@@ -5,9 +5,9 @@ export const NO_ACTIVITY: Activity = { writes: 0, reads: 0 };
 export const DIRECTIONS = ["writes", "reads"] as const;
 
 const ALL_SAMPLES = 2 ** 30 - 1;
-/** Less could be one burst. */
+/** The minimum activity of regular clients. Less could be one burst. */
 const REGULAR = { activeSamples: 3, spanSamples: 5 };
-/** A slow hand-over holds clients back before their activity is passed on. */
+/** The number of idle samples that are allowed for a slow hand-over, which holds clients back before their activity is passed on. */
 const HAND_OVER_SAMPLES = 2;
 
 export function addSample(bits: number, isActive: boolean): number {
@@ -18,7 +18,10 @@ export function isActiveWithin(bits: number, samples: number): boolean {
   return bits % 2 ** samples !== 0;
 }
 
-/** The longest pause of regular clients, in samples. Undefined: they are not regular, or have been silent for clearly longer than that. */
+/**
+ * Returns the longest pause of regular clients, in samples. Returns undefined if they are not regular, or have been silent for clearly
+ * longer.
+ */
 export function findLongestPause(bits: number): number | undefined {
   const samples = bits.toString(2);
   const pauses = samples.split("1").map(({ length }) => length);

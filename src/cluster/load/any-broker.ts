@@ -18,7 +18,7 @@ export class AnyBroker {
     this.#peers.handle(call, handler);
   }
 
-  /** Undefined: there is no answer. The deadline does not apply to this broker. */
+  /** Resolves with undefined if there is no response. The deadline does not apply to a request to this broker itself. */
   async ask<Request, Reply>(
     nodeId: number,
     call: PeerCall<Request, Reply>,

@@ -13,7 +13,7 @@ export interface ClusterLoadOptions {
   readonly metrics: Metrics;
 }
 
-/** The loads of a failed broker are needed until its takeover has ended. */
+/** The time for which loads are kept for placement. The load of a failed broker is needed until its takeover has ended. */
 const PLACEMENT_MS = 30_000;
 
 export class ClusterLoad {
@@ -30,7 +30,7 @@ export class ClusterLoad {
     this.#export("weir_cluster_brokers_wanted", "weir_zone_brokers_wanted", "brokersWanted", wanted);
   }
 
-  /** Undefined: the planner has not been heard of lately. */
+  /** The latest stats, or undefined if the planner has sent none recently. */
   get stats(): ClusterStats | undefined {
     return this.#heard !== undefined && this.#ageOf(this.#heard) <= FRESH_MS ? this.#heard.stats : undefined;
   }
@@ -43,14 +43,14 @@ export class ClusterLoad {
     for (const [nodeId, load] of this.#loads) if (this.#ageOf(load) > PLACEMENT_MS) this.#loads.delete(nodeId);
   }
 
-  /** For placement, also of brokers that have just failed. */
+  /** Returns the brokers' loads for placement, including brokers that have just failed. */
   getLoads(): Loads | undefined {
     return this.#heard === undefined || this.#ageOf(this.#heard) > PLACEMENT_MS ? undefined : this.#loads;
   }
 
   /**
-   * The use that the serving brokers that are neither leaving nor faulty would have with all work. One that has not reported yet counts with the
-   * mean capacity. Infinite: nobody stays. Undefined: nothing is known.
+   * Returns the utilization that the serving brokers that are neither leaving nor faulty would have with the whole load. A broker that has
+   * not reported yet counts with the mean capacity. Returns Infinity if no broker stays, and undefined if the load is unknown.
    */
   getUseOfStaying(): number | undefined {
     const { image } = this.#options.metadata;

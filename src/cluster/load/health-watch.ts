@@ -12,7 +12,7 @@ export interface HealthWatchOptions extends Omit<SaturationOptions, "leastCapaci
   readonly bandwidth: Pick<Bandwidth, "isCongested">;
   readonly volume: Pick<VolumeWatch, "isSlow" | "onDelay"> | undefined;
   readonly walKind: string;
-  /** Undefined: the WAL has no remote replica. */
+  /** Returns undefined if the WAL has no remote replica. */
   readonly getSideKind: () => SidePlace["kind"] | undefined;
   readonly isUploadFailing: () => boolean;
   /** As in `ClusterStats`. */
@@ -31,7 +31,7 @@ export class HealthWatch {
     const { wal, volume, getSideKind } = options;
     this.#options = options;
     this.#saturation = new Saturation({ ...options, leastCapacity: 10 * IDLE_WORK });
-    // A commit also waits for the holder, whose trouble is not this broker's. So only the device counts then.
+    // A commit also waits for the peer that holds the replica, whose problems are not this broker's. So only the device counts then.
     wal.onCommitTime((tookMs) => {
       if (getSideKind() !== "peer") this.#commitTimes.note(tookMs);
     });

@@ -4,11 +4,11 @@
  */
 import { peerCall } from "../../peer/peer-call.ts";
 
-/** Every partition outside the coordinators' topics has this work, so idle ones are spread by number. */
+/** The base load of every partition outside the coordinators' topics. By it, idle partitions are spread by count. */
 export const IDLE_WORK = 10_000;
-/** Autoscalers aim at this use. */
+/** The utilization at which autoscalers aim. */
 export const TARGET_USE = 0.6;
-/** A report or a figure that is older counts as missing. */
+/** The age from which a report or a figure counts as missing. */
 export const FRESH_MS = 6_000;
 export const SURVEY_EVERY_MS = 2_000;
 
@@ -26,21 +26,24 @@ export interface WorkTotals {
   readonly hottest: Averages;
   /** The short average, with no partition above TARGET_USE. More brokers would not help such a partition. */
   readonly divisibleWork: number;
-  /** The short average of what it relays, which is no part of the other fields. Earlier releases do not report it. */
+  /** The short average of the load that the broker relays, which is not part of the other fields. Earlier releases do not report it. */
   readonly relayedWork?: number | undefined;
 }
 
 export interface Health {
   readonly capacity: number;
-  /** The capacity is lower than its setting. */
+  /** True if the capacity is lower than its setting. */
   readonly isSaturated: boolean;
   /** The capacity as a part of its setting, if the network or the volume has shown it. Earlier releases do not report it. */
   readonly measuredShare?: number | undefined;
-  /** Its lower capacity has just ended, and the cause was brief or has gone. Earlier releases do not report it. */
+  /** True if a period of lowered capacity has just ended, and its cause was brief or has gone. Earlier releases do not report it. */
   readonly wasStrainHiccup?: boolean | undefined;
   /** Brokers of one kind are expected to commit equally fast. */
   readonly walKind: string;
-  /** Over the last 10 s, and without the holder of its WAL replica. Absent: it has few commits, or it has just started. */
+  /**
+   * The p99 of WAL commits over the last 10 s, without the wait for the replica's holder. It is absent if the broker has few commits or has
+   * just started.
+   */
   readonly commitP99Ms?: number | undefined;
   /** As in `volume-watch.ts`. Earlier releases do not report it. */
   readonly isVolumeSlow?: boolean | undefined;
@@ -49,17 +52,19 @@ export interface Health {
 }
 
 export interface LoadReport extends WorkTotals, Health {
-  /** The newest slot that it has read. */
+  /** The newest slot of the metadata log that the broker has read. */
   readonly slot: number;
   /** `auto.leader.rebalance.enable` */
   readonly isBalanced: boolean;
-  /** "wanted": it has joined, and has received nothing for that yet. "begun": it has received some. */
+  /**
+   * The progress of filling a new broker. With "wanted", it has joined and received no partitions yet. With "begun", it has received some.
+   */
   readonly share: "wanted" | "begun" | "taken";
-  /** It drains, or has partitions to move. */
+  /** True if the broker is draining, or has partitions to move. */
   readonly isMoving: boolean;
   /** As `OverheadMeter.share`. Earlier releases do not report it. */
   readonly overhead?: number | undefined;
-  /** Why it wants no partitions now, although it may have no mark. Earlier releases do not report it. */
+  /** The reason why the broker wants no partitions now, although it may have no mark. Earlier releases do not report it. */
   readonly doubt?: string | undefined;
 }
 
@@ -72,10 +77,10 @@ export interface ScalingStats {
 
 /** What the planner has concluded from the last reports. */
 export interface ClusterStats {
-  /** Absent: reports are missing. */
+  /** It is absent while reports of brokers are missing. */
   readonly scaling?: { readonly cluster: ScalingStats; readonly zones: ReadonlyMap<string, ScalingStats> } | undefined;
   readonly loads: readonly { readonly nodeId: number; readonly work: number; readonly capacity: number }[];
-  /** The object store holds brokers back, so no single one is to blame. */
+  /** True if the object store holds brokers back, so that no single broker is to blame. */
   readonly isStoreTroubled: boolean;
 }
 
@@ -85,7 +90,7 @@ export interface Activity {
   readonly reads: number;
 }
 
-/** Without IDLE_WORK. Earlier releases report no activity. */
+/** The load of one partition, without IDLE_WORK. Earlier releases report no activity. */
 export interface PartitionWork extends Averages, Partial<Activity> {
   readonly topicId: string;
   readonly partition: number;
@@ -96,18 +101,21 @@ export interface PartitionWork extends Averages, Partial<Activity> {
 /** What producers write to a topic at one broker, in bytes a second over 10 s. */
 export interface TopicInflow {
   readonly topicId: string;
-  /** From clients that are known to be in the broker's zone. */
+  /** The bytes from clients that are known to be in the broker's zone. */
   readonly local: number;
   readonly all: number;
 }
 
-/** The planner asks every broker. Null: the broker is still opening its partitions. */
+/** The planner's request for a broker's load. The reply is null while the broker is still opening its partitions. */
 export const SURVEY = peerCall<ClusterStats, LoadReport | null>("survey");
 /** The planner asks a broker that is to give partitions for its busiest ones. */
 export const WORK = peerCall<null, readonly PartitionWork[]>("work");
 /** Before a plan in several zones, the planner asks every broker for its busiest topics. */
 export const INFLOW = peerCall<null, readonly TopicInflow[]>("inflow");
-/** The former owner tells the next one, which owns the partitions from `slot` on. `listeners`: those that its clients use. Earlier releases leave them out. */
+/**
+ * Sends the load averages of partitions from their former leader to the next one, which leads them from `slot` on. `listeners` are those
+ * that the former leader's clients use. Earlier releases leave them out.
+ */
 export const AVERAGES = peerCall<
   { readonly slot: number; readonly partitions: readonly PartitionWork[]; readonly listeners?: readonly string[] },
   void

@@ -19,7 +19,7 @@ export interface LoadReporterOptions {
   readonly producers: ProducerMeter;
   readonly watch: HealthWatch;
   readonly load: Pick<ClusterLoad, "note">;
-  /** It has recovered partitions that are not open yet. */
+  /** Returns true while the broker has recovered partitions that are not open yet. */
   readonly isRecovering: () => boolean;
   readonly describeMoves: () => Pick<LoadReport, "isBalanced" | "share" | "isMoving" | "doubt">;
   readonly clock: Clock;
@@ -28,7 +28,10 @@ export interface LoadReporterOptions {
 
 export const LOAD_WORK = "sampling load";
 
-/** A partition that cannot be opened must not hide the broker's load for good. */
+/**
+ * The maximum time for which a recovering broker reports no load. A partition that cannot be opened must not hide the broker's load for
+ * good.
+ */
 const RECOVERY_LIMIT_MS = 60_000;
 
 export class LoadReporter {

@@ -22,10 +22,13 @@ export interface OverheadMeterOptions {
   readonly clock: Pick<Clock, "monotonicMs">;
 }
 
-/** Consumers commit every 5 s by default, and may all do so at once. */
+/** The length of one measurement period. Consumers commit every 5 s by default, and may all do so at once. */
 const PERIOD_MS = 10_000;
 const PERIODS = 6;
-/** A loop that is busier than its requests explain has another cause, such as a neighbour. */
+/**
+ * The most event-loop time that is attributed to one request. A loop that is busier than its requests explain has another cause, such as a
+ * noisy neighbour.
+ */
 const MOST_REQUEST_MS = 0.25;
 /**
  * The share of overhead that `broker.capacity` already allows for. An estimate counts in full from twice this share on, and in part between
@@ -43,7 +46,7 @@ export class OverheadMeter {
     this.#last = this.#getTotals();
   }
 
-  /** From 0 to 1. Undefined: the busy share is unknown. */
+  /** The overhead from 0 to 1, or undefined if the busy share is unknown. */
   get share(): number | undefined {
     const lasting = Math.min(...this.#estimates);
     if (Number.isNaN(lasting)) return undefined;

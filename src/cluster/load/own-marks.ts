@@ -11,7 +11,7 @@ export interface OwnMarksOptions {
   readonly clock: Pick<Clock, "wallMs">;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** A mark has ended, and none is left. */
+  /** Called when the broker's last mark has ended. */
   readonly onCleared: () => void;
 }
 

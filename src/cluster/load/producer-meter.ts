@@ -4,15 +4,15 @@ import type { RecordPathFields } from "../../protocol/cost-report.ts";
 import type { TopicInflow } from "./load-report.ts";
 
 export interface ProducerMeterOptions {
-  /** By topic id: the bytes since the start. */
+  /** Returns the bytes produced since the start, by topic id. */
   readonly listProduced: () => Iterable<readonly [string, RecordPathFields]>;
   readonly clock: Pick<Clock, "monotonicMs">;
 }
 
 const AVERAGE_MS = 10_000;
-/** In bytes a second. */
+/** The lowest produce rate, in bytes a second, at which a topic is listed. */
 const LEAST_LISTED = 100;
-/** Bounds an answer. */
+/** The maximum number of topics in a response. */
 const MAX_LISTED = 1_000;
 
 interface Entry {

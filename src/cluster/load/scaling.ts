@@ -18,7 +18,7 @@ type Scaled = NonNullable<ClusterStats["scaling"]>;
 export class Scaling {
   readonly #windowMs: number;
   readonly #inherited: Scaled | undefined;
-  /** By zone. The key of the cluster is undefined. */
+  /** The windows by zone. The whole cluster has the key undefined. */
   #windows = new Map<string | undefined, Window>();
 
   /** `inherited`: the stats of the former planner. Without them a window begins with the present number of brokers. */
@@ -62,10 +62,13 @@ function findWanted(brokers: readonly ScaledBroker[]): number {
   return Math.max(1, Math.ceil(sum(brokers, "divisibleWork") / (TARGET_USE * meanCapacity)));
 }
 
-/** The highest recent number. A number counts when two surveys in a row reach it, because one may see a moving partition twice. */
+/**
+ * Tracks the highest recent number of wanted brokers. A number counts when two surveys in a row reach it, because one survey may see a
+ * moving partition twice.
+ */
 class Window {
   readonly #lengthMs: number;
-  /** By number: when it last counted. */
+  /** The time at which each number of brokers last counted. */
   readonly #seenMs = new Map<number, number>();
   /** The same for numbers that rest on the lower capacity of a saturated broker. */
   readonly #loweredSeenMs = new Map<number, number>();

@@ -23,7 +23,7 @@ export interface VolumeWatchOptions {
   readonly device: Pick<HangWatch, "onWritten">;
   /** The volume's throughput. */
   readonly bytesPerSecond: number;
-  /** Of the other brokers that answer. */
+  /** Returns the write times of the other brokers that respond. */
   readonly listOthers: () => readonly VolumePulse[];
   /** Begins one small write to the device. */
   readonly probe: () => void;
@@ -34,7 +34,7 @@ export interface VolumeWatchOptions {
 }
 
 export const SLOW_WRITE = { leastMs: 20, timesOthers: 3 };
-/** In samples of 2 s. */
+/** The window, and the numbers of slow and of quick samples that begin and end a verdict. A sample covers 2 s. */
 const SAMPLES = { window: 40, slow: 30, quick: 5 };
 /** The write delay that is slow for any kind of volume. No healthy volume takes this time for a write. */
 const SLOW_FOR_ANY_MS = 100;
@@ -58,7 +58,7 @@ export class VolumeWatch {
   /** Whether each sample was slow by SLOW_FOR_ANY_MS, whatever the other volumes took. */
   #lateSamples: boolean[] = [];
   #quickCount = 0;
-  /** The figures are those of the last slow sample. */
+  /** Set while the volume counts as slow. The figures are those of the last slow sample. */
   #verdict: { readonly writeMs: number; readonly othersMs: number; readonly sinceMs: number } | undefined;
   #relapseCount = 0;
   #recoveredMs = Number.NEGATIVE_INFINITY;
@@ -81,8 +81,8 @@ export class VolumeWatch {
   }
 
   /**
-   * Undefined: the volume has not been written yet. A slow volume reports the time of its last slow sample. It may be quick only because
-   * its replicas have left, and their owners would otherwise return at once from the cluster's bucket.
+   * The write time that pings report, or undefined before the first write. A slow volume reports the time of its last slow sample. It may
+   * be quick only because its replicas have left, and their owners would otherwise return at once from the cluster's bucket.
    */
   get pulse(): VolumePulse | undefined {
     if (this.#verdict !== undefined) return { writeMs: this.#verdict.writeMs, isSlow: true };
@@ -134,7 +134,7 @@ export class VolumeWatch {
     return `a write to the volume of this broker's WAL takes ${this.#writeMs} ms, and no other broker is known to be much quicker; ${remedy}`;
   }
 
-  /** The others' times at the verdict count, unless they have become quicker. */
+  /** Returns whether this volume is about as quick as the others. Their times at the verdict count, unless they have become quicker. */
   #isLike(writeMs: number, usualMs: number | undefined): boolean {
     return writeMs < 2 * Math.min(usualMs ?? Number.POSITIVE_INFINITY, this.#verdict?.othersMs ?? 0);
   }
@@ -161,7 +161,7 @@ export class VolumeWatch {
     this.#options.logger.info("wal.volume-quick", "the volume of this broker's WAL is as quick as the others again", { slowMs });
   }
 
-  /** For how much longer a verdict lasts at least. */
+  /** Returns the minimum remaining duration of a verdict. */
   #getHoldMs(sinceMs: number): number {
     return this.#relapseCount === 0 ? 0 : sinceMs + longestPauseMs(RELAPSE, this.#relapseCount) - this.#options.clock.monotonicMs();
   }

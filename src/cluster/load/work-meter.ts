@@ -39,15 +39,18 @@ export interface WorkMeterOptions {
 
 const SHORT_MS = 10_000;
 const LONG_MS = 60_000;
-/** A guess weighs as much as a measurement of this length. */
+/** The weight of a guessed load, as the length of an equivalent measurement. */
 const GUESS_MS = 2_000;
-/** Averages below it are forgotten. */
+/** The load below which a partition's averages are dropped. */
 const NEGLIGIBLE_WORK = 100;
-/** Bounds an answer. The planner takes the other partitions for idle. */
+/** The maximum number of partitions in a response. The planner treats the other partitions as idle. */
 const MAX_LISTED = 5_000;
-/** The first steps run at once, so a broker with up to 400 busy partitions is sampled without a pause. */
+/**
+ * The number of partitions in one step. The first steps run at once, so a broker with up to 400 busy partitions is sampled without
+ * yielding.
+ */
 const ENTRIES_IN_STEP = 100;
-/** Without them the new owner cannot check the move. The attempts outlast a connection that is half open. */
+/** The attempts to send averages to a new leader, which cannot check the move without them. The attempts outlast a half-open connection. */
 const TELL = { attempts: 15, withinMs: 2_000 };
 
 type Measured = Omit<PartitionWork, "topicId" | "partition">;
@@ -58,11 +61,11 @@ interface Entry extends PartitionWork {
   writes: number;
   reads: number;
   hasWaited?: boolean;
-  /** Since the last sample, as in `Traffic.takeUses`. */
+  /** The client activity since the last sample, as in `Traffic.takeUses`. */
   uses: number;
   /** For how long the averages have been measured. */
   knownMs: number;
-  /** Since the last sample, in bytes. */
+  /** The load since the last sample, in bytes. */
   counted: number;
 }
 
@@ -92,7 +95,7 @@ export class WorkMeter {
     ownership.onChange((change) => this.#follow(change));
     peers.handle(AVERAGES, async (_from, { slot, partitions, listeners = [] }) => {
       await metadata.reach(slot);
-      // They come twice if an answer was lost.
+      // The averages arrive twice if a response was lost.
       const own = partitions.filter(
         (told) => ownership.leaderEpochOf(told.topicId, told.partition) !== undefined && (this.#find(told)?.knownMs ?? 0) < LONG_MS,
       );
@@ -125,8 +128,8 @@ export class WorkMeter {
   }
 
   /**
-   * Record bytes and requests that this broker has passed on for an owner in another zone. They count for autoscalers only. This load
-   * follows the owners, so a balancer that saw it would chase its own moves.
+   * Counts the record bytes and requests that this broker has relayed for a leader in another zone. They count for autoscalers only. This
+   * load follows the owners, so a balancer that saw it would chase its own moves.
    */
   countRelayed(bytes: number, requests: number): void {
     this.#relayed.counted += bytes + requests * FIXED_BYTES;
@@ -145,7 +148,7 @@ export class WorkMeter {
     this.#recordWorkBytes += this.#relayed.counted;
     this.#relayed.counted = 0;
     let count = 0;
-    // A partition that arrives during a pause has no part in this sample.
+    // A partition that arrives while this loop yields is not part of this sample.
     for (const entry of [...this.#all]) {
       if (++count % ENTRIES_IN_STEP === 0) yield;
       const work = (entry.counted * 1000) / elapsedMs;
@@ -179,7 +182,7 @@ export class WorkMeter {
     }
   }
 
-  /** The short average. */
+  /** Returns the short average of the partition's load. */
   getWork(id: StreamId): number {
     return Math.round((this.#find(id)?.short ?? 0) + IDLE_WORK);
   }
@@ -205,7 +208,7 @@ export class WorkMeter {
     };
   }
 
-  /** A sample during a pause can make the order slightly wrong. */
+  /** Lists the busiest partitions. A sample that is taken while the sort yields can make the order slightly wrong. */
   *listBusiest(): Steps<readonly PartitionWork[]> {
     const sorted = yield* sortInSteps([...this.#all], (left, right) => right.short + right.long - left.short - left.long);
     const listed: PartitionWork[] = [];
@@ -232,7 +235,7 @@ export class WorkMeter {
       if (ownerId >= 0) this.#tell(ownerId, image.slot, partitions, TELL.attempts);
     }
     for (const id of lost) this.#remove(id);
-    // After a takeover nobody tells the averages. A partition of leader epoch 0 is new.
+    // After a takeover no broker sends the averages. A partition of leader epoch 0 is new.
     const arrived = gained.filter((id) => image.getPartition(id.topicId, id.partition)?.leaderEpoch !== 0);
     for (const [topicId, ids] of Map.groupBy(arrived, (id) => id.topicId)) {
       const guess = this.#findMean(topicId, ids.length);

@@ -1,7 +1,7 @@
 /** A percentile of the time that recent writes took, to within a fifth. */
 
 const BUCKETS_PER_DOUBLING = 4;
-/** The last one ends above a minute. */
+/** The number of histogram buckets. The last one ends above a minute. */
 const BUCKET_COUNT = 65;
 
 export interface Percentile {

@@ -39,7 +39,7 @@ export interface ArrivalOptions {
   readonly dial: (nodeId: number, listener: Listener, withinMs: number) => Promise<boolean>;
   /** The listeners that clients have used after that time. Default: within the last seconds. */
   readonly listReached: (sinceMs?: number) => readonly string[];
-  /** Another broker has the address, which has a mark of its own. */
+  /** Returns true if another broker has this address. That case has a mark of its own. */
   readonly isAddressTaken: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -55,7 +55,7 @@ interface Wait {
   readonly sinceMs: number;
   /** The wait lasts until then even if the address works. */
   readonly notBeforeMs: number;
-  /** The listeners that do not work. Undefined: no other broker has tried them yet. */
+  /** The listeners that do not work, or undefined if no other broker has tried them yet. */
   failing: readonly string[] | undefined;
   isMarked: boolean;
 }
@@ -67,12 +67,15 @@ const MARK_WITHIN_MS = 5_000;
 const EVERY_MS = { untried: 100, waiting: 1_000 };
 /** The time after which the check is given up if no other broker has responded. */
 const TRIED_WITHIN_MS = 5_000;
-/** One failed attempt does not take its partitions from a broker. */
+/** The minimum wait before the broker gives its partitions away, so that one failed attempt does not cause that. */
 const SHED_AFTER_MS = 2_500;
 /** The time for which a listener counts as used after a client last reached it. It allows for clients that pause. */
 const USED_WITHIN_MS = 600_000;
 const LONGEST_WAIT_MS = 300_000;
-/** A load balancer may serve only ready brokers. The time is below the two minutes that scripts commonly wait for readiness. */
+/**
+ * The maximum time for which the broker stays unready, because a load balancer may serve only ready brokers. It is below the two minutes
+ * that scripts commonly wait for readiness.
+ */
 const LONGEST_UNREADY_MS = 115_000;
 
 /** Call it before the registration, which may replace that of the predecessor. */
@@ -103,9 +106,9 @@ export class Arrival {
   readonly #tasks: PeriodicTasks;
   #steps: PeriodicTask | undefined;
   #wait: Wait | undefined;
-  /** It stays ready once it has been. Otherwise it would leave its load balancer when the next broker restarts. */
+  /** The broker stays ready once it has been. Otherwise it would leave its load balancer when the next broker restarts. */
   #hasBeenReady = false;
-  /** The last wait has ended although the address did not work. */
+  /** True if the last wait has ended although the address did not work. */
   #hasWaitedInVain = false;
 
   constructor(options: ArrivalOptions) {
@@ -154,7 +157,7 @@ export class Arrival {
     return this.#wait?.isMarked === false ? "other brokers are trying its advertised address" : undefined;
   }
 
-  /** Its address does not work, no client has come, and a broker whose address does work can take its partitions. */
+  /** True if this broker's address does not work, no client has connected, and a broker with a working address can take its partitions. */
   get shouldShed(): boolean {
     const [wait, { clock, listReached }] = [this.#wait, this.#options];
     if (wait === undefined || clock.monotonicMs() < wait.sinceMs + SHED_AFTER_MS || listReached().length > 0) return false;
@@ -167,7 +170,9 @@ export class Arrival {
     return wait?.mark === "unreachable" && !this.#hasWaitedInVain && this.#options.clock.monotonicMs() >= wait.notBeforeMs;
   }
 
-  /** For /readyz. It holds a rolling restart up for as long as the next stop would be too much for the brokers that clients reach. */
+  /**
+   * The reason for /readyz. It pauses a rolling restart for as long as the next stop would be too much for the brokers that clients reach.
+   */
   get problem(): string | undefined {
     const { metadata, nodeId } = this.#options;
     const wait = this.#wait;
@@ -219,7 +224,7 @@ export class Arrival {
     wait.isMarked = true;
   }
 
-  /** It also removes a mark whose write had timed out. */
+  /** Ends the wait and removes its mark, including one whose write had timed out. */
   async #end(wait: Wait): Promise<void> {
     const { metadata, isAddressTaken } = this.#options;
     const own = getOwnRegistration(this.#options);
@@ -231,7 +236,7 @@ export class Arrival {
     if (this.#wait === wait) this.#wait = undefined;
   }
 
-  /** The next value of `failing`. */
+  /** Asks other brokers to try this broker's address, and returns the next value of `failing`. */
   async #tryAddress({ sinceMs, failing: names }: Wait): Promise<readonly string[] | undefined> {
     const { metadata, peers, clock } = this.#options;
     const owners = this.#listOwners();
@@ -250,7 +255,7 @@ export class Arrival {
     return names ?? (clock.monotonicMs() >= sinceMs + TRIED_WITHIN_MS ? [] : undefined);
   }
 
-  /** The listeners at which that broker does not respond. `names`: those to try. Default: all. */
+  /** Returns the listeners at which that broker does not respond. It tries those in `names`, or all by default. */
   async #listFailing(nodeId: number, names: readonly string[] | undefined): Promise<readonly string[]> {
     const { metadata, dial } = this.#options;
     const listeners = metadata.image.getBroker(nodeId)?.listeners.filter(({ name }) => names?.includes(name) ?? true) ?? [];

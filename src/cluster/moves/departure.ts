@@ -22,7 +22,7 @@ export interface Giver {
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
   readonly owned: { readonly ownership: Ownership; readonly handOver: HandOver };
-  /** In bytes a second. */
+  /** Returns a partition's load in bytes a second. */
   readonly getWork: (id: StreamId) => number;
   readonly nodeId: number;
   readonly logger: Logger;
@@ -47,13 +47,16 @@ export interface ReleaseOptions extends Pick<DepartureOptions, "metadata" | "nod
   readonly holder: Pick<RegionHolder, "releaseHolder">;
 }
 
-/** Others may hand partitions to this broker meanwhile, and topics may be created. */
+/** The maximum number of hand-over rounds. Other brokers may hand partitions to this one meanwhile, and topics may be created. */
 const MAX_ROUNDS = 10;
 const CHECK_EVERY_MS = 200;
 
 export const MARK_WITHIN_MS = 5_000;
 
-/** False: this broker keeps what it has, because nobody else stays or the object store is unavailable. Its registration has not ended then. */
+/**
+ * Hands all partitions over and leaves the cluster. Returns false if this broker keeps partitions, because no other broker stays or the
+ * object store is unavailable. Its registration has not ended then.
+ */
 export async function depart(options: DepartureOptions): Promise<boolean> {
   const { metadata, peers, logger, whenReleased, underWay } = options;
   peers.isDraining = true;
@@ -105,7 +108,7 @@ async function linger(options: DepartureOptions, waitedMs: number): Promise<void
   }
 }
 
-/** One round, the largest partitions first, for as long as `mayGoOn`. Returns how many have moved. Rejects with a Trouble. */
+/** Hands over all partitions once, the largest first, while `mayGoOn` returns true. Returns how many have moved. Rejects with a Trouble. */
 export async function handOverAll(giver: Giver, mayGoOn: () => boolean, freezeLimitMs?: number): Promise<number> {
   const { owned, getWork } = giver;
   const ids = Array.from(owned.ownership.list(), (id) => ({ id, work: getWork(id) }))
@@ -145,7 +148,10 @@ function markInBackground(giver: Giver): void {
   giver.metadata.mark(own, "leaving", MARK_WITHIN_MS).catch(ignoreTrouble);
 }
 
-/** False: after `withinMs`, the log still lists a replica on this broker. The broker cannot leave then, and only signs off. */
+/**
+ * Waits for the WAL replicas on this broker to move away. Returns false if the metadata log still lists one after `withinMs`. The broker
+ * cannot leave then, and only signs off.
+ */
 export async function releaseReplicas({ metadata, holder, nodeId, clock }: ReleaseOptions, withinMs: number): Promise<boolean> {
   const timeout = new CallTimeout(clock, withinMs, undefined);
   await holder.releaseHolder(timeout.signal);

@@ -16,7 +16,7 @@ import { getOwnRegistration, isLeaving } from "../../metadata/balance/marks.ts";
 import { type Giver, handOverAll, hasReceivers, isEmpty, MARK_WITHIN_MS } from "./departure.ts";
 
 export interface LeavingOptions extends Giver {
-  /** The use that the brokers without the mark would have with all the work. Undefined: it is not known. */
+  /** Returns the utilization that the brokers without the mark would have with the whole load, or undefined if it is unknown. */
   readonly getUseOfStaying: () => number | undefined;
   /** `cluster.brokers=many` */
   readonly isShared: boolean;
@@ -28,19 +28,27 @@ export interface LeaveOrder {
   readonly reason: string;
   /** When the machine ends, by the monotonic clock. */
   readonly endsMs: number;
-  /** The machine continues after some seconds. That is shorter than a stop, so the broker leaves only if another one can receive. */
+  /**
+   * True if the machine continues after some seconds. That is shorter than a stop, so the broker leaves only if another one can take over.
+   */
   readonly isPause: boolean;
 }
 
 const MAX_USE = 0.9;
 const REPLACEMENT_UNTIL_LEFT_MS = 60_000;
 const SERVE_UNTIL_LEFT_MS = 15_000;
-/** Brokers with the same notice read it up to a second apart. They should all be marked before one of them chooses receivers. */
+/**
+ * The delay before the first hand-over. Brokers with the same notice read it up to a second apart. They should all be marked before one of
+ * them chooses receivers.
+ */
 const SETTLE_MS = 1_500;
-/** Group members ask their former coordinator within this time, and learn of the new one without a refused connection. */
+/**
+ * The time for which the empty broker keeps serving. Group members ask their former coordinator within it, and learn of the new one without
+ * a refused connection.
+ */
 const LINGER_MS = 6_000;
 const CHECK_EVERY_MS = 200;
-/** Each attempt may pause the partitions. */
+/** The backoff after a failed attempt. Each attempt may pause the partitions. */
 const RETRY_MS = 3_000;
 
 export class Leaving {
@@ -53,13 +61,16 @@ export class Leaving {
   #order: LeaveOrder | undefined;
   #settledMs = 0;
   #lastMoment: TimerHandle | undefined;
-  /** A change that has timed out may still be written. "asked" also covers a cluster whose format has no marks. */
+  /**
+   * The state of the mark `leaving`. It is "unknown" because a change that has timed out may still be written. "asked" also covers a
+   * cluster whose format has no marks.
+   */
   #mark: "none" | "unknown" | "asked" = "none";
-  /** Wall time. Undefined: the mark `notice` need not be set. */
+  /** The wall-clock end of the mark `notice`, or undefined if that mark need not be set. */
   #avoidUntilMs: number | undefined;
   #retryMs = 0;
   #lingersUntilMs = 0;
-  /** The last one that was known. Reports have gaps, for example when the planner changes. */
+  /** The last known utilization of the brokers that stay. Reports have gaps, for example when the planner changes. */
   #useOfStaying: number | undefined;
   #loggedCause: string | undefined;
   #handingOver: Promise<unknown> | undefined;
@@ -82,7 +93,7 @@ export class Leaving {
     return { text: `the broker is leaving: ${reason}`, isReady: !this.#options.isShared || (isPause && !hasReceivers(this.#options)) };
   }
 
-  /** Undefined: there is no notice, or it was withdrawn. */
+  /** Applies the cloud's current notice. `given` is undefined if there is none, or if it was withdrawn. */
   follow(given: LeaveOrder | undefined): void {
     const { peers, clock, logger, isShared } = this.#options;
     const before = this.#order;
@@ -167,7 +178,9 @@ export class Leaving {
     if (isEmpty(this.#options) && clock.monotonicMs() >= this.#lingersUntilMs && this.#order !== undefined) this.#due.resolve(this.#order);
   }
 
-  /** The use of the others, if it is a reason to wait. Without the mark, this broker's own capacity would count as theirs. */
+  /**
+   * Returns the other brokers' utilization if it is a reason to wait. Without the mark, this broker's own capacity would count as theirs.
+   */
   #findOverload({ endsMs }: LeaveOrder): number | undefined {
     const { metadata, clock, getUseOfStaying } = this.#options;
     const mayWait =

@@ -39,7 +39,10 @@ export interface MoveQueueOptions {
 const RETRY: Backoff = { firstPauseMs: 500, maxPauseMs: 10_000 };
 const PLAN_VALID_MS = 10_000;
 const PIN_WITHIN_MS = 3_000;
-/** A transaction that has waited for its partitions ends within this time. Otherwise it would also wait for its coordinator. */
+/**
+ * The delay before coordinators move after other partitions. A transaction that has waited for its partitions ends within this time.
+ * Otherwise it would also wait for its coordinator.
+ */
 const BEFORE_COORDINATORS_MS = 750;
 
 /** One batch of the balancer. */
@@ -67,7 +70,7 @@ function explain({ origin }: QueuedMove): string {
 export class MoveQueue {
   readonly #options: MoveQueueOptions;
   readonly #waiting = new Map<StreamKey, QueuedMove>();
-  /** Those that are being handed over now; they are in `#waiting` too. */
+  /** The moves that are being handed over now. They are in `#waiting` too. */
   #batch: readonly QueuedMove[] = [];
   #batchEnd: Promise<void> = Promise.resolve();
   /** No planned batch of coordinators begins before this time. */
@@ -90,7 +93,7 @@ export class MoveQueue {
     this.#onRequested = listener;
   }
 
-  /** This broker is leaving, and gives everything away. */
+  /** True if this broker is leaving, and gives all its partitions away. */
   get isClosed(): boolean {
     return this.#isClosed;
   }
@@ -107,7 +110,10 @@ export class MoveQueue {
       .map(({ topicId, partition, toNodeId }) => ({ topicId, partition, toNodeId }));
   }
 
-  /** Replaces an earlier target. False: the partition is not this broker's, so its owner must be asked. */
+  /**
+   * Queues a move, which replaces an earlier one of the partition. Returns false if this broker does not lead it, so its leader must be
+   * asked.
+   */
   async start(move: PartitionMove, isDrain = false): Promise<boolean> {
     await this.#settled(move);
     if (!this.#isOwn(move)) return false;
@@ -162,7 +168,7 @@ export class MoveQueue {
     return promise;
   }
 
-  /** Whether there was a move to cancel. */
+  /** Cancels a requested move, and returns whether there was one. */
   async cancel(id: StreamId): Promise<boolean> {
     await this.#settled(id);
     return !isPlanned(this.#waiting.get(streamKey(id))) && this.#waiting.delete(streamKey(id));
@@ -173,13 +179,13 @@ export class MoveQueue {
     this.#waiting.clear();
   }
 
-  /** Ends the plans of which nothing waits. */
+  /** Ends the plans that have no queued move left. */
   #endDroppedPlans(): void {
     const waiting = new Set(Array.from(this.#waiting.values(), ({ origin }) => origin));
     for (const plan of this.#plans) if (!waiting.has(plan) && this.#plans.delete(plan)) plan.end([]);
   }
 
-  /** A partition that is being handed over is this broker's or another's when that has ended, and not before. */
+  /** Waits for a running hand-over of the partition, because its leader is not known until that has ended. */
   async #settled(id: StreamId): Promise<void> {
     while (this.#batch.some((move) => streamKey(move) === streamKey(id))) await this.#batchEnd;
   }
@@ -191,7 +197,7 @@ export class MoveQueue {
   async #run(): Promise<void> {
     assert(!this.#isRunning, "the move queue runs twice");
     this.#isRunning = true;
-    // So that moves asked for in one turn pause once.
+    // Moves that are requested in the same event-loop iteration share a batch, and so pause only once.
     await Promise.resolve();
     for (let failures = 0; this.#waiting.size > 0 && !this.#isClosed; ) {
       const [next] = this.#waiting.values();
@@ -206,7 +212,7 @@ export class MoveQueue {
     this.#isRunning = false;
   }
 
-  /** False: it has to be tried again. */
+  /** Moves the next batch. Returns false if it must be retried. */
   async #moveNextBatch(): Promise<boolean> {
     assert(this.#batch.length === 0, "a batch of moves begins before the last one has ended");
     const batch = this.#takeBatch();
@@ -229,7 +235,7 @@ export class MoveQueue {
     return isDone;
   }
 
-  /** The oldest move, and others of its origin to the same broker. */
+  /** Returns the oldest move, and others with the same origin and target. */
   #takeBatch(): readonly QueuedMove[] {
     const { metadata, logger } = this.#options;
     const batch: QueuedMove[] = [];
@@ -266,12 +272,12 @@ export class MoveQueue {
     return origin === "operator" && pinMs > 0 ? { kind: "operator", pinUntilMs: clock.wallMs() + pinMs } : undefined;
   }
 
-  /** One broker that takes nothing holds up no move to another one. */
+  /** Moves the batch to the end of the queue, so that a broker that accepts nothing does not block moves to other brokers. */
   #putLast(batch: readonly QueuedMove[]): void {
     for (const move of batch) if (this.#waiting.delete(streamKey(move))) this.#waiting.set(streamKey(move), move);
   }
 
-  /** Returns what has moved. What this broker still owns stays in `#waiting`. */
+  /** Returns the partitions that have moved. Those that this broker still leads stay in `#waiting`. */
   async #move(batch: readonly QueuedMove[]): Promise<readonly StreamId[]> {
     const { handOver, nodeId, logger } = this.#options;
     const toNodeId = batch[0]?.toNodeId;

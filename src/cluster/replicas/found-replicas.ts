@@ -14,8 +14,8 @@ import { judgeReplica, type ReplicaImage } from "./replica-status.ts";
 export type UploadImage = ReplicaImage & Pick<ClusterImage, "getWal">;
 
 /**
- * Uploads the listed replicas, and rescues from those of ended WALs. `header`: of the device's own WAL. True: it has rescued records.
- * Rejects with a Trouble.
+ * Uploads the replicas that the metadata log lists, and rescues records from those of ended WALs. `header` is that of the device's own WAL.
+ * Returns true if it has rescued records. Rejects with a Trouble.
  */
 export async function saveReplicas(
   device: WalDevice,
@@ -43,7 +43,7 @@ export interface HolderRescue extends UploadTools {
   readonly signal: AbortSignal;
 }
 
-/** For a running holder. False: `signal` was aborted first. */
+/** Retries the rescue of a replica on a running broker until it succeeds. Returns false if `signal` was aborted first. */
 export async function rescueUntilDone({ region, header }: HeldReplica, step: HolderRescue): Promise<boolean> {
   const { rescue, metadata, signal, clock, random, logger, crc32c } = step;
   const attempt = async (): Promise<void> => {

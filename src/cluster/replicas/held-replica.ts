@@ -13,12 +13,12 @@ import { REPLICA_FAILURES } from "./replicas.ts";
 
 /** The holder's end of the owner's stream, as a replica uses it. */
 export interface ReplicaOwner {
-  /** The header is durable. */
+  /** Called when the replica's header is durable. */
   begun(writer: ReplicaWriter): void;
   /** As in `ReplicaWriterOptions`. */
   progressed(): void;
   askToMove(): void;
-  /** Nothing is written or answered after it. */
+  /** Rejects the stream. Nothing is written or acknowledged after this call. */
   refuse(code: string, reason: string): void;
 }
 
@@ -27,7 +27,7 @@ export interface HeldReplicaOptions {
   readonly header: ReplicaHeader;
   readonly crc32c: Crc32c;
   readonly logger: Logger;
-  /** The region's former replica has finished with it. */
+  /** Resolves when the region's former replica has finished with it. */
   readonly whenFree: Promise<void>;
   readonly onClosed: () => void;
 }
@@ -77,8 +77,9 @@ export class HeldReplica {
   }
 
   /**
-   * The owner is refused before this returns. Resolves when no write to the region is in flight. The header then says where the replica
-   * ends, so a scan need not search behind that place, and knows that a break before it is damage. If that write fails, the scan searches.
+   * Closes the replica. The owner's stream is rejected before this returns. Resolves when no write to the region is in flight. The header
+   * then says where the replica ends, so a scan need not search beyond that place, and knows that a break before it is damage. If that
+   * write fails, the scan searches.
    */
   close(code: string, reason: string): Promise<void> {
     const { region, header, crc32c, logger, onClosed } = this.#options;

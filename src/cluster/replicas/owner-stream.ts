@@ -17,12 +17,12 @@ import { REPLICA_FAILURES } from "./replicas.ts";
 export interface OwnerStreamOptions {
   readonly connection: TransportConnection;
   readonly clock: Clock;
-  /** Undefined: the owner was refused. */
+  /** Begins a replica. Returns undefined if the owner was rejected. */
   readonly begin: (headerBlock: Uint8Array, owner: ReplicaOwner) => HeldReplica | undefined;
   readonly discard: (walId: string, numbers: readonly number[]) => void;
 }
 
-/** An owner sends something every second. A stream that brings nothing for a whole period is closed. */
+/** The period after which a stream without any data is closed. An owner sends something every second. */
 const SILENCE_MS = 30_000;
 /** The maximum number of responses that the WAL's broker may leave unread. Above it, the connection is closed. */
 const WAITING_ANSWERS_MAX = 4096;
@@ -82,7 +82,7 @@ export class OwnerStream implements ConnectionEvents, ReplicaOwner {
     this.#send({ type: "move" });
   }
 
-  /** The owner closes the connection when it has read the reason. What it has sent until then is dropped. */
+  /** Rejects the stream. The owner closes the connection when it has read the reason. Data that it sends until then is dropped. */
   refuse(code: string, reason: string): void {
     this.#send({ type: "refused", code, reason });
     this.#isRefused = true;

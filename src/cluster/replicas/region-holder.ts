@@ -5,8 +5,7 @@
  * - A region is freed only if no image can ever list its replica (`replica-status.ts`), or if the owner says that none will.
  * - The replica of a WAL that has ended is freed only after its rescue.
  * - A replica begins with a side number that the log has not reached, and is never begun twice. So nobody can write to a listed replica
- * except
- *   through the stream that began it.
+ *   except through the stream that began it.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -27,17 +26,17 @@ import { REPLICA_FAILURES } from "./replicas.ts";
 export interface RegionHolderOptions {
   readonly nodeId: number;
   readonly metadata: { readonly image: ReplicaImage; onChange(listener: () => void): void };
-  /** Empty: the device has none. */
+  /** The device's regions for replicas. There may be none. */
   readonly regions: readonly Region[];
   /** As in `SealedReplica`. */
   readonly devicePlace: string;
-  /** False: the regions are kept only for the replicas that they still have. */
+  /** If false, no new replica is accepted, and the regions are kept only for the replicas that they still have. */
   readonly takesReplicas: boolean;
   /** As in `OpenWalOptions`. */
   readonly prewrites: boolean;
-  /** As `Rescue.run`, repeated until it has succeeded. False: this broker stops, and the replica must stay. */
+  /** Retries `Rescue.run` until it has succeeded. Returns false if this broker stops first, and the replica must stay. */
   readonly rescue: (replica: HeldReplica) => Promise<boolean>;
-  /** A replica has been closed. */
+  /** Called when a replica has been closed. */
   readonly onClosed: () => void;
   readonly onBug: (error: unknown) => void;
   readonly allocateRing: (capacityBytes: number) => Uint8Array;
@@ -49,7 +48,7 @@ export interface RegionHolderOptions {
 interface Place {
   readonly region: Region;
   replica: HeldReplica | undefined;
-  /** Its last replica has finished with the region and the memory. */
+  /** Resolves when the region's last replica has finished with the region and the memory. */
   whenFree: Promise<void>;
   /** Allocated for the region's first replica, and kept. */
   memory: Uint8Array | undefined;
@@ -77,7 +76,7 @@ export class RegionHolder {
     return this.#places.flatMap(({ replica }) => replica ?? []);
   }
 
-  /** They are of WALs that have ended, and may have records that are nowhere else. */
+  /** The replicas of ended WALs that are being rescued. They may have records that exist nowhere else. */
   get replicasInRescue(): readonly HeldReplica[] {
     return [...this.#inRescue];
   }
@@ -106,7 +105,7 @@ export class RegionHolder {
     this.#review();
   }
 
-  /** A stream from the broker `ownerId`. */
+  /** Accepts a replication stream from the broker `ownerId`. */
   accept(ownerId: number, connection: TransportConnection): ConnectionEvents {
     return new OwnerStream({
       connection,
@@ -117,8 +116,8 @@ export class RegionHolder {
   }
 
   /**
-   * Refuses the owner of that WAL from now on, and resolves when its writes in flight have ended. Undefined: this broker does not have the
-   * replica that the metadata log lists. It may be called again, and never rejects.
+   * Rejects the writes of that WAL's broker from now on, and resolves when its writes in flight have ended. The result is undefined if this
+   * broker does not have the replica that the metadata log lists. It may be called again, and never rejects.
    */
   async sealReplica(walId: string): Promise<SealedReplica | undefined> {
     const { metadata, devicePlace } = this.#options;
@@ -228,7 +227,7 @@ export class RegionHolder {
     }
   }
 
-  /** After each change of the image. */
+  /** Frees or closes replicas as the metadata log requires. It runs after each change of the image. */
   #review(): void {
     for (const place of this.#places) {
       const status = place.replica && judgeReplica(this.#options.metadata.image, place.replica.header);

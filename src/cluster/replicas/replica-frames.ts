@@ -85,7 +85,7 @@ function decodeMessage(type: ReplicaMessage["type"], body: Uint8Array): ReplicaM
 export class ReplicaFrameReader {
   readonly #recycle: (chunk: Uint8Array) => void;
   readonly #chunks: Uint8Array[] = [];
-  /** Within the first chunk. */
+  /** The read position within the first chunk. */
   #at = 0;
   readonly #gathered = Buffer.alloc(PREFIX_BYTES + BODY_BYTES_MAX);
   #gatheredBytes = 0;
@@ -101,7 +101,10 @@ export class ReplicaFrameReader {
     this.#chunks.push(chunk);
   }
 
-  /** Undefined: more bytes are needed. `maxEntryBytes` is positive. Throws DamagedBytes, and must not be called again then. */
+  /**
+   * Returns the next frame, or undefined if more bytes are needed. `maxEntryBytes` must be positive. After it has thrown DamagedBytes, it
+   * must not be called again.
+   */
   next(maxEntryBytes: number): ReplicaFrame | undefined {
     if (this.#missingBytes > 0) {
       const bytes = this.#take(Math.min(this.#missingBytes, maxEntryBytes));

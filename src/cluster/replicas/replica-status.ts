@@ -1,4 +1,4 @@
-/** Whether the metadata log still needs a replica of another broker's WAL. Only this, or a discard by that broker, frees it. */
+/** Decides whether the metadata log still needs a replica of another broker's WAL. Only this, or a discard by that broker, frees it. */
 import { isRunning } from "../../metadata/broker-status.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import type { ReplicaHeader } from "../../storage/wal/regions/regions.ts";
@@ -8,7 +8,7 @@ export type ReplicaImage = Pick<ClusterImage, "clusterId" | "getRemoteWal" | "ge
 export type ReplicaStatus =
   /** `isOwnerFenced`: the owner's epoch has ended, and the replica waits for its evacuation. */
   | { readonly kind: "listed"; readonly isOwnerFenced: boolean }
-  /** Its owner may yet have it listed. */
+  /** The metadata log does not list the replica, but its owner may still add it. */
   | { readonly kind: "unlisted" }
   /** No later image can list it. `hasWalEnded`: a takeover may have ended the WAL without this replica (`controller/gc/rescue.ts`). */
   | { readonly kind: "obsolete"; readonly reason: string; readonly hasWalEnded: boolean };

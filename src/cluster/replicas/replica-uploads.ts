@@ -71,7 +71,7 @@ export class ReplicaUploads {
     }
   }
 
-  /** Only a first attempt is trusted to end soon. */
+  /** Returns whether this broker is running the first failover attempt for that WAL. Only a first attempt is trusted to end soon. */
   #isTakenOverHere({ header }: HeldReplica): boolean {
     const { metadata, nodeId } = this.#options;
     const attempt = metadata.image.getRemoteWal(header.walId)?.attempt;

@@ -9,6 +9,9 @@ export const REPLICA_FAILURES = {
   tooLarge: "wal-copy-too-large",
   noFreeRegion: "wal-copy-no-region",
   draining: "wal-copy-draining",
-  /** The holder takes nothing more for this replica. It may have sealed it for a takeover, with which a change of sides then competes. */
+  /**
+   * The holder accepts no more writes for this replica. It may have sealed it for a takeover, with which a change of replicas then
+   * competes.
+   */
   closed: "wal-copy-closed",
 } as const;

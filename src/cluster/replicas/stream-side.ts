@@ -34,22 +34,27 @@ export interface StreamSideOptions {
   readonly clock: Clock;
   readonly crc32c: Crc32c;
   readonly logger: Logger;
-  /** Sent before `begin`, so that the holder does not refuse for lack of a region that it could free. */
+  /**
+   * The discarded replicas. They are sent before `begin`, so that the holder does not reject it for lack of a region that it could free.
+   */
   readonly discarded: ReplicaMessage | undefined;
   readonly onDiscarded: () => void;
 }
 
 interface Request extends PromiseWithResolvers<void> {
   readonly sentMs: number;
-  /** Only a commit has it. */
+  /** The end LSN, which is set only for a commit. */
   readonly endLsn: number;
   readonly bytes: number;
-  /** Made when somebody first asks. */
+  /** The progress watch, which is created on first use. */
   progress?: Progress;
 }
 
 const TICK_MS = 1_000;
-/** Ticks are counted instead of time, so a pause of this process is not taken for the holder's silence. */
+/**
+ * The number of ticks without a response after which the replica fails. Ticks are counted instead of time, so that a pause of this process
+ * is not mistaken for the holder's silence.
+ */
 const SILENT_TICKS_MAX = 10;
 const KNOWN_CODES: ReadonlySet<string> = new Set([...Object.values(REPLICA_FAILURES), SIDE_SEALED]);
 
@@ -64,10 +69,10 @@ export class StreamSide implements WalSide {
   readonly #holderId: number;
   readonly #sender = new FrameSender();
   readonly #reader = new ReplicaFrameReader();
-  /** Oldest first. */
+  /** The writes in flight, the oldest first. */
   readonly #writes: Request[] = [];
   #beginning: Request | undefined;
-  /** One `confirm` is on its way at a time. The calls that come meanwhile share the next one. */
+  /** Only one `confirm` is in flight at a time. Calls that arrive meanwhile share the next one. */
   #confirming: Request | undefined;
   #nextConfirm: PromiseWithResolvers<void> | undefined;
   #confirmedAtMs = Number.NEGATIVE_INFINITY;
@@ -153,7 +158,7 @@ export class StreamSide implements WalSide {
     return request.promise;
   }
 
-  /** A replica is a ring like the owner's device, and is overwritten in the same places. */
+  /** Nothing needs to be done, because a replica is a ring like the owner's device, and is overwritten in the same places. */
   noteCut(): void {}
 
   trim(): void {}
@@ -179,7 +184,7 @@ export class StreamSide implements WalSide {
 
   close(): void {
     this.#failureListeners.length = 0;
-    // Their callers have given up on them, and might take a rejection for a failure of the WAL.
+    // The callers of the open writes have given up on them, and might mistake a rejection for a failure of the WAL.
     this.#writes.length = 0;
     this.#fail(REPLICA_FAILURES.closed, "the WAL's broker has closed it");
   }
@@ -190,7 +195,10 @@ export class StreamSide implements WalSide {
     this.#options.onDiscarded();
   }
 
-  /** A holder whose volume hangs still takes new commits. So bytes count only while the connection is behind. */
+  /**
+   * Watches a write's progress. A holder whose volume hangs still receives new commits. So sent bytes count as progress only while the
+   * connection has a backlog.
+   */
   #watch({ bytes, sentMs }: Request): Progress {
     const { bandwidth, peers } = this.#options;
     const progress = bandwidth.watch("wal", bytes, () => peers.getState(this.#holderId)?.isBusy === true);

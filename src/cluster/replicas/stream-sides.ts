@@ -12,7 +12,10 @@ export interface StreamSidesOptions extends Pick<StreamSideOptions, "peers" | "b
 
 /** For how long the stream that brings a discard stays open. Closing it at once could lose the frame. */
 const DISCARD_MS = 2_000;
-/** For each holder. It has heard of the older ones, or has never begun them, because every beginning repeats the list. */
+/**
+ * The number of discarded replicas that are remembered for each holder. The holder knows of older ones, or has never begun them, because
+ * every `begin` repeats the list.
+ */
 const DISCARDS_KEPT = 64;
 
 export class StreamSides {

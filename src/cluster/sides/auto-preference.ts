@@ -14,7 +14,7 @@ import type { BetterPlace, Drawback, SidePreference } from "./side-preference.ts
 export interface AutoPreferenceOptions {
   readonly preferences: Readonly<Record<ReplicaKind, SidePreference>>;
   readonly choice: Pick<ReplicaChoice, "wanted" | "isKnown" | "isSurging" | "isPeerOverloaded" | "reason" | "look">;
-  /** The bytes of producers queue in the network. */
+  /** Returns true if the network is saturated, so that produced bytes queue in it. */
   readonly isNetworkFull: () => boolean;
   /** As `PeerPreference.hasSlowWrites`. */
   readonly hasSlowWrites: (place: SidePlace) => boolean;
@@ -25,7 +25,10 @@ export interface AutoPreferenceOptions {
 }
 
 const WINDOWS_BETWEEN_MOVES = 2;
-/** A place that declines is avoided only for a moment, so the next ones are tried at once. Later it would rank first again. */
+/**
+ * The number of places that one move tries. A place that declines is avoided only for a moment, so the next ones are tried at once. Later
+ * it would rank first again.
+ */
 const ATTEMPTS_OF_A_MOVE = 3;
 const SECOND_SURGE = { withinWindows: 12, staysWindows: 6 };
 const STUCK_AFTER_WINDOWS = 3;
@@ -35,7 +38,7 @@ export class AutoPreference implements SidePreference {
   readonly #options: AutoPreferenceOptions;
   /** A working replica is not moved before this time. */
   #nextMoveMs = Number.NEGATIVE_INFINITY;
-  /** The same in a surge. */
+  /** The same limit for a move in a surge. */
   #nextSurgeMoveMs = Number.NEGATIVE_INFINITY;
   /** When a surge has last brought the replica to a zone bucket. */
   #surgedMs = Number.NEGATIVE_INFINITY;
@@ -122,7 +125,7 @@ export class AutoPreference implements SidePreference {
     this.#at(place).noteDeclined(place, trouble);
   }
 
-  /** With zone buckets, the replica leaves the cluster's bucket without a peer too. */
+  /** With zone buckets there is no misfit, because the replica can leave the cluster's bucket without a peer. */
   findMisfit(): string | undefined {
     return this.#options.hasZoneBuckets ? undefined : this.#options.preferences.peer.findMisfit?.();
   }

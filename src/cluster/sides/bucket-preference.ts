@@ -19,13 +19,13 @@ export interface WantedBucket {
 }
 
 export interface BucketPreferenceOptions {
-  /** The best one first. */
+  /** The buckets in order of preference. */
   readonly buckets: readonly WantedBucket[];
   /** Why `buckets` is empty. */
   readonly whyNone?: string;
   /** Why the bucket must not be used although it may work. It is asked before each probe. */
   readonly findObstacle?: (store: string) => Promise<string | undefined>;
-  /** While it is true, `findObstacle` is also asked about the buckets that are in order. */
+  /** While this returns true, `findObstacle` is also called for the buckets that work. */
   readonly isProvisional?: () => boolean;
   /** Proves that the bucket takes conditional writes. Rejects with a Trouble, or with the reason of `signal`. */
   readonly probe: (store: string, signal: AbortSignal) => Promise<unknown>;
@@ -34,11 +34,11 @@ export interface BucketPreferenceOptions {
 }
 
 interface Candidate extends WantedBucket {
-  /** Why it is not used. */
+  /** The reason why the bucket is not used. */
   obstacle: string | undefined;
-  /** The last answer of `findObstacle`. */
+  /** The last result of `findObstacle`. */
   ban?: string | undefined;
-  /** That answer may change. */
+  /** True if that result may still change. */
   isProvisional?: boolean | undefined;
   readonly failures: FailureSeries;
   /** The time of its quickest probe. */
@@ -47,7 +47,10 @@ interface Candidate extends WantedBucket {
 }
 
 const PROBE_EVERY_MS = 1_000;
-/** A probe is four requests in sequence. A bucket that has once needed 40 ms for it gets 1 s, and one that has needed 600 ms gets 1.8 s. */
+/**
+ * The timeout of a probe, which is four requests in sequence. A bucket that has once needed 40 ms for it gets 1 s, and one that has needed
+ * 600 ms gets 1.8 s.
+ */
 const PROBE_WITHIN = { leastMs: 1_000, mostMs: 4_000, timesQuickest: 3 };
 const UNASKED = "has not responded yet";
 const RECOVERING = "has failed, and is tried again within seconds";
@@ -75,7 +78,7 @@ export class BucketPreference implements SidePreference {
     return this.#find(place) !== undefined;
   }
 
-  /** The first answer of a better bucket is awaited, because a side that works is never moved. */
+  /** It waits for the first response of a better bucket, because a replica that works is never moved. */
   choose(isUrgent = false): SidePlace | string {
     const nowMs = this.#options.clock.monotonicMs();
     const best = this.#candidates.find(
@@ -113,7 +116,7 @@ export class BucketPreference implements SidePreference {
   async #probe(candidate: Candidate, closing: AbortSignal): Promise<void> {
     const { clock, probe, findObstacle, isProvisional } = this.#options;
     if (candidate.failures.isPaused(clock.monotonicMs())) return;
-    // A guess may be replaced just after it has given the answer.
+    // The guess behind a provisional result may be replaced just after `findObstacle` has used it.
     const wasProvisional = isProvisional?.();
     candidate.ban = findObstacle && (await findObstacle(candidate.store));
     candidate.isProvisional = wasProvisional || isProvisional?.();

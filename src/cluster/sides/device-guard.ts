@@ -9,7 +9,7 @@ import { MIRROR_DEVICE_LIMIT_MS } from "../../storage/wal/wal.ts";
 import { StallMeter } from "./stall-meter.ts";
 
 export interface DeviceGuardOptions {
-  /** The age of the oldest operation that the device has not finished. 0: there is none. */
+  /** Returns the age of the oldest operation that the device has not finished, or 0 if there is none. */
   readonly getHangMs: () => number;
   /** Called at most once. */
   readonly onHung: (trouble: Trouble) => void;

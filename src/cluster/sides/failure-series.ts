@@ -15,7 +15,10 @@ export class FailureSeries {
   #beganMs = 0;
   #untilMs = Number.NEGATIVE_INFINITY;
 
-  /** `isUrgent`: acknowledgements wait. Places that fail in turn would then keep them waiting, so each is tried only once in a series. */
+  /**
+   * `isUrgent` means that acknowledgements are waiting. Places that fail one after another would keep them waiting, so each is then tried
+   * only once in a series.
+   */
   isPaused(nowMs: number, isUrgent = false): boolean {
     return nowMs < this.#untilMs + (isUrgent ? SERIES_GAP_MS : 0);
   }

@@ -27,10 +27,13 @@ export interface PeerPreferenceOptions {
   readonly clock: Clock;
 }
 
-/** When a zone is lost, its brokers have been silent for slightly different times. None of them may replace the first one. */
+/**
+ * The ping delay from which a broker is not chosen as holder. When a zone is lost, its brokers have been silent for slightly different
+ * times, and none of them may replace the first one.
+ */
 const CANDIDATE_SILENCE_MS = 400;
 
-/** The worst first. A slow volume is worse than all of them, because producers feel it now. */
+/** The cordons (marks) of a holder, the worst first. A slow volume is worse than all of them, because it delays producers now. */
 const CORDONS = [
   ["leaving", "is leaving"],
   ["operator", "is kept empty"],
@@ -38,7 +41,7 @@ const CORDONS = [
   ["slow", "is slow"],
 ] as const;
 
-/** Each of these has its remedy in its message. */
+/** The rejections that need an operator. Each has its remedy in its message. */
 const LASTING_REFUSALS: ReadonlySet<string> = new Set([
   REPLICA_FAILURES.tooLarge,
   REPLICA_FAILURES.noFreeRegion,
@@ -46,7 +49,7 @@ const LASTING_REFUSALS: ReadonlySet<string> = new Set([
 ]);
 
 interface Avoidance {
-  /** The next process of that broker is not avoided. */
+  /** The epoch of the avoided broker. Its next process is not avoided. */
   readonly brokerEpoch: number;
   readonly failures: FailureSeries;
   /** Its last failure, if that needs an operator. */
@@ -87,7 +90,7 @@ export class PeerPreference implements SidePreference {
           Number(left.broker.rack === undefined) - Number(right.broker.rack === undefined) ||
           Number(left.hasSlowWrites) - Number(right.hasSlowWrites) ||
           left.replicaCount - right.replicaCount ||
-          // Each owner begins behind its own node id, so owners that choose at the same moment spread out.
+          // Each owner begins after its own node id, so owners that choose at the same moment spread out.
           Number(left.broker.nodeId < nodeId) - Number(right.broker.nodeId < nodeId),
       );
     if (ranked[0] !== undefined) return { kind: "peer", nodeId: ranked[0].broker.nodeId };
@@ -110,7 +113,7 @@ export class PeerPreference implements SidePreference {
     if (hasMark(this.#options.metadata.image, holder, "unwritable"))
       return "the broker that stores the WAL replica cannot write to the object store";
     const state = this.#options.peers.getState(holderId);
-    // A late ping proves nothing on a full network, or while the holder answers writes. A replica that moves no byte does.
+    // A late ping proves nothing on a saturated network, or while the holder acknowledges writes. A replica that moves no byte does.
     if (isAnswering(state)) return undefined;
     const isExcused = state?.isConnected === true && (sinceAnswerMs < SILENCE_MS || this.#mayBeCongested(holderId));
     return isExcused ? undefined : "the broker that stores the WAL replica does not respond";
@@ -120,7 +123,7 @@ export class PeerPreference implements SidePreference {
     return this.#findDrawback(holderOf(place));
   }
 
-  /** The holder's last writes have taken long, be it from load or from a fault. */
+  /** Returns whether the holder's last writes were slow, whether from load or from a fault. */
   hasSlowWrites(place: SidePlace): boolean {
     return (this.#options.peers.getState(holderOf(place))?.volume?.writeMs ?? 0) >= SLOW_WRITE.leastMs;
   }
@@ -158,7 +161,9 @@ export class PeerPreference implements SidePreference {
     return index < 0 ? undefined : { rank: CORDONS.length - index, reason: `broker ${holderId} ${CORDONS[index]![1]}` };
   }
 
-  /** Only a sender notices a full network. So a holder whose network is full of replicas does not say so, but their owners do. */
+  /**
+   * Only a sender notices a saturated network. So a holder whose network is saturated by replicas does not report it, but their owners do.
+   */
   #mayBeCongested(holderId: number): boolean {
     const { metadata, peers } = this.#options;
     const held = new Set(listHeldBy(metadata.image.remoteWals(), holderId).map(({ walId }) => walId));

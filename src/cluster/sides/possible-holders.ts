@@ -8,7 +8,7 @@ import { isInUse } from "../../metadata/takeovers/remote-wals.ts";
 export interface Location {
   readonly nodeId: number;
   readonly rack: string | undefined;
-  /** Empty: it is not known. */
+  /** The id is empty if the machine is unknown. */
   readonly machineId: string;
 }
 
@@ -16,14 +16,17 @@ export function locate(image: ClusterImage, { nodeId, rack }: BrokerState): Loca
   return { nodeId, rack, machineId: image.getMember(nodeId)?.machineId ?? "" };
 }
 
-/** The loss of one machine or one zone does not take both. */
+/** Returns true if the loss of one machine or one zone cannot take both brokers. */
 export function areApart(own: Location, other: Location): boolean {
   const haveRacks = own.rack !== undefined && other.rack !== undefined;
   if (own.nodeId === other.nodeId || (haveRacks && own.rack === other.rack)) return false;
   return own.machineId === "" || other.machineId === "" ? haveRacks : own.machineId !== other.machineId;
 }
 
-/** In bytes, among the running brokers that could be the holder. Undefined: there is none, or one has not said its size. */
+/**
+ * Returns the size in bytes of the largest region among the running brokers that could be the holder. Returns undefined if there is no such
+ * broker, or if one has not reported its size.
+ */
 export function findLargestRegion(image: ClusterImage, own: Location): number | undefined {
   const sizes = image
     .brokers()

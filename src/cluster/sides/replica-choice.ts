@@ -18,10 +18,10 @@ export type ReplicaKind = "peer" | "express";
 export interface ReplicaChoiceOptions {
   /** `wal.auto.window.ms` */
   readonly windowMs: number;
-  /** Of a WAL in a zone bucket. */
+  /** The settings that limit the PUT rate of a WAL in a zone bucket. */
   readonly pace: { readonly intervalMs: number; readonly sendBytes: number };
   readonly prices: ZoneBucketPriceFields;
-  /** Of a GB between zones. */
+  /** The price of a GB of traffic between zones. */
   readonly zonePrice: number;
   /** The throughput of this broker's volume. The holder's is assumed to be the same. */
   readonly volumeBytesPerSecond: number;
@@ -35,9 +35,12 @@ interface Slice {
 }
 
 export const SLICES = 10;
-/** The first minutes after a start have the partitions' arrival, and clients that catch up. */
+/**
+ * The number of slices that are needed before the load counts as known. In the first minutes after a start, partitions arrive and clients
+ * catch up.
+ */
 const LEAST_SLICES = 3;
-/** A smaller saving changes nothing. The cost model counts with it. */
+/** The smallest saving that changes the choice. The cost model uses it too. */
 export const LEAST_SAVING = 0.05;
 /**
  * The number of windows for which a peer is avoided after the network was saturated. While the replica is in a zone bucket, the broker
@@ -45,9 +48,12 @@ export const LEAST_SAVING = 0.05;
  */
 const FULL_WINDOWS = 6;
 
-/** With AWS's prices, both savings are reached at about 25 MB/s. */
+/** The thresholds of a surge. With AWS's prices, both minimum savings are reached at about 25 MB/s. */
 const SURGE = { periodMs: 2_000, periods: 3, leastSaving: 1 / 3, leastDollarsAMonth: 500, restWindows: 12 };
-/** A holder writes its own WAL and a replica, and reads for uploads. So a replica of this share of its throughput can fill it. */
+/**
+ * The share of a volume's throughput from which a replica can saturate it. A holder writes its own WAL and a replica, and reads for
+ * uploads.
+ */
 const HEAVY_SHARE = 0.3;
 
 export class ReplicaChoice {
@@ -76,7 +82,7 @@ export class ReplicaChoice {
     return this.avoidsPeers ? "express" : this.#cheaper;
   }
 
-  /** False: `wanted` is only the first guess. */
+  /** False while `wanted` is only the first guess. */
   get isKnown(): boolean {
     return this.#slices.length >= LEAST_SLICES || this.avoidsPeers || this.isSurging;
   }
@@ -85,7 +91,7 @@ export class ReplicaChoice {
     return this.#surgePeriods >= SURGE.periods;
   }
 
-  /** Producers wait for the peer. */
+  /** True if producers wait for the peer. */
   get isPeerOverloaded(): boolean {
     return this.avoidsPeers || (this.isSurging && this.#hasOverloadedHolder);
   }
@@ -102,8 +108,8 @@ export class ReplicaChoice {
   }
 
   /**
-   * Call it at regular intervals. `isFull`: the replica is on a peer, and its commits queue in the network. `hasSlowWrites`: it is on a
-   * peer whose writes take long.
+   * Takes one sample, and must be called at regular intervals. `isFull` means that the replica is on a peer, and its commits queue in the
+   * network. `hasSlowWrites` means that it is on a peer whose writes are slow.
    */
   look(isFull: boolean, hasSlowWrites: boolean): void {
     const nowMs = this.#options.clock.monotonicMs();
@@ -113,7 +119,7 @@ export class ReplicaChoice {
     if (isFull) this.#open.fullLooks += 1;
   }
 
-  /** The network was full. */
+  /** True for some windows after the network was saturated. */
   get avoidsPeers(): boolean {
     return this.#options.clock.monotonicMs() < this.#fullUntilMs;
   }
@@ -146,7 +152,7 @@ export class ReplicaChoice {
     const [open, { puts, bytes }] = [this.#open, this.#count];
     if (nowMs - open.sinceMs < windowMs / SLICES) return;
     this.#open = { sinceMs: nowMs, puts, bytes, looks: 0, fullLooks: 0 };
-    // Nobody has looked while the cluster's bucket stood in. Its slow pace would hide most of the PUTs.
+    // No sample was taken while the cluster's bucket was the fallback. Its low request rate would hide most of the PUTs.
     if (open.looks === 0) return;
     if (open.fullLooks > 0.8 * open.looks) this.#fullUntilMs = nowMs + FULL_WINDOWS * windowMs;
     this.#slices.push({ puts: puts - open.puts, bytes: bytes - open.bytes, elapsedMs: nowMs - open.sinceMs });
@@ -162,7 +168,7 @@ export class ReplicaChoice {
     this.#costs = dollars.text;
   }
 
-  /** In dollars a month. */
+  /** Returns what the load would cost in each kind of place, in dollars a month. */
   #price(load: Slice): Readonly<Record<ReplicaKind, number>> & { readonly text: string } {
     const { prices, zonePrice } = this.#options;
     const dollars = priceReplica({ ...load, prices }, zonePrice);

@@ -21,7 +21,7 @@ import { StallMeter } from "./stall-meter.ts";
 export interface NewSide extends WalSide {
   /** Frees the space of a side that the log has never listed, and never will. It is closed already. */
   discard?(): void;
-  /** Its holder drains. The side goes on working until it is left. */
+  /** Calls the listener when the replica's holder drains. The replica keeps working until it is replaced. */
   onAskedToMove?(listener: () => void): void;
 }
 
@@ -31,13 +31,16 @@ export interface SideManagerOptions {
   readonly makeSide: (listing: SideListing) => NewSide;
   /** As `BrokerMetadata.setSide`. */
   readonly setSide: (listing: SideListing) => Promise<string | undefined>;
-  /** The log says that all records of this WAL are in segment objects. It needs no side any more. */
+  /** Returns true if the metadata log says that all records of this WAL are in segment objects. The WAL then needs no replica any more. */
   readonly isRetired: () => boolean;
-  /** This broker asks to be taken over. Its holder seals the replica for that, and a change of sides would undo the takeover. */
+  /**
+   * Returns true if this broker asks to be taken over. Its holder seals the replica for that, and a change of replicas would undo the
+   * takeover.
+   */
   readonly isYielding: () => boolean;
-  /** The metadata log was read a moment ago. */
+  /** Returns true if the metadata log was read a moment ago. */
   readonly isLogAvailable: () => boolean;
-  /** Of the WAL's space, from 0 to 1. */
+  /** Returns the used share of the WAL's space, from 0 to 1. */
   readonly getUsedShare: () => number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -48,18 +51,21 @@ export interface SideManagerOptions {
 const FALLBACK: SidePlace = { kind: "bucket", store: CLUSTER_STORE };
 const LOOK_EVERY_MS = 50;
 const STALL_LIMIT_MS = 1_000;
-/** For a new side that no producer waits for. Its first request may need a connection and credentials. */
+/** The stall limit of a new replica that no producer waits for. Its first request may need a connection and credentials. */
 const UNAWAITED_STALL_LIMIT_MS = 5_000;
-/** Between a failed change to the cluster's bucket and the next one. */
+/** The backoff between a failed change to the cluster's bucket and the next attempt. */
 const FALLBACK_PAUSE_MS = 1_000;
-/** A side that works is not worth a pause or a full WAL. No space of the WAL is freed while a new side is filled. */
+/**
+ * The limits for moving a replica that works, which is not worth a pause or a full WAL. No space of the WAL is freed while a new replica is
+ * filled.
+ */
 const OPTIONAL_CHANGE = { beginsBelowShare: 1 / 2, endsAtShare: 3 / 4, longestPauseMs: 200 };
 /**
- * A commit in the cluster's bucket takes 50 to 200 ms. That bucket replaces a slow volume whose writes take the upper time, and is not left
- * for one whose writes take the lower time.
+ * The write times at which a volume is slower than the cluster's bucket, where a commit takes 50 to 200 ms. From `surelyMs` on, the replica
+ * moves to that bucket. From `perhapsMs` on, it does not leave the bucket for that volume.
  */
 const SLOWER_THAN_FALLBACK = { surelyMs: 200, perhapsMs: 100 };
-/** A broker that starts reaches its preferred side sooner, and warns of nothing. */
+/** The time after which a degraded mirror is logged. A starting broker reaches its preferred replica sooner, and so logs no warning. */
 const WARN_AFTER_MS = 2_000;
 
 export class SideManager {
@@ -69,9 +75,9 @@ export class SideManager {
   readonly #newStall: StallMeter;
   readonly #changes: ChangeCounters;
   readonly #askedToMove = new WeakSet<WalSide>();
-  /** Of the changes that leave a drawback. */
+  /** The failures of changes that move the replica away from a drawback. */
   readonly #failedEscapes = new FailureSeries();
-  /** Why the listed side does not work, as of the last look. */
+  /** The reason why the listed replica does not work, as of the last poll. */
   #fault: string | undefined;
   #isChanging = false;
   #nextFallbackMs = 0;
@@ -103,20 +109,23 @@ export class SideManager {
     return { text: `the WAL's replica cannot move to the better place: ${this.obstacle ?? this.reason}`, cause: "side-stuck" };
   }
 
-  /** For `weir cluster brokers`: why the side is where it is. Undefined: the settings leave no choice, or the mirror is degraded. */
+  /**
+   * The reason for the replica's location, for `weir cluster brokers`. It is undefined if the settings leave no choice, or if the mirror is
+   * degraded.
+   */
   get reason(): string | undefined {
     const { sides, preference } = this.#options;
     return this.#isDegraded ? undefined : preference.explain?.(sides.listed.side.listing.place);
   }
 
-  /** Why the side stays at a place with a drawback. Undefined: its place has none, or there is a better one. */
+  /** The reason why the replica stays at a place with a drawback. It is undefined if the place has none, or if there is a better place. */
   get obstacle(): string | undefined {
     const drawback = this.#isDegraded ? undefined : this.#findDrawback(this.#options.sides.listed.side.listing.place);
     if (drawback === undefined || this.#findEscape(drawback) !== undefined) return undefined;
     return `${drawback.reason}, but no other broker or zone bucket can take the replica`;
   }
 
-  /** A better place is not worth a copy any more. */
+  /** Stops optional moves, because a better place is not worth copying the WAL during a drain. */
   beginDrain(): void {
     this.#isDraining = true;
   }
@@ -168,7 +177,7 @@ export class SideManager {
       this.#changeIfBetter();
       return;
     }
-    // If the cluster's bucket has the fault, nothing could stand in, so a place that has just failed may be tried again.
+    // If the cluster's bucket has the fault, there is no fallback, so a place that has just failed may be tried again.
     const choice = this.#choose(this.#fault !== undefined && !isFallback(side.listing.place));
     const place = typeof choice === "string" ? FALLBACK : choice;
     // A second side in the cluster's bucket would stall as the first one does.
@@ -192,7 +201,7 @@ export class SideManager {
     return preference.isPreferred(place) ? preference.findDrawback?.(place) : undefined;
   }
 
-  /** A place that is better than one with this drawback. */
+  /** Returns a place that is better than one with this drawback. */
   #findEscape({ rank, slowWriteMs = 0 }: Drawback): SidePlace | undefined {
     const choice = this.#options.preference.choose();
     if (typeof choice !== "string" && (this.#findDrawback(choice)?.rank ?? 0) < rank) return choice;
@@ -219,7 +228,10 @@ export class SideManager {
     this.#change(better.place, better.reason, better.mayPause ? undefined : OPTIONAL_CHANGE.longestPauseMs).catch(onBug);
   }
 
-  /** For a side that works. Until the metadata log has answered a proposal, acknowledgements depend on both sides. */
+  /**
+   * Returns a reason not to move a replica that works. Until the metadata log has decided on a proposed change, acknowledgements depend on
+   * both replicas.
+   */
   #findReasonToStay(fullShare: number): string | undefined {
     const { getUsedShare, isLogAvailable } = this.#options;
     if (getUsedShare() >= fullShare) return "the WAL is filling up";
@@ -267,7 +279,7 @@ export class SideManager {
       trouble = await sides.changeTo(side, () => setSide(side.listing), longestPauseMs);
     } catch (error) {
       if (!(error instanceof Trouble)) throw error;
-      // The epoch has ended. That is no failure at the end of a drain.
+      // The broker's epoch has ended. That is no failure at the end of a drain.
       if (!isRetired()) sides.fail(error);
       return;
     }

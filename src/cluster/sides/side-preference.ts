@@ -5,13 +5,13 @@ import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
 export interface BetterPlace {
   readonly place: SidePlace;
   readonly reason: string;
-  /** Producers wait anyway, so the move may hold their acknowledgements up. */
+  /** True if producers wait anyway, so the move may delay their acknowledgements. */
   readonly mayPause: boolean;
 }
 
 /** Why a place that works should be left for one with a lower `rank`, or without a drawback. */
 export interface Drawback {
-  /** From 1. */
+  /** The severity, from 1 upwards. */
   readonly rank: number;
   readonly reason: string;
   /** The time of a write, if the drawback is a slow volume. */
@@ -19,11 +19,11 @@ export interface Drawback {
 }
 
 export interface SidePreference {
-  /** False for the place that only stands in, which is the cluster's bucket. */
+  /** Returns false for the fallback, which is the cluster's bucket. */
   isPreferred(place: SidePlace): boolean;
   /**
-   * A preferred place that can take a new side now, or the reason why there is none. It has a drawback only if all have one.
-   * `isUrgent`: acknowledgements wait for it.
+   * Returns a preferred place that can take a new replica now, or the reason why there is none. The place has a drawback only if all have
+   * one. `isUrgent` means that acknowledgements are waiting for it.
    */
   choose(isUrgent?: boolean): SidePlace | string;
   /** Why the side at a preferred place should be left, although none of its writes may have failed. */
@@ -33,13 +33,16 @@ export interface SidePreference {
   noteLost(place: SidePlace): void;
   /** A change to a preferred place has not succeeded. */
   noteDeclined(place: SidePlace, trouble?: Trouble): void;
-  /** Says so, with the sizes, if all peers have rejected the WAL as too large. */
+  /** Returns a message with the sizes if all peers have rejected the WAL as too large. */
   findMisfit?(): string | undefined;
-  /** Called at each look while the side works. With `mayMove`, a place to which it should move all the same, and why. The caller then tries that. */
+  /**
+   * Called at each poll while the replica works. If `mayMove` is true, it may return a better place and the reason for it. The caller then
+   * tries that move.
+   */
   takeBetter?(place: SidePlace, mayMove: boolean): BetterPlace | undefined;
   /** Why the side is at this preferred place and at no other. */
   explain?(place: SidePlace): string;
-  /** The side has been unable to move to a better place for long. */
+  /** True if the replica has long been unable to move to a better place. */
   readonly isStuck?: boolean;
   close(): void;
 }

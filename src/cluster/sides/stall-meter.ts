@@ -1,6 +1,6 @@
 /**
- * Measures how long a WAL write has stalled, counting only the time in which this process was running. After a busy second or a freeze, the
- * answer that ends the stall may be waiting to be read, and nobody else is to blame.
+ * Measures how long a WAL write has stalled, counting only the time in which this process was running. After a busy second or a pause of
+ * the process, the response that ends the stall may already be waiting to be read.
  */
 import type { Clock } from "../../base/clock.ts";
 
@@ -10,7 +10,7 @@ export class StallMeter {
   #lastLookMs: number;
   #countedMs = 0;
 
-  /** `lookEveryMs`: the pause between two calls of `look` when the event loop is on time. */
+  /** `lookEveryMs` is the interval between two calls of `look` when the event loop is on time. */
   constructor(clock: Clock, lookEveryMs: number) {
     this.#clock = clock;
     this.#maxStepMs = 2 * lookEveryMs;

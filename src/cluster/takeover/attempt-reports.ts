@@ -5,9 +5,9 @@ import type { EvacuationStatus, SideWait } from "../../machine/evacuator-process
 
 interface Attempts {
   sideWait?: (SideWait & { readonly atMs: number }) | undefined;
-  /** From the newest evacuator. Its message may arrive after its exit code. */
+  /** The error that the newest evacuator has reported. Its message may arrive after its exit code. */
   said?: TroubleReport | undefined;
-  /** From the last evacuator that has failed, or from this broker if that process has said nothing. */
+  /** The error of the last failed evacuator, or this broker's own description if that process has reported none. */
   failure?: TroubleReport;
 }
 

@@ -17,7 +17,10 @@ const MAX_STEP_MS = 500;
 const MAX_POLL_AGE_MS = 1_000;
 /** A broker that has not been able to read the metadata log for this long counts as cut off from the bucket. */
 const CUT_OFF_MS = 5_000;
-/** A bucket that responds within MAX_POLL_AGE_MS leaves no longer gap between two polls. So several polls in a row have failed. */
+/**
+ * The time without a successful poll that counts as a gap. A bucket that responds within MAX_POLL_AGE_MS leaves no longer time between two
+ * polls, so several polls in a row have failed.
+ */
 const GAP_MS = 2_500;
 
 export class ObserverClock {

@@ -51,7 +51,7 @@ export function makeStartNoter(
   };
 }
 
-/** Undefined: there is no current note, or it cannot be read quickly. */
+/** Returns undefined if there is no current note, or if it cannot be read quickly. */
 export async function readStartNote(walId: string, { store, clock }: NoteTools): Promise<WalWait | undefined> {
   const reading = store.get(keyOf(walId), undefined, { deadlineMs: READ_WITHIN_MS }).catch(ignoreTrouble);
   const bytes = await withDeadline(clock, READ_WITHIN_MS, reading);

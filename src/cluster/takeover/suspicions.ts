@@ -107,7 +107,7 @@ const BUSY_WAIT_MS = 5_000;
 const FIRST_CONTACT_MS = 1_000;
 /**
  * A broker that has joined after this one and has no partitions yet may be silent for this much longer. In a large cluster it has long
- * turns while it sets up its services, and no client waits for its failover.
+ * event-loop iterations while it sets up its services, and no client waits for its failover.
  */
 const JOINING_MS = 3_000;
 /**

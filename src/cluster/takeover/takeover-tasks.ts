@@ -56,7 +56,7 @@ const SIDE_RANK_MS = 500;
 const FAILED_RANK = 2;
 /**
  * Say that broker A has failed, and that broker B stores the replica of A's WAL. If B responds to pings, the other brokers leave the
- * failover to B for this many turns of 500 ms (10 s). Only then do they try it themselves, from the copy of the replica that B has uploaded
+ * failover to B for this many steps of 500 ms (10 s). Only then do they try it themselves, from the copy of the replica that B has uploaded
  * to the bucket.
  */
 const BEHIND_HOLDER_RANK = 20;
@@ -108,7 +108,7 @@ export class TakeoverTasks {
   }
 
   /**
-   * Returns whether this broker is about to run the failover of an unresponsive broker. That is so if it is first in line, and the other
+   * Returns whether this broker is about to run the failover of an unresponsive broker. That is so if it has rank 0, and the other
    * broker has at most 2 s left to prove that it is alive.
    */
   isImminent(report: PeerReport): boolean {
@@ -229,7 +229,7 @@ export class TakeoverTasks {
   }
 
   /**
-   * Brokers take turns to attempt the failover of a failed broker. Returns this broker's place in line, where 0 is first. Returns undefined
+   * Brokers take turns to attempt the failover of a failed broker. Returns this broker's rank, where 0 is first. Returns undefined
    * if it cannot read the failed broker's WAL, or must leave the job to the broker that stores that WAL's replica.
    */
   #findSideRank(broker: BrokerState, remoteWal: RemoteWal): number | undefined {

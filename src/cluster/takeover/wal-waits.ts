@@ -25,7 +25,10 @@ export interface WaitEvidence {
   readonly reportingNodeIds: readonly number[];
 }
 
-/** The most telling first. For example, it does not matter that one broker lacks the bucket while another one recovers the WAL. */
+/**
+ * The causes, the most informative first. For example, it does not matter that one broker lacks the bucket while another one recovers the
+ * WAL.
+ */
 const PRECEDENCE: readonly WalWait["cause"][] = [
   "second-side",
   "failed",
