@@ -3,7 +3,7 @@ import { getInt32, getInt64Number } from "../../protocol/big-endian.ts";
 import { MAX_TIMESTAMP_AT, RECORD_COUNT_AT } from "../../protocol/record-batch.ts";
 import type { TopicWrites } from "./topic-writes.ts";
 
-/** A record may be this much older than the retention, for example after retries to a topic that keeps records only briefly. */
+/** The time by which a record may be older than the retention, for example after retries to a topic that keeps records only briefly. */
 const LATE_MS = 60_000;
 /** Fewer are taken for late events. */
 const MIN_OLD_RECORDS = 5;

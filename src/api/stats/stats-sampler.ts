@@ -18,7 +18,7 @@ const TOTAL_TIERS = [
   { cellSteps: 1, keptSteps: HISTORY_STEPS },
   { cellSteps: 30, keptSteps: DAY_STEPS },
 ];
-/** The rows of deleted topics are freed this often. */
+/** The interval, in sampling steps, at which the rows of deleted topics are freed. */
 export const SWEEP_STEPS = 60;
 
 export interface StatsSamplerOptions extends PeriodicOptions {
