@@ -13,6 +13,8 @@ import { judgeReplica } from "../../cluster/replicas/replica-status.ts";
 import { findLargestRegion } from "../../cluster/sides/possible-holders.ts";
 import { makeStartNoter } from "../../cluster/takeover/start-notes.ts";
 import type { Config } from "../../config/config.ts";
+import { deriveSizeLimits } from "../../config/limits.ts";
+import { getTopicValue, parseTopicValue } from "../../config/topic-settings.ts";
 import { getWalKind, isWalReachable, usesPeers } from "../../config/wal-kinds.ts";
 import { Rescue } from "../../controller/gc/rescue.ts";
 import type { OpenedCluster } from "../../controller/open-cluster-metadata.ts";
@@ -23,10 +25,11 @@ import { allows, FORMAT_LEVELS, formatUpgradeCommand } from "../../metadata/clus
 import type { ClusterImage } from "../../metadata/image.ts";
 import { isEmptyWalNoted } from "../../metadata/maps/broker-notes.ts";
 import { isInUse, listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
+import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { formatWal } from "../../storage/wal/open-wal.ts";
 import { eraseReplicas, listRegions, readReplicaHeader } from "../../storage/wal/regions/regions.ts";
 import { WAL_BLOCK_BYTES, type WalDevice } from "../../storage/wal/wal-device.ts";
-import { hasRemoteSide, REGION_COUNT, type WalHeader } from "../../storage/wal/wal-format.ts";
+import { capacityBlocksOf, hasRemoteSide, REGION_COUNT, type WalHeader } from "../../storage/wal/wal-format.ts";
 import { findBucketFormatTrouble } from "../wal/wanted-buckets.ts";
 import type { World } from "../world.ts";
 import type { DeviceLock } from "./device-lock.ts";
@@ -175,9 +178,31 @@ function fitToPeers({ config, world, cluster }: RenewalStep, regionBlocks: numbe
   const own = { nodeId: cluster.nodeId, rack: config.rack, machineId: world.describeProcess(config).machineId };
   const [ownBytes, peerBytes] = [regionBlocks * WAL_BLOCK_BYTES, findLargestRegion(cluster.image, own)];
   if (peerBytes === undefined || peerBytes >= ownBytes) return undefined;
+  const allowedBytes = findLargestAllowedBatch(config, cluster);
+  if (findLargestBatch(config, peerBytes) < Math.min(allowedBytes, findLargestBatch(config, ownBytes))) {
+    const reason = `no peer can store this WAL's replica, and a smaller WAL would reject batches of ${allowedBytes} bytes; enlarge the peers' devices, or lower max.message.bytes`;
+    world.logger.warn("config.warning", reason, { key: "wal" });
+    return undefined;
+  }
   const message = `the WAL takes ${peerBytes} of its ${ownBytes} bytes, because no peer can store a larger replica; to use all, restart this broker when a peer has a device of its size`;
   world.logger.warn("wal.size-limited", message, { walBytes: peerBytes, regionBytes: ownBytes });
   return peerBytes;
+}
+
+function findLargestBatch(config: Config, regionBytes: number): number {
+  const walCapacityBytes = capacityBlocksOf(regionBytes) * WAL_BLOCK_BYTES;
+  const maxFrameBytes = config.getNumber("socket.request.max.bytes");
+  return deriveSizeLimits({ ringCapacityBytes: config.ringCapacityBytes, walCapacityBytes, maxFrameBytes }).largestBatchBytes;
+}
+
+/** The highest `max.message.bytes` of any topic, or its default. `config` does not follow the dynamic settings yet. */
+function findLargestAllowedBatch(config: Config, { image, nodeId }: OpenedCluster): number {
+  const getDynamic = (name: string) => image.getConfigs(ConfigResourceType.BROKER, name).get("message.max.bytes");
+  const dynamic = parseTopicValue("max.message.bytes", getDynamic(String(nodeId)) ?? getDynamic(""));
+  let largest = dynamic ?? getTopicValue(new Map(), "max.message.bytes", config);
+  for (const { configs } of image.topics())
+    largest = Math.max(largest, parseTopicValue("max.message.bytes", configs.get("max.message.bytes")) ?? 0);
+  return largest;
 }
 
 export function isDeviceNeeded(image: ClusterImage, { walId, claimedBy }: WalHeader): boolean {

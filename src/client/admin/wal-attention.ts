@@ -22,7 +22,7 @@ export const SIDE_OUTLOOKS: Readonly<Partial<Record<ConditionCause, string>>> = 
   "side-stalled": MOVES_ON,
   "side-fallback": MOVES_BACK,
   "side-too-large":
-    "No record is at risk. This lasts until a peer has a device as large, or this broker restarts with a smaller WAL. Without wal.region.bytes, a restart fits the WAL to peers of version 0.5.0 or later.",
+    "No record is at risk. This lasts until a peer has a device as large, or this broker restarts with a smaller WAL. Without wal.region.bytes, a restart fits the WAL to peers of version 0.5.0 or later, unless max.message.bytes needs a larger one.",
   "side-stuck": "No record is at risk. The broker keeps trying, and moves the replica by itself once the better place accepts it.",
 };
 

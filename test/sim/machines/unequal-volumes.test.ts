@@ -48,3 +48,13 @@ test("a WAL of the size that wal.region.bytes demands stays in the cluster's buc
   const warning = cluster.events.findLast(({ event }) => event === "wal.mirror-degraded");
   expect(warning?.message).toContain(`the WAL has ${LARGE} bytes, and its regions have ${SMALL}`);
 });
+
+test.each(["topic", "broker"])("a WAL keeps its size if a smaller one would reject a batch that the %s allows", (level) => {
+  const allowed = String(Math.floor(LARGE / 5));
+  const cluster = new ScriptedHosts({ hosts: [host("a", SMALL)] });
+  cluster.createTopic(1, "orders", 1, level === "topic" ? { "max.message.bytes": allowed } : {});
+  const large = cluster.add(host("b", LARGE, ...(level === "broker" ? [`message.max.bytes=${allowed}`] : [])));
+  cluster.runUntilServing(large);
+  cluster.run(3_000);
+  expect(describeWal(cluster, large)).toMatchObject({ walBytes: LARGE, kind: "bucket" });
+});
