@@ -27,6 +27,12 @@ export function withProperties(load: BenchLoad, { values, unusedKeys }: OwnPrope
     if (text === undefined) return undefined;
     const amount = parseAmount(text, unit);
     if ("value" in amount && amount.value >= 0 && amount.value <= most) return Number(amount.value);
+    // Java's producer accepts larger values, and librdkafka a fraction of a millisecond.
+    if (/^\d+(\.\d+)?$/.test(text)) {
+      const nearest = Math.min(most, Math.ceil(Number(text)));
+      if (nearest !== Number(text)) warn(`the bench uses ${key}=${nearest} instead of ${text}`);
+      return nearest;
+    }
     throw usage(`invalid client setting ${key}=${hideSecrets(text)}`, `use 0 to ${most} ${unit}`);
   };
   const [batchBytes, lingerMs] = [parse("batch.size", "bytes", MAX_BATCH_BYTES), parse("linger.ms", "ms", MAX_LINGER_MS)];

@@ -86,6 +86,14 @@ test("each property of the client is obeyed, or named as ignored", async () => {
   expect(command).toContain("--command-property batch.size=16384 --command-property linger.ms=5");
 });
 
+test("a value that works with another client does not stop the run, and a warning names the one in use", () => {
+  const warnings: string[] = [];
+  const values = new Map(Object.entries({ "batch.size": "33554432", "linger.ms": "0.5" }));
+  const load = withProperties(LOAD, { values, unusedKeys: [] }, (text) => warnings.push(text));
+  expect(load).toMatchObject({ batchBytes: 16_777_216, lingerMs: 1 });
+  expect(warnings).toEqual(["the bench uses batch.size=16777216 instead of 33554432", "the bench uses linger.ms=1 instead of 0.5"]);
+});
+
 test.each(["batch.size=-1", "batch.size=", "linger.ms=soon", "linger.ms=1h"])("%s is rejected", (property) => {
   expect(() => applyProperties(property)).toThrow(expect.objectContaining({ exitCode: 2 }));
 });
