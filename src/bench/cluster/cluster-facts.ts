@@ -36,10 +36,12 @@ export interface BrokerFacts {
   readonly zone: string | null;
   /** Those that it ran, with their commits. There are several after an upgrade. */
   readonly versions: readonly string[];
-  /** These three are as they were when the broker was first seen. Null or empty: it is not known. */
+  /** These four are as they were when the broker was first seen. Null or empty: it is not known. */
   readonly wal: string | null;
   readonly walReplicas: readonly string[];
   readonly survives: Survival | null;
+  /** What limits `survives`, such as a WAL in memory. */
+  readonly caveat: string | null;
   /** It was no longer in the metadata at the end. */
   readonly isGone: boolean;
 }
@@ -202,18 +204,19 @@ export class ClusterWatch {
     const listed = brokers.slice(0, MAX_BROKERS);
     for (const known of [...this.#brokers.values()]) this.#brokers.set(known.id, { ...known, isGone: true });
     for (const { nodeId: id, rack } of listed) {
-      const first = { id, zone: rack && cut(rack), versions: [], wal: null, walReplicas: [], survives: null };
+      const first = { id, zone: rack && cut(rack), versions: [], wal: null, walReplicas: [], survives: null, caveat: null };
       this.#brokers.set(id, { ...(this.#brokers.get(id) ?? first), isGone: false });
     }
     return listed.map(({ nodeId }) => nodeId);
   }
 
   #takeBrokers(reports: readonly BrokerReportFields[]): void {
-    for (const { id, version, commit, wal, sides = [], survives = null } of reports) {
+    for (const { id, version, commit, wal, sides = [], survives = null, caveat = null } of reports) {
       const known = this.#brokers.get(id);
       if (known === undefined) continue;
       const build = version ? [cut(commit ? `${version} (${commit})` : version)] : [];
-      const ofWal = known.wal !== null || !wal ? {} : { wal: cut(showPlace(wal)), walReplicas: sides.map(showSide), survives };
+      const protection = { walReplicas: sides.map(showSide), survives, caveat: caveat && cut(caveat) };
+      const ofWal = known.wal !== null || !wal ? {} : { wal: cut(showPlace(wal)), ...protection };
       this.#brokers.set(id, { ...known, ...ofWal, versions: [...new Set([...known.versions, ...build])].slice(-MAX_VERSIONS) });
     }
   }

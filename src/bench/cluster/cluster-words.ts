@@ -37,6 +37,14 @@ export function describeServer({ server, brokers, features }: ClusterFacts): str
   return brokers.length === 0 ? name : `${name}, ${countOf(brokers.length, "broker")}${zones === 0 ? "" : ` in ${countOf(zones, "zone")}`}`;
 }
 
+/** One sentence for each caveat. A WAL in memory, for example, is faster than a durable one. */
+export function listBrokerCaveats({ brokers }: ClusterFacts): string[] {
+  return [...Map.groupBy(brokers, ({ caveat }) => caveat)].flatMap(([caveat, some]) => {
+    const who = `${some.length === 1 ? "broker" : "brokers"} ${some.map(({ id }) => id).join(", ")}`;
+    return caveat === null ? [] : [`Caveat on the durability of ${who}: ${caveat}.`];
+  });
+}
+
 /** One sentence for each reason. */
 export function listMissing({ missing, events }: ClusterFacts): string[] {
   return [...Map.groupBy(missing, ({ reason }) => reason)].map(([reason, facts]) => {

@@ -4,7 +4,7 @@ import { showElapsed } from "../../base/text/elapsed.ts";
 import { showTopicValue } from "../../config/sources/harmless-values.ts";
 import type { BenchResult, Percentiles } from "../bench-result.ts";
 import type { ClusterFacts } from "../cluster/cluster-facts.ts";
-import { describeServer, listBillNotes, listBillParts, listMissing, showDollars } from "../cluster/cluster-words.ts";
+import { describeServer, listBillNotes, listBillParts, listBrokerCaveats, listMissing, showDollars } from "../cluster/cluster-words.ts";
 import { groupByStall } from "../cluster/run-events.ts";
 import {
   countOf,
@@ -66,7 +66,7 @@ export function renderReport(found: BenchResult, cluster: ClusterFacts, setting:
 <p>${describeLoad(load)}. Producers had ${describeBatches(result)}.</p>
 <p class="soft">${describeServer(cluster)}. The run began at ${showUtc(startedAtMs)}.</p>
 ${[
-  renderNotes([...unchecked, ...listCaveats(result), ...listMissing(cluster)]),
+  renderNotes([...unchecked, ...listBrokerCaveats(cluster), ...listCaveats(result), ...listMissing(cluster)]),
   renderTiles(result, cluster),
   renderViolations(result),
   renderLatencies(result),

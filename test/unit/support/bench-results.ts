@@ -46,7 +46,9 @@ export function makeResult(changes: Partial<BenchResult> = {}): BenchResult {
 export function makeFacts(changes: Partial<ClusterFacts> = {}): ClusterFacts {
   return {
     ...{ server: "weir", clusterId: "cluster", features: {}, events: [], eventCount: changes.events?.length ?? 0, bill: null, missing: [] },
-    brokers: [{ id: 1, zone: "a", versions: ["0.4.0 (abc)"], wal: "s3:", walReplicas: [], survives: "all-machines", isGone: false }],
+    brokers: [
+      { id: 1, zone: "a", versions: ["0.4.0 (abc)"], wal: "s3:", walReplicas: [], survives: "all-machines", caveat: null, isGone: false },
+    ],
     ...changes,
   };
 }

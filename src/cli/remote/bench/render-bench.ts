@@ -3,7 +3,14 @@ import type { BenchLoad } from "../../../bench/bench-options.ts";
 import type { BenchResult, Percentiles } from "../../../bench/bench-result.ts";
 import type { BenchProgress, ReadingProgress } from "../../../bench/bench-run.ts";
 import type { ClusterFacts } from "../../../bench/cluster/cluster-facts.ts";
-import { describeServer, listBillNotes, listBillParts, listMissing, showDollars } from "../../../bench/cluster/cluster-words.ts";
+import {
+  describeServer,
+  listBillNotes,
+  listBillParts,
+  listBrokerCaveats,
+  listMissing,
+  showDollars,
+} from "../../../bench/cluster/cluster-words.ts";
 import { groupByStall, type RunEvent } from "../../../bench/cluster/run-events.ts";
 import {
   describeBatches,
@@ -81,7 +88,14 @@ export function renderResult(result: BenchResult, cluster: ClusterFacts): string
     renderStalls(result, cluster),
     renderSome(["retried error", "count", "first", "last", "last message"], ofErrors),
     renderBill(cluster),
-    renderLines([...listMissing(cluster), ...listCaveats(result), ...listUnchecked(result, cluster.server === "weir")].map(showSentence)),
+    renderLines(
+      [
+        ...listMissing(cluster),
+        ...listBrokerCaveats(cluster),
+        ...listCaveats(result),
+        ...listUnchecked(result, cluster.server === "weir"),
+      ].map(showSentence),
+    ),
     renderLines([...shown, ...more(violationCount - shown.length, "more violation"), showSentence(describeVerdict(result))]),
   ]);
 }

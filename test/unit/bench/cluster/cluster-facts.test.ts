@@ -73,7 +73,7 @@ class Scene {
     const costs = { elapsedMs, sentBytes: 0, objectShare: 1, topics: [], prices: { writes: 0.005, reads: 0, storage: 0 } };
     const unknownTaggedFields =
       BROKERS_CALL.request.read(request) !== undefined
-        ? BROKERS_CALL.answer.write([1, 2].map((id) => ({ id, ...broker, sides })))
+        ? BROKERS_CALL.answer.write([1, 2].map((id) => ({ id, ...broker, sides, caveat: id === 1 ? "in memory" : null })))
         : EVENTS_CALL.request.read(request) !== undefined
           ? EVENTS_CALL.answer.write({ events: this.events, total: this.events.length, failures: [] })
           : COSTS_CALL.answer.write({ ...costs, requests: { writes: elapsedMs / 1_000, reads: 0, deletions: 0 } });
@@ -91,6 +91,7 @@ test("Weir gives its versions, its events and the bill, and no secret of a URL",
   });
   expect(facts).toMatchObject({ server: "weir", clusterId: "id", events: [{ atMs: 30_000 }], missing: [] });
   expect(facts.brokers[0]).toMatchObject({ zone: "zone-1", versions: ["0.3.0", "0.4.0"], walReplicas: ["azure://wal?[hidden]"] });
+  expect(facts.brokers.map(({ caveat }) => caveat)).toEqual(["in memory", null]);
   expect(facts.bill).toMatchObject({ measuredMs: 50_000, dollarsPerMonth: { total: 25.92 } });
   expect(JSON.stringify(facts)).not.toContain("planted");
   expect(scene.clock.timerCount).toBe(0);

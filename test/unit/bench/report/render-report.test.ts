@@ -18,7 +18,9 @@ function renderWith(text: string): string {
   });
   const facts = makeFacts({
     ...{ clusterId: text, features: { [text]: 1 }, events: [makeEvent(21_000, text)], bill: { ...BILL, service: text } },
-    brokers: [{ id: 1, zone: text, versions: [text], wal: text, walReplicas: [text], survives: text as "zone", isGone: true }],
+    brokers: [
+      { id: 1, zone: text, versions: [text], wal: text, walReplicas: [text], survives: text as "zone", caveat: text, isGone: true },
+    ],
     missing: [{ fact: "versions", code: text, reason: text }],
   });
   return renderReport(result, facts, { version: text, machine: text, security: text, command: text });
@@ -30,6 +32,10 @@ test("no text can add a tag or an attribute, or reorder a line", () => {
   expect(listTags(hostile)).toEqual(listTags(renderWith("plain")));
   expect(hostile).toContain("&lt;script&gt;");
   expect([..."\u202e\u001b"].filter((mark) => hostile.includes(mark))).toEqual([]);
+});
+
+test("a broker's caveat is in the report", () => {
+  expect(renderWith("its WAL is in memory")).toContain("Caveat on the durability of broker 1: its WAL is in memory.");
 });
 
 test("long texts are cut", () => {
