@@ -44,9 +44,9 @@ export interface ConnectionOptions {
   readonly softwareVersion: string;
   readonly connectTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  /** If the login is a member of a tenant, it sees that tenant as other Kafka clients do. Otherwise it asks for stored names. */
+  /** If true, a member of a tenant sees that tenant's names as other Kafka clients do. Otherwise the client asks for stored names. */
   readonly usesShortNames?: boolean;
-  /** The caller puts it before the cluster's names of topics, groups and transactional ids (`prefixed-names.ts`). */
+  /** A prefix that the caller sees before the cluster's names of topics, groups and transactional ids (`prefixed-names.ts`). */
   readonly namePrefix?: string;
   /** Rewords the Trouble of a `request`, for a user who is not at the command line. */
   readonly reword?: (trouble: Trouble) => Trouble;
@@ -62,10 +62,10 @@ export interface VersionBounds {
 
 /** The share of a SASL session's lifetime after which the client re-authenticates. */
 const RENEWAL_SHARE = 0.9;
-/** Brokers refuse two logins within a second. */
+/** The minimum session lifetime. Brokers reject two authentications within a second. */
 const LEAST_SESSION_MS = 1000;
 
-/** A request that is sent when the login is renewed. */
+/** A request that waits until re-authentication has finished. */
 interface Held {
   readonly send: () => void;
   readonly reject: (error: Trouble) => void;
@@ -76,22 +76,31 @@ interface Waiting {
   readonly reject: (error: Trouble) => void;
 }
 
-/** A broker's largest answer that is taken; fetches ask for far less. */
+/** The maximum size of a response. Fetch requests ask for far less. */
 const MAX_ANSWER_BYTES = 256 * 1024 * 1024;
-/** 4 is the first that names features whose lowest level is 0; 3 is the first with features at all; every broker answers 0. */
+/**
+ * The ApiVersions versions to try. Version 4 is the first that lists features whose minimum level is 0. Version 3 is the first with
+ * features. Every broker supports version 0.
+ */
 const API_VERSIONS_TRIES = [4, 3, 0];
 const [TLS_ALERT, TLS_MAJOR_VERSION] = [21, 3];
 const NO_BYTES = new Uint8Array(0);
 
 export const formatPlace = ({ host, port }: Place): string => formatHostAndPort(host, port);
 
-/** One Fetch response of a search. */
+/** The buffer pool retains enough memory for one Fetch response of a search. */
 const FRAME_POOL = { retainedBytes: 3 * 1024 * 1024, idleMs: 500 };
 
-/** The memory of answers that came in several chunks, and how it returns to its connection. No other answer shares it. */
+/**
+ * Maps the buffer of each response that arrived in several chunks to a function that returns it to its connection. No other response shares
+ * the buffer.
+ */
 const assembledFrames = new WeakMap<ArrayBufferLike, () => void>();
 
-/** Nothing refers to the answer that `part` is a view of any more. Much memory that is left to the garbage collector makes it pause often. */
+/**
+ * Frees the response that `part` is a view of. Nothing may refer to it any more. Leaving much memory to the garbage collector causes
+ * frequent pauses.
+ */
 export function freeAnswer(part: Uint8Array): void {
   const giveBack = assembledFrames.get(part.buffer);
   assembledFrames.delete(part.buffer);
@@ -100,7 +109,7 @@ export function freeAnswer(part: Uint8Array): void {
 
 export class ClientConnection {
   readonly place: Place;
-  /** What the broker said it serves; features included. */
+  /** The broker's ApiVersions response, including its features. */
   versions!: ApiVersionsResponse;
   readonly #options: ConnectionOptions;
   readonly #waiting: Waiting[] = [];
@@ -108,22 +117,25 @@ export class ClientConnection {
   readonly #flushed: { readonly resolve: () => void; readonly reject: (error: Trouble) => void }[] = [];
   readonly #framePool: BufferPool;
   #socket: TransportConnection | undefined;
-  /** The first bytes of the next answer's length. */
+  /** The first bytes of the next response's length prefix. */
   #head: Uint8Array = NO_BYTES;
-  /** The answer that is arriving. */
+  /** The response that is being received. */
   #frame: Uint8Array | undefined;
   #filledBytes = 0;
   #correlationId = 0;
   #answerCount = 0;
   #isClosed = false;
-  /** The broker has said so in ApiVersions. */
+  /** Whether the broker has reported in ApiVersions that it is cut off. */
   #isCutOff = false;
-  /** By the monotonic clock. */
+  /** When to re-authenticate, by the monotonic clock. */
   #renewAtMs = Number.POSITIVE_INFINITY;
-  /** In their order; undefined while no login is in progress. */
+  /** The requests that wait for re-authentication, in order. Undefined while none is in progress. */
   #held: Held[] | undefined;
 
-  /** Settles when the last request that had to wait for an encoding in turns is ready. Later requests must not overtake it. */
+  /**
+   * Settles when the last request that had to wait for an encoding across event-loop iterations is ready. Later requests must not overtake
+   * it.
+   */
   #encoding: Promise<unknown> | undefined;
 
   private constructor(place: Place, options: ConnectionOptions) {
@@ -198,8 +210,8 @@ export class ClientConnection {
   }
 
   /**
-   * A request without an answer (Produce with acks=0). Resolves when the network has taken all of it; rejects when the connection ends
-   * first.
+   * Sends a request that has no response (Produce with acks=0). Resolves when the socket has accepted all of it, and rejects if the
+   * connection closes first.
    */
   async sendOnly<Request, Response>(api: ApiDefinition<Request, Response>, message: Request, bounds: VersionBounds = {}): Promise<void> {
     const version = this.pickVersion(api, bounds);
@@ -216,7 +228,7 @@ export class ClientConnection {
     await promise;
   }
 
-  /** A version of it is common to the broker and this client. */
+  /** Returns whether the broker and this client have a version of the API in common. */
   serves(api: { readonly key: number; readonly minVersion: number; readonly maxVersion: number }): boolean {
     const served = this.versions.apiKeys.find(({ apiKey }) => apiKey === api.key);
     return served !== undefined && served.minVersion <= api.maxVersion && api.minVersion <= served.maxVersion;
@@ -256,7 +268,7 @@ export class ClientConnection {
       sessionMs === 0 ? Number.POSITIVE_INFINITY : clock.monotonicMs() + Math.max(sessionMs * RENEWAL_SHARE, LEAST_SESSION_MS);
   }
 
-  /** While a login is in progress the broker takes nothing else. */
+  /** During authentication, the broker accepts no other requests. */
   #sendLoggedIn(request: Held): void {
     const { clock, login } = this.#options;
     if (this.#held === undefined && login !== undefined && clock.monotonicMs() >= this.#renewAtMs) void this.#renewLogin(login);
@@ -269,7 +281,7 @@ export class ClientConnection {
     try {
       await this.#logIn(login);
     } catch (error) {
-      // Whoever reconnects receives the reason, if it is more than a lost connection.
+      // The caller that reconnects gets the cause, if it is more than a lost connection.
       this.#end(`re-authentication failed: ${messageOf(error)}`);
       this.#socket?.close();
     }
@@ -296,7 +308,7 @@ export class ClientConnection {
         () => {},
       );
       if (error instanceof Trouble && error.code === "broker-unreachable") throw error;
-      // These are the runtime's words.
+      // The pattern below matches the runtime's error messages.
       const said = messageOf(error);
       throw connectionTrouble(
         formatPlace(this.place),
@@ -306,7 +318,10 @@ export class ClientConnection {
     }
   }
 
-  /** A broker that does not know our version answers UNSUPPORTED_VERSION in version 0, and is asked again in that. */
+  /**
+   * A broker that does not know our version responds with UNSUPPORTED_VERSION in version 0, and the request is retried with a lower
+   * version.
+   */
   async #negotiate(): Promise<ApiVersionsResponse> {
     const { softwareVersion, usesShortNames = false } = this.#options;
     for (const version of API_VERSIONS_TRIES) {
@@ -427,7 +442,9 @@ export class ClientConnection {
     return memory.subarray(0, lengthBytes);
   }
 
-  /** Chunk by chunk, because one copy of a large answer would hold a broker's event loop. Gives the bytes that follow the frame. */
+  /**
+   * Copies chunk by chunk, because one copy of a large response would block a broker's event loop. Returns the bytes that follow the frame.
+   */
   #fillFrame(frame: Uint8Array, bytes: Uint8Array): Uint8Array {
     const part = bytes.subarray(0, frame.length - this.#filledBytes);
     frame.set(part, this.#filledBytes);

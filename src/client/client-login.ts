@@ -16,8 +16,8 @@ export interface LoginConnection {
 }
 
 /**
- * Answers for how many ms the login counts; 0: for as long as the connection lasts. Rejects with Trouble "sasl-authentication-failed", "unsupported-sasl-mechanism" or
- * "illegal-sasl-state", or with one of the mechanism. None is worth another try.
+ * Returns the session lifetime in ms, or 0 if it lasts as long as the connection. Rejects with Trouble "sasl-authentication-failed",
+ * "unsupported-sasl-mechanism" or "illegal-sasl-state", or with one of the mechanism. None of them is retryable.
  */
 export async function logIn(connection: LoginConnection, login: ClientLogin, random: Random): Promise<number> {
   const { mechanism } = login;

@@ -6,13 +6,16 @@ import { randomText, SCRAM_MECHANISMS } from "../security/scram.ts";
 /** A mechanism with its credentials. A schema registry may inherit `user` and `password`, or `getToken`. */
 export interface ClientLogin extends Partial<ScramIdentity> {
   readonly mechanism: string;
-  /** Answers a token that is in force. Rejects with a Trouble. */
+  /** Returns a valid token. Rejects with a Trouble. */
   readonly getToken?: () => Promise<string>;
-  /** Runs one login. `send` answers the broker's reply, and rejects if the broker refuses. `host`: as it was connected to. */
+  /**
+   * Runs one authentication. `send` returns the broker's reply, and rejects if the broker refuses. `host` is the name that was connected
+   * to.
+   */
   exchange(send: (message: Uint8Array) => Promise<Uint8Array>, random: Random, host: string): Promise<unknown>;
 }
 
-/** What a client of OAUTHBEARER answers to a refusal, so that it hears the reason (RFC 7628). */
+/** An OAUTHBEARER client sends this after a rejection, so that it receives the reason (RFC 7628). */
 const REFUSAL_SEEN = Buffer.from("\x01");
 
 /** For PLAIN and the mechanisms of SCRAM. */

@@ -21,9 +21,9 @@ const FEWER_CONNECTIONS = "stop clients of the tenant, or ask an operator for mo
 
 type TroubleFacts = Pick<Trouble, "code" | "message" | "retryable">;
 
-/** A broker's answer. Its `remedy` may name commands and their options. */
+/** An error response of a broker. Its `remedy` may name commands and their options. */
 export class KafkaTrouble extends Trouble {
-  /** For the console. */
+  /** The remedy for the console. */
   readonly plainRemedy: string | undefined;
   /** The permissions that are known to be missing. */
   missing: readonly Need[] = [];
@@ -39,8 +39,8 @@ export class KafkaTrouble extends Trouble {
 }
 
 /**
- * `code`: Kafka's numeric error code, not NONE. `said`: the broker's own words, when it gave some. A topic that is not there is worth
- * another try only to who has just asked for its creation (`isAwaited`), though Kafka calls it retriable.
+ * `code` is Kafka's numeric error code, not NONE. `said` is the broker's error message, if any. Kafka calls an unknown topic retriable, but
+ * here it is retried only if the caller has just requested its creation (`isAwaited`).
  */
 export function kafkaTrouble(code: number, subject: string | Task, said?: string | null, isAwaited = false, cause?: ErrorCause): Trouble {
   const info = errorInfo(code);
@@ -86,7 +86,7 @@ export function tryReadCause(result: Tagged & { readonly errorMessage?: string |
   return ERROR_CAUSE.read(result) ?? tryReadOldCause(result.errorMessage);
 }
 
-/** The way to a broker: refused, silent, closed, or not speaking Kafka. Another try may go through. */
+/** Makes the retryable Trouble for a connection that was refused, timed out, was closed, or does not speak the Kafka protocol. */
 export function connectionTrouble(place: string, detail: string, cause?: Error): Trouble {
   return new Trouble({
     code: "broker-unreachable",
@@ -123,7 +123,7 @@ export class TlsFailure extends Error {}
 /** The cause of a "broker-unreachable" whose broker has closed the connection so early that it may demand TLS or authentication. */
 export class ClosedEarly extends Error {}
 
-/** The cause of one of several addresses counts too. */
+/** If several addresses were tried, the cause of any one of them counts. */
 export function hasCause(error: unknown, kind: new () => Error): boolean {
   if (error instanceof AggregateError) return error.errors.some((each) => hasCause(each, kind));
   return error instanceof kind || (error instanceof Error && hasCause(error.cause, kind));
@@ -131,7 +131,7 @@ export function hasCause(error: unknown, kind: new () => Error): boolean {
 
 export const hasTimedOut = (error: unknown): boolean => hasCause(error, RequestTimeout);
 
-/** The cluster answers, and one of its brokers does not. `cause`: the "broker-unreachable" of the way to it. */
+/** Makes the Trouble for one unreachable broker in a cluster that responds. `cause` is the "broker-unreachable" of that connection. */
 export function peerTrouble(who: string, cause: Trouble): Trouble {
   return new Trouble({
     code: cause.code,
@@ -144,10 +144,10 @@ export function peerTrouble(who: string, cause: Trouble): Trouble {
 
 const OWNER_IS_AWAY = new Set(["leader-not-available", "not-leader-or-follower", "coordinator-not-available", "not-coordinator"]);
 
-/** The cluster answers, and a partition has no owner that does. */
+/** Returns whether the cluster responds but a partition's leader does not, which a takeover fixes. */
 export function isEndedByTakeover({ code, cause }: Trouble): boolean {
   return OWNER_IS_AWAY.has(code) || (code === "broker-unreachable" && cause instanceof Trouble);
 }
 
-/** It ends by itself, but takes as long as the coordinator needs to read its log. */
+/** This error clears by itself, but only when the coordinator has loaded its log. */
 export const isCoordinatorLoading = ({ code }: Trouble): boolean => code === "coordinator-load-in-progress";

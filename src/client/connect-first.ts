@@ -8,7 +8,7 @@ import { connectionTrouble } from "./client-troubles.ts";
 /** How long a connection attempt runs before the next address is tried too. */
 const HEAD_START_MS = 500;
 
-/** Tries `places` in their order, and resolves with the first success. Other connections that come about are the caller's to close. */
+/** Tries `places` in their order, and resolves with the first success. The caller must close any other connection that opens. */
 export async function connectFirst<Connection>(
   places: readonly Place[],
   connect: (place: Place) => Promise<Connection>,

@@ -35,7 +35,7 @@ export const EARLIEST = -2n;
 const FETCH_MAX_VERSION = 12;
 export const MAX_FETCH_BYTES = 8 * 1024 * 1024;
 const MAX_PARTITION_BYTES = 1024 * 1024;
-/** A batch may expand to this; Kafka's own default bound for a record is far below. */
+/** The maximum decompressed size of a batch. Kafka's default limit for a record is far lower. */
 const MAX_BATCH_CONTENT_BYTES = 256 * 1024 * 1024;
 
 /** Partitions of `topic` by the broker that leads them. Throws a retryable Trouble for one without a leader. */
@@ -92,7 +92,7 @@ export interface FetchAsk {
   readonly maxWaitMs: number;
   readonly maxBytes: number;
   readonly partitionMaxBytes: number;
-  /** read_committed */
+  /** Whether the isolation level is read_committed. */
   readonly isCommitted: boolean;
 }
 
@@ -123,7 +123,7 @@ export interface FetchedBatch {
   readonly bytes: Uint8Array;
   readonly baseOffset: bigint;
   readonly nextOffset: bigint;
-  /** A control batch, or one of a transaction that the answer lists as aborted. */
+  /** Whether it is a control batch, or belongs to a transaction that the response lists as aborted. */
   readonly isHidden: boolean;
 }
 
@@ -161,7 +161,7 @@ export class Consumer {
   #topic: TopicInfo;
   /** Partition -> next offset. */
   readonly #positions: Map<number, bigint>;
-  /** By partition: the broker that an answer has named to read from (KIP-392). After a failure the leaders are asked again. */
+  /** The preferred read replica of each partition (KIP-392). After a failure, fetches go to the leaders again. */
   readonly #replicas = new Map<number, number>();
 
   /** `isCommitted`: read_committed. */
@@ -182,15 +182,15 @@ export class Consumer {
     return this.#heldAt;
   }
 
-  /** No longer read. */
+  /** Stops reading the partition. */
   drop(partition: number): void {
     this.#heldAt.delete(partition);
     this.#positions.delete(partition);
   }
 
   /**
-   * One round; empty when nothing came within `maxWaitMs`. Moves the positions. Rejects with a Trouble when the bounded retries are used
-   * up.
+   * Fetches once and advances the positions. The result is empty if nothing arrived within `maxWaitMs`. Rejects with a Trouble when the
+   * retries are exhausted.
    */
   async poll(maxWaitMs: number, partitionMaxBytes = MAX_PARTITION_BYTES): Promise<readonly ConsumedRecord[]> {
     let isFirst = true;
@@ -245,7 +245,10 @@ export class Consumer {
   }
 }
 
-/** Without control batches. A fetch may end within a batch: that one comes whole with the next. `next`: the offset after the last whole batch, or 0. */
+/**
+ * Decodes the records, except those of control batches. A fetch may end within a batch, which the next fetch then returns whole. `next` is
+ * the offset after the last whole batch, or 0.
+ */
 export function decodeRecords(
   bytes: Uint8Array,
   blocks: BlockCodecs,

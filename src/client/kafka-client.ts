@@ -23,15 +23,15 @@ export interface KafkaClientOptions extends ConnectionOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly bootstrap: readonly Place[];
-  /** Tries after the first one. */
+  /** The number of attempts after the first one. */
   readonly retries: number;
   /** For this long after the first failure, an unavailable leader or coordinator is retried even if `retries` is used up. */
   readonly takeoverWaitMs?: number;
-  /** The same for a coordinator that answers that it is still loading. */
+  /** Like `takeoverWaitMs`, for a coordinator that is still loading. */
   readonly loadWaitMs?: number;
   /** This long after the first failure, the client gives up on a broker that does not respond, even if retries are left. */
   readonly silenceMs?: number;
-  /** Before the second try; doubles up to `MAX_PAUSE_MS`. */
+  /** The backoff before the second attempt. It doubles up to `MAX_PAUSE_MS`. */
   readonly retryBackoffMs: number;
   /** When it aborts, the connections are closed and nothing is tried again. */
   readonly signal?: AbortSignal;
@@ -55,15 +55,15 @@ export interface TopicInfo {
   readonly name: string;
   readonly topicId: string;
   readonly isInternal: boolean;
-  /** In order of number. */
+  /** Sorted by partition number. */
   readonly partitions: readonly TopicPartitionInfo[];
 }
 
 const MAX_PAUSE_MS = 1000;
 const CHECK_LISTED_MS = 1000;
-/** A firewall drops packets without a response, so all tries together take a minute. */
+/** The delay before `onSilence` is called. A firewall drops packets without a response, so all attempts together take a minute. */
 const SAY_SILENCE_MS = 5000;
-/** Versions in which topics are named and not numbered by id. */
+/** The highest Metadata version that is used. Topics are requested by name, not by id. */
 const METADATA_MAX_VERSION = 12;
 const METADATA_TAGS_FROM_VERSION = 9;
 const FIRST_WITH_MANY_KEYS = 4;
@@ -84,7 +84,7 @@ export class KafkaClient {
     options.signal?.addEventListener("abort", () => this.close(), { once: true });
   }
 
-  /** Runs `body` again while it rejects with a retryable Trouble; `metadata.refresh` in between is the body's own. */
+  /** Retries `body` while it rejects with a retryable Trouble. `body` must refresh the metadata itself. */
   async retrying<T>(body: () => Promise<T>): Promise<T> {
     const { clock, random, retries, retryBackoffMs, takeoverWaitMs = 0, loadWaitMs = 0 } = this.options;
     const { silenceMs = Number.POSITIVE_INFINITY } = this.options;
@@ -126,7 +126,7 @@ export class KafkaClient {
     return connection;
   }
 
-  /** Where a broker listens, from metadata. Rejects with a retryable Trouble when the cluster does not list it. */
+  /** Connects to a broker at its address from metadata. Rejects with a retryable Trouble when the cluster does not list it. */
   async broker(nodeId: number): Promise<ClientConnection> {
     let place = this.#brokers.get(nodeId);
     if (place === undefined) {
@@ -142,7 +142,7 @@ export class KafkaClient {
     return this.#controllerId < 0 ? this.any() : this.broker(this.#controllerId);
   }
 
-  /** Node ids. */
+  /** Returns the node ids of the brokers. */
   async listBrokers(): Promise<readonly number[]> {
     await this.metadata([]);
     return [...this.#brokers.keys()];
@@ -218,7 +218,7 @@ export class KafkaClient {
     this.#connections.clear();
   }
 
-  /** A broker that another one has named. */
+  /** Connects to a broker whose address came from another broker. */
   async #reach(who: string, nodeId: number, place: Place): Promise<ClientConnection> {
     using _ = this.#watchSilence(`broker ${nodeId}`, [place]);
     try {

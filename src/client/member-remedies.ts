@@ -4,7 +4,7 @@ import { KafkaTrouble } from "./client-troubles.ts";
 import { ANY_ACL, askFor, type WantedAccess } from "./plain-errors.ts";
 
 const TRY_AGAIN = "try again; if it lasts, tell an operator of the cluster";
-/** By code. The usual remedies of these need a broker's settings, its log or the cluster's health. */
+/** Remedies by error code. The usual remedies for these errors need a broker's settings, its log or the cluster's health. */
 const FOR_OPERATORS: Readonly<Record<string, string>> = {
   "topic-deletion-disabled": "ask an operator of the cluster to set delete.topic.enable=true",
   "delegation-token-auth-disabled": "ask an operator of the cluster to set delegation.token.secret.key",

@@ -17,7 +17,7 @@ export interface PlainError {
 
 /** What a user who was denied must ask an administrator for. */
 export interface WantedAccess {
-  /** It follows "ask for": "READ on topic orders". */
+  /** The text that follows "ask for", such as "READ on topic orders". */
   readonly grant: string;
   /**
    * What a denial in the name of the cluster is about, if a member of a tenant gets a remedy of its own for that.
@@ -88,7 +88,7 @@ export const PLAIN_ERRORS: Partial<Record<ErrorCodeName, PlainError>> = {
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: { text: "a permission on the transactional id is missing", grant: ANY_ACL },
 };
 
-/** Sentences of brokers that say no more than the error's name. */
+/** Matches the error messages of brokers that say no more than the error's name. */
 const EMPTY_SENTENCES = /^(Authorization failed|The topic '.*' does not exist|Topic '.*' already exists|Group .* not found)$/s;
 
 interface Reworded {
@@ -148,14 +148,14 @@ export function joinPlainly(subject: string, reason: string): string {
 
 const RESOURCES = { topic: AclResource.TOPIC, group: AclResource.GROUP, cluster: AclResource.CLUSTER } as const;
 
-/** An operation of an ACL, and what it is on. */
+/** A required permission: an ACL operation and its resource. */
 export type Need = readonly [keyof typeof Operation, "topic" | "group", name: string] | readonly [keyof typeof Operation, "cluster"];
 
-/** What a request is for. */
+/** Describes the purpose of a request, for its error messages. */
 export interface Task {
   /** How the message of any other error begins: "topic orders was not deleted". */
   readonly failure: string;
-  /** It follows "you may not": "delete topic orders". */
+  /** The text that follows "you may not", such as "delete topic orders". */
   readonly action: string;
   readonly needs: readonly Need[];
   readonly area?: WantedAccess["area"];
@@ -172,7 +172,7 @@ export const accessTask = (failure: string, action: string, operation: "ALTER" |
 export const reading = (topic: string, partition: number): Task =>
   task(`partition ${topic}-${partition}`, `read topic ${topic}`, ["READ", "topic", topic]);
 
-/** Undefined: the error is no refusal for something that the task is known to need. */
+/** Returns undefined unless the error denies a permission that the task is known to need. */
 export function explainRefusal(
   name: string,
   { action, needs }: Task,

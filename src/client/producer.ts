@@ -40,10 +40,10 @@ interface ProducerIdentity {
   readonly producerEpoch: number;
 }
 
-/** Versions that name topics; later ones use ids. */
+/** The last Produce version that identifies topics by name. Later versions use ids. */
 export const PRODUCE_MAX_VERSION = 12;
 const TIMEOUT_MS = 30_000;
-/** Well under Kafka's default max.message.bytes of 1,048,588. */
+/** The maximum batch size. It is well under Kafka's default max.message.bytes of 1,048,588. */
 const MAX_BATCH_BYTES = 512 * 1024;
 const RECORD_OVERHEAD_BYTES = 32;
 const SEQUENCE_MASK = 0x7fffffff;
@@ -60,10 +60,10 @@ export class Producer {
     this.#options = options;
   }
 
-  /** Resolves when all are acknowledged as `acks` asks. Rejects with a Trouble: some may have been written then. */
+  /** Resolves when all records are acknowledged as `acks` requires. If it rejects with a Trouble, some records may have been written. */
   async send(partition: number, records: readonly RecordInput[]): Promise<void> {
     if (this.#options.isIdempotent) {
-      // Sends that begin together share one identity: sequences are counted under it.
+      // Concurrent sends share one producer id, under which the sequences are counted.
       this.#initialising ??= this.#options.client.retrying(() => requestProducerId(this.#options.client));
       this.#identity = await this.#initialising;
     }
@@ -130,7 +130,7 @@ export class Producer {
 export async function requestProducerId(client: KafkaClient): Promise<ProducerIdentity> {
   const request = newInitProducerIdRequest({ transactionalId: null, transactionTimeoutMs: 60_000 });
   const answer = await (await client.any()).request(initProducerIdApi, request, { max: 5 });
-  // Kafka refuses this in the name of the cluster, but WRITE on any topic is enough.
+  // Kafka reports this as a cluster authorization failure, but WRITE on any topic is enough.
   if (answer.errorCode === ErrorCodes.CLUSTER_AUTHORIZATION_FAILED) {
     const facts = { code: "cluster-authorization-failed", message: "you may not write to any topic", retryable: false };
     throw denialTrouble(facts, { grant: "WRITE on the topic, which the role producer includes", area: "topic" });
@@ -150,7 +150,7 @@ export function estimateBytes(record: RecordInput): number {
   return bytes;
 }
 
-/** A record larger than the bound goes alone; the broker says whether it is too large. */
+/** A record above the size limit gets a batch of its own. The broker decides whether it is too large. */
 export function splitBySize<Input extends RecordInput>(records: readonly Input[]): Generator<readonly Input[]> {
   return groupBySize(records, MAX_BATCH_BYTES, estimateBytes);
 }

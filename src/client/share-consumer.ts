@@ -14,7 +14,7 @@ import { type AcknowledgeType, type DeliveredRecord, ShareSession } from "./shar
 const [JOIN_EPOCH, LEAVE_EPOCH] = [0, -1];
 /** A new group has its assignment soon after the first heartbeat, so a member without one asks early. The pause doubles up to the group's interval. */
 const FIRST_PAUSE_MS = 50;
-/** A round ends with its slowest leader, and records of the others wait for that. */
+/** The maximum fetch wait with several leaders. A poll ends with its slowest leader, and the records of the others wait for that. */
 const SHARED_WAIT_MS = 100;
 
 export class ShareConsumer {
@@ -94,7 +94,10 @@ export class ShareConsumer {
     this.#heartbeatAtMs = this.#client.options.clock.monotonicMs() + pauseMs;
   }
 
-  /** With fewer records wanted than there are leaders, they are asked in turns, until one has records or all were asked. */
+  /**
+   * If fewer records are wanted than there are leaders, the leaders are asked one group after another, until one has records or all were
+   * asked.
+   */
   async #fetch(maxWaitMs: number, maxRecords: number): Promise<readonly DeliveredRecord[]> {
     const leaders = [...Map.groupBy(this.#assigned, (index) => this.#topic.partitions[index]?.leaderId ?? -1)];
     const waitMs = leaders.length > 1 ? Math.min(maxWaitMs, SHARED_WAIT_MS) : maxWaitMs;

@@ -10,7 +10,7 @@ import { expectNone, kafkaTrouble } from "./client-troubles.ts";
 import { type ConsumedRecord, decodeRecords, MAX_FETCH_BYTES } from "./consumer.ts";
 import type { TopicInfo } from "./kafka-client.ts";
 
-/** Kafka's numbers. */
+/** The acknowledge types, with Kafka's numeric ids. */
 export const AcknowledgeType = { accept: 1, release: 2, reject: 3 } as const;
 export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeType];
 /** For an acquired offset that has no record: log compaction has removed it, or it is a marker. */

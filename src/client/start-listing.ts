@@ -1,4 +1,6 @@
-/** The console runs this client on a broker's event loop, so work on lists that grow with the cluster is split into turns. */
+/**
+ * The console runs this client on a broker's event loop, so work on lists that grow with the cluster is split across event-loop iterations.
+ */
 import type { Clock } from "../base/clock.ts";
 import { Turns } from "../base/turns.ts";
 

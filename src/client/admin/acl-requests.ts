@@ -1,4 +1,4 @@
-/** The ACL APIs as `weir acl` and the console use them, and one ACL in words. */
+/** The ACL requests of `weir acl` and the console, and the text that describes one ACL. */
 
 import { mistake } from "../../base/trouble.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
@@ -34,7 +34,7 @@ export async function createAcls(client: KafkaClient, acls: readonly Acl[], onAd
   });
 }
 
-/** Each ACL once, also where several filters find it. */
+/** Returns each ACL once, even if several filters match it. */
 export async function findAcls(client: KafkaClient, filters: readonly AclFilter[]): Promise<readonly Acl[]> {
   const found: Acl[] = [];
   const keys = new Set<string>();
@@ -58,7 +58,7 @@ export async function findAcls(client: KafkaClient, filters: readonly AclFilter[
   return found;
 }
 
-/** Answers those that were deleted. */
+/** Returns the ACLs that were deleted. */
 export async function deleteAcls(client: KafkaClient, filters: readonly AclFilter[]): Promise<readonly Acl[]> {
   return client.retrying(async () => {
     const request = newDeleteAclsRequest({ filters: filters.map((filter) => newDeleteAclsFilter(toRequest(filter))) });
@@ -94,7 +94,7 @@ async function listVisibleTenants(client: KafkaClient): Promise<readonly TenantR
   return answer?.kind === "tenants" ? answer.tenants : [];
 }
 
-/** As `findMissingType`. The grant of a shared topic names no group, because the reader has its own. */
+/** Works like `findMissingType`. The grant of a shared topic names no group, because the reader has its own. */
 export async function findMissingScope(
   client: KafkaClient,
   role: RoleName,
@@ -135,7 +135,7 @@ export async function planGrant(
   throw mistake("invalid-scope", `the role admin is for the whole cluster, and this principal is inside the tenant ${tenant}`, remedy);
 }
 
-/** null: of all principals. */
+/** Returns a filter for all ACLs of a principal, or of all principals if it is null. */
 export const everythingOf = (principal: string | null): AclFilter => ({
   resourceType: AclResource.ANY,
   resourceName: null,

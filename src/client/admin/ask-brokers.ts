@@ -22,17 +22,17 @@ export interface MissingBroker {
 export interface BrokerAnswers {
   /** The report of the broker that was asked first. Only it has a survey. */
   readonly home: StatsReport;
-  /** By node id, with `home`. */
+  /** The reports by node id, including `home`. */
   readonly reports: ReadonlyMap<number, StatsReport>;
   readonly missing: MissingBroker[];
 }
 
-/** Undefined: `work` has ended with a Trouble, or is late. */
+/** Returns undefined if `work` rejects with a Trouble or times out. */
 export function tryInTime<Result>(clock: Clock, work: Promise<Result>): Promise<Result | undefined> {
   return withDeadline(clock, ANSWER_WITHIN_MS, work).catch(ignoreTrouble);
 }
 
-/** `findHome`: the node id at the host that answers first. */
+/** `findHome` returns the node id of the host that responds first. */
 export async function askBrokers(kafka: KafkaClient, question: StatsRequest, findHome: (host: string) => number): Promise<BrokerAnswers> {
   const { clock } = kafka.options;
   const ask = async (connection: ClientConnection, asked: StatsRequest) => {

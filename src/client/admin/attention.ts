@@ -9,14 +9,14 @@ import { DEGRADATION_OUTLOOKS, judgeRecovered, judgeWaiting, partitionsHave, SID
 export interface Attention {
   /** An error makes the cluster unhealthy, and a warning makes it degraded. */
   readonly severity: "error" | "warning" | "info";
-  /** Stable. */
+  /** A stable identifier of the kind of problem. */
   readonly code: string;
   readonly message: string;
   readonly remedy: string | null;
   readonly broker: number | null;
   /** When it happened, if it is about the past. */
   readonly atMs?: number;
-  /** What else it is about. The Overview links the group, the topic and its partition. */
+  /** The other resources that the problem concerns. The Overview links the group, the topic and its partition. */
   readonly group?: string;
   readonly topic?: string;
   readonly partition?: number;
@@ -161,7 +161,7 @@ export function judgeFailures(failures: readonly FailureReport[], brokers: reado
   const listed = recent.map(({ broker, status, message, atMs }): Attention => {
     const facts = { message, broker, atMs };
     if (status !== "lost") return { severity: "info", code: "broker-failed", ...facts, remedy: FIND_CAUSE };
-    // Until then, partitions depend on its registration.
+    // A broker can be forgotten only after it has left. Until then, partitions depend on its registration.
     const mayForget = (brokers.find(({ id }) => id === broker)?.state ?? "left") === "left";
     const forget = mayForget ? ` If you no longer need it, run: weir cluster forget ${broker}` : "";
     return {

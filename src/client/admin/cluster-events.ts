@@ -15,7 +15,7 @@ import { askBroker } from "../own-calls.ts";
 import { describeBrokers } from "./brokers.ts";
 
 export interface ListedBroker extends BrokerReportFields {
-  /** Null: it has not failed within a day, or the server keeps no events. */
+  /** Null if the broker has not failed within a day, or the server keeps no events. */
   readonly failure: FailureReport | null;
 }
 
@@ -30,8 +30,8 @@ export function addFailures(brokers: readonly BrokerReportFields[], failures: re
 }
 
 /**
- * A broker with a remote side is no longer reported after its takeover. These are the ones that are still missed. They stay apart from the
- * list of brokers, because scripts wait until a lost broker has left that list.
+ * A broker with a remote WAL replica is no longer reported after its takeover. This lists such brokers that are still missing. They stay
+ * apart from the list of brokers, because scripts wait until a lost broker has left that list.
  */
 export function listRemoved(brokers: readonly BrokerReportFields[], failures: readonly FailureReport[]): ListedBroker[] {
   const ids = new Set(brokers.map(({ id }) => id));
@@ -41,19 +41,19 @@ export function listRemoved(brokers: readonly BrokerReportFields[], failures: re
     .map((failure) => ({ ...empty, id: failure.broker, rack: failure.rack, failure }));
 }
 
-/** The cluster is one broker short because of it. */
+/** Returns whether the cluster still lacks a broker because of this failure. */
 export function isMissed(failure: FailureReport | null): boolean {
   return failure?.status === "lost" && failure.isRecent;
 }
 
-/** It does not run, and did not stop by itself. Its `state` says only how far its takeover has come. */
+/** Returns whether the broker is down without a clean shutdown. Its `state` says only how far its takeover has progressed. */
 export function hasFailed({ failure }: Pick<ListedBroker, "failure">): boolean {
   return failure !== null && failure.status !== "back";
 }
 
 /** Removes a broker that owns nothing from the list, with the warning of its failure. */
 export async function forgetBroker(client: KafkaClient, brokerId: number): Promise<void> {
-  // Only Weir reports its brokers. Kafka would unregister one that runs.
+  // Only Weir reports its brokers. Kafka would unregister a running broker.
   const reported = await describeBrokers(client);
   const failures = (await readClusterEvents(client, { limit: 0 }))?.failures ?? [];
   const broker = [...reported, ...listRemoved(reported, failures)].find(({ id }) => id === brokerId);

@@ -45,7 +45,7 @@ export function topicResource(name: string): ConfigResource {
   return { title: `topic ${name}`, resourceType: ConfigResourceType.TOPIC, resourceName: name };
 }
 
-/** A value of null goes back to the default. */
+/** A null value resets the setting to its default. */
 export type SettingChanges = readonly (readonly [string, string | null])[];
 
 export interface DescribedConfig {
@@ -56,7 +56,7 @@ export interface DescribedConfig {
   readonly isReadOnly: boolean;
 }
 
-/** What is set for one broker is asked of that broker. */
+/** Requests about one broker's settings go to that broker. */
 function connect(client: KafkaClient, { resourceType, resourceName }: ConfigResource) {
   return resourceType === ConfigResourceType.BROKER && /^\d{1,9}$/.test(resourceName) ? client.broker(Number(resourceName)) : client.any();
 }
@@ -77,7 +77,7 @@ export async function describeConfigs(
   return (await connection.request(describeConfigsApi, newDescribeConfigsRequest({ resources }))).results;
 }
 
-/** In order of name. */
+/** Returns the settings, sorted by name. */
 export async function readConfigs(client: KafkaClient, resource: ConfigResource): Promise<readonly DescribedConfig[]> {
   const { title, resourceType, resourceName } = resource;
   const [answer] = await describeConfigs(await connect(client, resource), resourceType, [resourceName]);

@@ -23,7 +23,7 @@ export async function readFromAllBrokers<Report>(client: KafkaClient, call: OwnC
   return Promise.all((await client.listBrokers()).map(read));
 }
 
-/** It needs DESCRIBE on the cluster. */
+/** Reads the cost report of each broker. It needs DESCRIBE on the cluster. */
 export const readCostReports = (client: KafkaClient) => readFromAllBrokers(client, COSTS_CALL, "costs");
 
 /** With `onlyTopic`, the rows and the storage are those of that topic, and zones are left out. */
@@ -58,7 +58,7 @@ export function sumCosts(reports: readonly CostReportFields[], onlyTopic?: strin
     producedBytes: ofTopic,
     objectBytes,
     ...(tableBytes > 0 && { tableBytes }),
-    // Requests are made for all topics together: each has its share of the bytes.
+    // Requests serve all topics together, so each topic pays for its share of the produced bytes.
     dollarsPerMonth: storageDollars + (producedBytes === 0 ? 0 : (ofTopic / producedBytes) * monthlyRequests),
   }));
   rows.sort((left, right) => right.dollarsPerMonth - left.dollarsPerMonth || left.name.localeCompare(right.name));

@@ -16,7 +16,7 @@ export async function listDeleted(client: KafkaClient): Promise<DeletedTopics> {
   return (await askBroker(await client.any(), DELETED_TOPICS_CALL, null, "the deleted topics cannot be listed")) ?? UNSUPPORTED;
 }
 
-/** What the deletion of a topic has left. */
+/** Says whether, and for how long, the deletion of a topic can be undone. */
 export interface Undo {
   /** For how long the topic can be undeleted. 0: not at all. */
   readonly undeleteMs: number;
@@ -37,11 +37,11 @@ export async function findUndo(client: KafkaClient): Promise<((name: string) => 
 
 export interface DeletedChoice {
   readonly name: string;
-  /** undefined: all of that name. */
+  /** Undefined selects all deleted topics of that name. */
   readonly topicId: string | undefined;
 }
 
-/** The newest first, and never empty. */
+/** Returns the matching deleted topics, the newest first. The list is never empty. */
 export async function findDeleted(client: KafkaClient, { name, topicId }: DeletedChoice): Promise<readonly DeletedTopic[]> {
   const { topics, obstacle, limit } = await listDeleted(client);
   const found = topics.filter((topic) => topic.name === name && (topicId ?? topic.topicId) === topic.topicId);
@@ -97,7 +97,7 @@ export function purgeDeleted(client: KafkaClient, { name, topicId }: DeletedTopi
   return purgeById(client, topicId, `the deleted topic ${name} was not purged`);
 }
 
-/** The usual remedy is to delete the existing topic, which would then be the one that comes back. */
+/** The usual remedy is to delete the existing topic. But the next undelete would then restore that topic. */
 function replaceRemedy(error: unknown): never {
   if (!(error instanceof Trouble) || error.code !== "topic-already-exists") throw error;
   throw nonRetryable(error.code, error.message, "choose another name, with --as on the command line");

@@ -13,7 +13,7 @@ export type Offsets = ReadonlyMap<number, bigint>;
 
 export interface WantedFork extends Pick<WantedTopic, "name" | "settings"> {
   readonly at: StartTarget;
-  /** With what log compaction has removed. */
+  /** Whether the fork includes the records that log compaction has removed. */
   readonly isUncleaned: boolean;
 }
 
@@ -21,7 +21,7 @@ export interface Fork {
   /** Undefined: this user may not describe the fork's settings. */
   readonly forkedAt: Offsets | undefined;
   readonly completeFrom: Offsets | undefined;
-  /** It has none of the source's settings, because this user may not describe them. */
+  /** The fork has none of the source's settings, because this user may not describe them. */
   readonly lacksSettings: boolean;
   /** The source has a table, and the fork has none. */
   readonly tableWarning: string | undefined;
@@ -42,7 +42,7 @@ export async function createFork(client: KafkaClient, source: TopicInfo, { name,
     ["CREATE", "topic", wanted.name],
   );
   const leaders = [...byLeader(source).keys()];
-  // Each of several owners uploads what it has; a single one does so when it is asked to fork.
+  // With several leaders, each first uploads its records. A single leader does so when it receives the fork request.
   if (leaders.length > 1) await Promise.all(leaders.map(async (id) => requestTopic(await client.broker(id), wanted, failure, true)));
   const created = await requestTopic(await client.controller(), wanted, failure);
   return {
@@ -63,7 +63,7 @@ function findOffsets(created: CreatableTopicResult, setting: string): Offsets | 
   return offsets && new Map(offsets.map((offset, partition) => [partition, BigInt(offset)]));
 }
 
-/** In the form of the setting: for each partition an offset, with "+" for its whole log. */
+/** Returns the fork's end offsets in the format of the setting: an offset for each partition, with "+" for its whole log. */
 async function planEnds(client: KafkaClient, topic: TopicInfo, at: StartTarget): Promise<string> {
   const ends = await readOffsets(client, topic, LATEST);
   const places = at.kind === "place" && at.timestamp !== LATEST ? await readOffsets(client, topic, at.timestamp) : undefined;

@@ -23,7 +23,7 @@ export interface Move {
   readonly to: number;
 }
 
-/** What of a topic a drain must know. */
+/** The fields of a topic that a drain needs. */
 export interface LedTopic {
   readonly name: string;
   readonly partitions: readonly { readonly partition: number; readonly leaderId: number }[];
@@ -55,7 +55,7 @@ export async function prepareDrain(
   return { topics, moves: planDrain(topics, preferUnmarked(others), nodeId, homes) };
 }
 
-/** Resolves when the owners have taken the moves, which go on after that. */
+/** Resolves when the leaders have accepted the moves, which then continue in the background. */
 export async function submitMoves(client: KafkaClient, moves: readonly Move[], isDrain: boolean): Promise<void> {
   const topics = [...Map.groupBy(moves, ({ topic }) => topic)].map(([name, ofTopic]) =>
     newReassignableTopic({
@@ -89,7 +89,7 @@ async function listOthers(
     .filter(({ nodeId, marks }) => nodeId !== drainedId && !marks.some((mark) => REFUSING_MARKS.includes(mark)));
 }
 
-/** The ids of those without a mark, or of all if each has one. */
+/** Returns the ids of the brokers without a mark, or of all brokers if each has one. */
 function preferUnmarked(receivers: readonly Receiver[]): readonly number[] {
   const unmarked = receivers.filter(({ marks }) => marks.length === 0);
   return (unmarked.length > 0 ? unmarked : receivers).map(({ nodeId }) => nodeId);
@@ -123,7 +123,7 @@ async function readHomeZones(client: KafkaClient, names: readonly string[]): Pro
   );
 }
 
-/** Each partition of the broker goes to the other one that has the fewest then. A topic in `homes` has its own receivers. */
+/** Assigns each partition of the broker to the other broker that then has the fewest. A topic in `homes` has its own receivers. */
 export function planDrain(
   topics: readonly LedTopic[],
   brokerIds: readonly number[],

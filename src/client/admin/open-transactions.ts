@@ -43,7 +43,7 @@ export async function readOpenTransactions(
   return (await Promise.all(work)).flat().sort((left, right) => comparePartitions(left, right) || left.firstOffset - right.firstOffset);
 }
 
-/** No broker lists the open transactions of these partitions. Null: of all topics. */
+/** Counts the offline partitions, whose open transactions no broker lists. Null selects all topics. */
 export async function countOfflinePartitions(client: KafkaClient, topics: readonly string[] | null): Promise<number> {
   if (topics === null) return (await askBroker(await client.any(), STATS_CALL, { isSurveyed: true }))?.survey?.offlinePartitions ?? 0;
   const { topics: found } = await client.metadata(topics, false, true);

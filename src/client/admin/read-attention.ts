@@ -21,7 +21,7 @@ export interface ClusterState {
 
 /** `eventCount`: how many of the newest events are wanted. */
 export async function readAttention(kafka: KafkaClient, { home, reports, missing }: BrokerAnswers, eventCount = 0): Promise<ClusterState> {
-  // Without the right, the requests would be refused, and each refusal is logged.
+  // Without the permission, the requests would be denied, and each denial is logged.
   const [listed, history, ofApplications, ofTables] = await Promise.all([
     home.vitals && describeBrokers(kafka),
     home.vitals && readClusterEvents(kafka, { limit: eventCount }),

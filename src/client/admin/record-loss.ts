@@ -1,6 +1,6 @@
 /**
- * How many records a change of a topic's settings gives up. Records are counted by their offsets, so compacted records and the markers of
- * transactions count too. Retention deletes whole ranges, so some of the records stay for a while.
+ * Counts the records that a change of a topic's settings would delete. Records are counted by their offsets, so compacted records and the
+ * markers of transactions count too. Retention deletes whole ranges, so some of the records stay for a while.
  */
 
 import { countBigRecords } from "../../base/collections/offset-gaps.ts";
@@ -20,7 +20,7 @@ import { readGaps } from "./topics/read-gaps.ts";
 export interface RecordLoss {
   /** Records beyond the new retention. For `retention.bytes` it assumes that all records have one size. */
   readonly deleted: bigint;
-  /** Other records that log compaction begins to thin out. */
+  /** The other records that become subject to log compaction. */
   readonly compacted: bigint;
   readonly total: bigint;
 }
@@ -45,7 +45,7 @@ export async function findLossOfDefaults(client: KafkaClient, changes: SettingCh
   const deciding = changes.filter(([setting]) => DECIDING.some((each) => setting === `log.${each}`));
   const ofTopics = deciding.map(([setting, value]) => [setting.slice("log.".length), value] as const);
   if (ofTopics.length === 0) return undefined;
-  // A topic does not show what lies beneath the default that is removed.
+  // A topic's description does not show which value applies after the default is removed.
   if (ofTopics.some(([, value]) => value === null)) return "unknown";
   const topics = (await client.retrying(() => client.metadata(null))).topics.filter(({ isInternal }) => !isInternal);
   if (topics.length > MOST_TOPICS) return "unknown";
@@ -63,12 +63,12 @@ export async function findLossOfDefaults(client: KafkaClient, changes: SettingCh
 interface LossOptions {
   /** The changes apply only to settings that the topic does not have itself. */
   readonly areDefaults?: boolean;
-  /** What a setting is after a reset. Without it, a broker's settings are read, which needs a permission on the cluster. */
+  /** Returns a setting's value after a reset. Without it, a broker's settings are read, which needs a permission on the cluster. */
   readonly getDefault?: GetDefault;
 }
 type GetDefault = (setting: TopicSetting) => string;
 
-/** The description of a topic does not tell: as in Kafka, its synonyms leave out `log.retention.hours`. */
+/** Reads the defaults from a broker. A topic's description is not enough: as in Kafka, its synonyms leave out `log.retention.hours`. */
 async function readDefaults(client: KafkaClient): Promise<GetDefault> {
   const [nodeId] = await client.listBrokers();
   const configs = await readConfigs(client, {
@@ -134,7 +134,7 @@ async function countLoss(client: KafkaClient, topic: TopicInfo, rules: Rules): P
     Number.isFinite(rules.retentionBytes) ? readStoredBytes(client, topic) : 0,
   ]);
   if (storedBytes === undefined) return "unknown";
-  // Read last, so that no other offset lies beyond them.
+  // The end offsets are read last, so that no other offset lies beyond them.
   const ends = await readOffsets(client, topic, LATEST);
   const gaps = await readGaps(client, topic, (partition) => ends.get(partition));
   const logs = [...ends].map(([partition, end]) => {
@@ -148,7 +148,7 @@ async function countLoss(client: KafkaClient, topic: TopicInfo, rules: Rules): P
   return { deleted: BigInt(total - staying), compacted: BigInt(rules.isCompacted ? staying : 0), total: BigInt(total) };
 }
 
-/** With the records that are only in WALs, which DescribeLogDirs leaves out. Undefined: a broker reports no stats. */
+/** Includes the records that are only in WALs, which DescribeLogDirs leaves out. Returns undefined if a broker reports no stats. */
 async function readStoredBytes(client: KafkaClient, topic: TopicInfo): Promise<number | undefined> {
   const ask = async (nodeId: number) => (await askBroker(await client.broker(nodeId), STATS_CALL, { topics: [topic.name] }))?.topics[0];
   const rows = await Promise.all([...byLeader(topic).keys()].map(ask));

@@ -8,7 +8,7 @@ import { listTables } from "./tables.ts";
 
 /** The most findings that are shown for each code. */
 const SHOWN = 3;
-/** A shorter lag is only a note, because a new table begins behind. */
+/** The table lag from which a finding is a warning. A shorter lag is only a note, because a new table starts with a lag. */
 const LONG_LAG_MS = 15 * 60_000;
 const RECENT_GAP_MS = 86_400_000;
 

@@ -15,14 +15,14 @@ export interface ReaderLines {
 }
 
 const SPARK_RUNTIME = "org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:1.12.0";
-/** By the scheme of a table's location. */
+/** The Iceberg module that Spark needs, by the URL scheme of a table's location. */
 const SPARK_STORE_MODULES: Readonly<Record<string, string>> = {
   s3: "aws-bundle",
   gs: "gcp-bundle",
   abfss: "azure-bundle",
   oss: "aws-bundle",
 };
-/** The same. The line for `s3` depends on the bucket. */
+/** The secret that DuckDB needs, by the same scheme. The line for `s3` depends on the bucket. */
 const DUCKDB_SECRETS: Readonly<Record<string, string>> = {
   gs: "CREATE SECRET (TYPE gcs, KEY_ID 'HMAC_KEY', SECRET 'HMAC_SECRET');",
   abfss: "CREATE SECRET (TYPE azure, PROVIDER credential_chain);",
@@ -137,7 +137,7 @@ function writePyIceberg(table: TableAddress): string {
 
 function writeSpark(table: TableAddress): string {
   const delegation = table.files === "vended" ? "vended-credentials" : undefined;
-  // It reads OSS through its S3 API, but is not chosen for oss:// by default.
+  // S3FileIO reads OSS through its S3 API, but is not chosen for oss:// by default.
   const fileIo = isInOss(table) ? "org.apache.iceberg.aws.s3.S3FileIO" : undefined;
   const properties = listSet({ ...describeCatalog(table), "io-impl": fileIo, "header.X-Iceberg-Access-Delegation": delegation });
   const module = table.files === "folder" ? undefined : SPARK_STORE_MODULES[table.scheme ?? "s3"];

@@ -14,7 +14,7 @@ import { toKafkaValue } from "./setting-values.ts";
 import { findTableRisk } from "./table-fates.ts";
 import { dropTable, listTables, losesRows } from "./tables.ts";
 
-/** The deletion then fails, or loses no table. */
+/** With these error codes, the deletion fails or loses no table. */
 const HARMLESS: ReadonlySet<string> = new Set(["no-table", "unknown-topic-or-partition", "topic-authorization-failed"]);
 
 /** A deletion that can be undone loses nothing, if all brokers keep tables. A purge also removes the deleted topics of these names. */

@@ -30,7 +30,7 @@ export async function listTables(client: KafkaClient, question: Partial<TablesRe
   return answer ?? { tables: [], obstacle: UNSUPPORTED, door: null, reading: null };
 }
 
-/** With exactly one table, which has its detail unless its committer has not answered. */
+/** Returns exactly one table. It has its detail unless its committer has not responded. */
 export async function describeTable(client: KafkaClient, topic: string): Promise<TablesAnswer> {
   const answer = await listTables(client, { topics: [topic], hasDetail: true });
   if (answer.tables.length > 0) return answer;
@@ -79,7 +79,7 @@ export function losesRows(dropped: DroppedTable): boolean {
 
 const lacksRecords = ({ deletedOffsets, isCompacted }: DroppedTable): boolean => deletedOffsets > 0 || isCompacted;
 
-/** What a drop costs, as sentences. */
+/** Describes in sentences what dropping the table loses. */
 export function describeDrop(dropped: DroppedTable): string {
   const { table, isOutside, isRebuilt, deletedOffsets, isCompacted } = dropped;
   if (isOutside) {

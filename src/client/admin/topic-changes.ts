@@ -28,7 +28,7 @@ import { toKafkaValue } from "./setting-values.ts";
 
 const TIMEOUT_MS = 30_000;
 const CREATE_TOPICS_MIN_VERSION = 2;
-/** This version names topics as objects. */
+/** The first DeleteTopics version that lists topics as objects instead of names. */
 const DELETE_TOPICS_NAMED_STATES = 6;
 const DELETE_RECORDS_TAGS_FROM_VERSION = 2;
 const PURGING = { unknownTaggedFields: PURGE.write(null) };
@@ -192,7 +192,7 @@ const CANNOT_BE_EMPTIED =
   "the topic is the copy of a link, so empty its source; or this server needs delete in its cleanup.policy, as Apache Kafka and earlier releases do";
 const SCHEMAS_ARE_COMPACTED = "the topic's cleanup.policy is compact; delete schemas with `weir schema delete` or the registry's API";
 
-/** The answer has no message of its own. */
+/** The messages for DeleteRecords errors, because that response has no error message. */
 const DELETION_REFUSALS: ReadonlyMap<number, string> = new Map([
   [ErrorCodes.OFFSET_OUT_OF_RANGE, "the offset is above the partition's end offset"],
   [ErrorCodes.POLICY_VIOLATION, "the topic's cleanup.policy does not include delete"],

@@ -1,7 +1,7 @@
 /** Bounds the size of one part of a bug report, whatever its shape is. */
 
 export const PART_CHARACTERS = 1024 * 1024;
-/** Of a list inside a row, such as the topics of a group. */
+/** The maximum number of items of a list inside a row, such as the topics of a group. */
 export const INNER_ITEMS = 100;
 const TEXT_CHARACTERS = 1_000;
 

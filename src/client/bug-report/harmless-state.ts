@@ -10,12 +10,12 @@ import type { LinkStatus } from "../../protocol/links/link-reports.ts";
 import type { TableFields } from "../../protocol/tables/table-report.ts";
 import type { Attention } from "../admin/attention.ts";
 
-/** Their messages have only names and numbers. */
+/** The codes of findings whose messages have only names and numbers. */
 const PLAIN_FINDING =
   /^(?:partitions-(?:offline|held|opening)|figures-partial|findings-partial|format-old|takeover|tables-unchecked|table-gap|wal-(?:volatile|filling)|broker-(?:failed|lost|silent|leaving|slow|notice|unwritable|unreadable|unproven|unreachable|kept-empty)|group-[a-z-]+|topic-(?:uneven|old-timestamps|restoring)|client-only-metadata|transaction-(?:old|hanging))(?:-more)?$/;
-/** Their messages are "Broker 1 warns: ", and then the broker's own sentence. */
+/** The codes of findings whose messages are "Broker 1 warns: ", and then the broker's own sentence. */
 const BROKER_FINDING = /^(?:broker-unready|broker-warning|wal-degraded)$/;
-/** Their reasons have only names and numbers. That of INVALID_RECORD, for example, can name a field of a record. */
+/** The errors whose reasons have only names and numbers. That of INVALID_RECORD, for example, can name a field of a record. */
 const PLAIN_ERROR =
   /^(?:MESSAGE_TOO_LARGE|OFFSET_OUT_OF_RANGE|THROTTLED|UNKNOWN_TOPIC_OR_PARTITION|PRODUCER_FENCED|[A-Z_]+_AUTHORIZATION_FAILED)$/;
 

@@ -19,7 +19,10 @@ export interface MissingPart {
   readonly detail: string | undefined;
 }
 
-/** A part that asks all brokers in several steps still ends in time if one of them hangs in each step. */
+/**
+ * The request timeout is the deadline divided by this number. So a part that asks all brokers in several steps still ends in time if one
+ * broker hangs in each step.
+ */
 const REQUESTS_IN_TIME = 4;
 
 const CAUSES: Readonly<Record<string, string>> = {

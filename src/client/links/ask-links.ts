@@ -16,7 +16,7 @@ type AnswerKinds = {
 };
 export type AnswerTo<Verb extends LinkQuestion["verb"]> = Extract<LinkAnswer, { readonly kind: AnswerKinds[Verb] }>;
 
-/** Beyond `request.timeout.ms`. A change waits for the source, and for the owners of all its topics. */
+/** The wait for a change, in addition to `request.timeout.ms`. A change waits for the source, and for the leaders of all its topics. */
 const CHANGE_WAIT_MS = 120_000;
 
 /** It asks once. A refusal rejects with a Trouble that has the problem's code. */

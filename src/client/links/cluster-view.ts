@@ -24,7 +24,7 @@ export type Both<Value> = Readonly<Record<WhichCluster, Value>>;
 
 export interface LogBounds {
   readonly start: number;
-  /** Below it no transaction is open. */
+  /** The last stable offset. */
   readonly stable: number;
   readonly end: number;
   /** Absent: there are none. */
@@ -56,7 +56,7 @@ export interface ClusterView {
   findTime(topic: string, timeMs: bigint): Promise<readonly number[]>;
   /** Undefined: the offset is outside the log. */
   fetch(topic: string, partition: number, offset: number, isCommitted: boolean): Promise<FetchedLog | undefined>;
-  /** Gives the offset of the batch. */
+  /** Returns the base offset of the appended batch. */
   append(topic: string, partition: number, batch: Uint8Array): Promise<number>;
   readSettings(topic: string): Promise<readonly DescribedConfig[]>;
   /** Empty without an authorizer. */
@@ -74,10 +74,10 @@ export class ClientView implements ClusterView {
   readonly title: string;
   readonly #client: KafkaClient;
   readonly #toCompared: (acls: readonly Acl[]) => readonly Acl[];
-  /** Forgotten after a failure, because a leader may have moved. */
+  /** Cached topic metadata. It is dropped after a failure, because a leader may have moved. */
   readonly #topics = new Map<string, TopicInfo>();
 
-  /** `toCompared`: gives the ACLs that the link makes of the cluster's. */
+  /** `toCompared` converts the cluster's ACLs as the link does. */
   constructor(title: string, client: KafkaClient, toCompared = (acls: readonly Acl[]) => acls) {
     this.#toCompared = toCompared;
     this.title = title;

@@ -12,7 +12,10 @@ import { moveAclsIntoTenant } from "./tenant-permissions.ts";
 
 const byDescription = (acls: readonly Acl[]): ReadonlyMap<string, Acl> => new Map(acls.map((acl) => [describe(acl), acl]));
 
-/** Of the source, the ACLs as the link stores them. Of this cluster, those that can concern the link's team. */
+/**
+ * Returns a filter for each cluster. For the source, it gives the ACLs as the link stores them. For this cluster, it gives those that can
+ * concern the link's team.
+ */
 export function chooseComparedAcls({ tenant, otherTenants = [] }: LinkStatus): Both<(acls: readonly Acl[]) => readonly Acl[]> {
   if (tenant !== undefined)
     return {

@@ -15,7 +15,7 @@ interface Span extends GroupOffset {
   highest: number;
 }
 
-/** What is left to explain of a group. */
+/** The differences of a group that are not explained yet. */
 interface Rest {
   readonly spans: readonly (Span & { readonly here: number | undefined })[];
   readonly onlyHere: readonly GroupOffset[];
@@ -27,7 +27,7 @@ const GROUPS_AT_ONCE = 16;
 const NO_OFFSETS: GroupOffsets = { isShare: false, offsets: [] };
 const keyOf = ({ topic, partition }: GroupOffset): string => `${topic}:${partition}`;
 
-/** Gives the number of the source's groups that have offsets of the topics. */
+/** Returns the number of the source's groups that have offsets of the topics. */
 export async function compareGroups(
   clusters: LinkClusters,
   status: LinkStatus,

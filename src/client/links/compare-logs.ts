@@ -40,17 +40,19 @@ export interface ComparedLog {
   readonly difference: LogDifference | undefined;
 }
 
-/** One side's place in the walk. */
+/** One cluster's position in the comparison. */
 interface Head {
   readonly side: WhichCluster;
   readonly cursor: LogCursor;
   batch: LogBatch | undefined;
-  /** What is left of `batch`, the next one last. Undefined: it is not decoded. */
+  /** The remaining records of `batch`, in reverse order. Undefined if the batch is not decoded. */
   records: DecodedRecord[] | undefined;
 }
 
 const CLUSTERS = ["source", "copy"] as const;
-/** A gap of a failover has 2^32 offsets, and no other hole comes near. */
+/**
+ * The minimum size of an offset gap that is attributed to a failover. Such a gap has 2^32 offsets, and no other hole is nearly as large.
+ */
 const LEAST_GAP_OFFSETS = 2 ** 31;
 
 /** Rejects with a Trouble if a side cannot be read. */
@@ -67,7 +69,7 @@ export async function compareLogs(comparison: LogComparison): Promise<ComparedLo
   return result;
 }
 
-/** Where the copied records of a failed-over partition end at most. */
+/** Returns an upper bound for the end of the copied records of a failed-over partition. */
 export async function findGap(copy: ClusterView, topic: string, partition: number, bounds: Both<LogBounds>): Promise<number> {
   const probe = Math.max(bounds.source.end, bounds.copy.start);
   if (probe >= bounds.copy.end) return Math.min(bounds.source.end, bounds.copy.end);
@@ -83,7 +85,7 @@ class Pass {
   /** By producer: a transaction that only the copy has aborted. The failover explains it, unless its marker was copied. */
   readonly #abortedHere = new Map<bigint, LogDifference>();
   #isHashed = true;
-  /** Everything below is compared. */
+  /** All offsets below this one have been compared. */
   #position: number;
 
   constructor(task: LogComparison, slice: KeySlice) {
@@ -234,7 +236,7 @@ class Pass {
     if (kind === "committed" || kind === "open") for (const { key } of records) this.#missing.supersede(key);
   }
 
-  /** A record may have been superseded by one behind the range, also while the range was read. */
+  /** A record may have been superseded by one after the range, also while the range was read. */
   async #explainMissing(): Promise<LogDifference | undefined> {
     const { views, topic, partition, end, codecs } = this.#task;
     for (const side of CLUSTERS) {

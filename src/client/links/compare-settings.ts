@@ -5,10 +5,13 @@ import type { DescribedConfig } from "../admin/configs.ts";
 import type { Both } from "./cluster-view.ts";
 import type { Finding, Verdict } from "./findings.ts";
 
-/** What decides which records a topic accepts and keeps. These must be equal also where the source inherits them from its brokers. */
+/**
+ * The settings that decide which records a topic accepts and keeps. These must be equal also where the source inherits them from its
+ * brokers.
+ */
 const DECISIVE = TOPIC_SETTINGS.flatMap(({ name, isAlwaysCompared }) => (isAlwaysCompared ? name : [])).sort();
 
-/** Tiered storage, the throttling of replicas, and what belongs to one Weir cluster. */
+/** Matches the settings of tiered storage and replica throttling, and those that are specific to one Weir cluster. */
 const OF_ONE_CLUSTER = /^(?:weir|remote|local|internal)\.|\.throttled\.replicas$/;
 
 const normal = (value: string | null): string => (value ?? "").replaceAll(" ", "").split(",").sort().join(",");

@@ -17,7 +17,7 @@ export type Subject = Omit<Finding, "code" | "message">;
 
 export class Findings {
   readonly differences: Finding[] = [];
-  /** What could not be read. Such a verification does not pass. */
+  /** The parts that could not be read. If there are any, the verification does not pass. */
   readonly unread: Finding[] = [];
   /** What was left out for a reason. */
   readonly notes: Finding[] = [];
@@ -34,7 +34,7 @@ export class Findings {
   }
 }
 
-/** The link is given 10 s for what it polls, and some time for its requests. */
+/** How long a difference may last. It allows 10 s for the link's polling, and some time for its requests. */
 const SETTLE_MS = 15_000;
 const POLL_MS = 500;
 

@@ -15,7 +15,7 @@ export interface LinkClusters {
   readStatus(): Promise<LinkStatus>;
   /** The topics that all links of this cluster have, in any state but "waiting" and "conflict". */
   listLinkedTopics(): Promise<readonly string[]>;
-  /** Has the link copy a group again whose offsets were written to the source. Rejects with a Trouble. */
+  /** Makes the link resume copying a group whose offsets were written to the source. Rejects with a Trouble. */
   followGroup(group: string): Promise<void>;
 }
 
@@ -52,7 +52,7 @@ export function choosesTopic({ topicPatterns, excludePatterns, tenant }: LinkSta
 /** The ordinary topics of this cluster that the link chooses and its source lacks. */
 export async function findOwnTopics(clusters: LinkClusters, status: LinkStatus, patterns: readonly string[]): Promise<Finding[]> {
   const isOfOthers = (topic: string): boolean => status.otherTenants?.some((tenant) => topic.startsWith(`${tenant}.`)) === true;
-  // In this order, so a topic that is created at the source and copied meanwhile is not among them.
+  // The copy is listed before the source. So a topic that is created at the source and copied meanwhile is not reported.
   const here = (await clusters.views.copy.listTopics()).filter(
     (topic) => choosesTopic(status, topic) && !isOfOthers(topic) && matchesAny(patterns, topic),
   );

@@ -60,7 +60,7 @@ export class LogCursor {
   readonly #view: ClusterView;
   readonly #range: LogRange;
   #position: number;
-  /** The next one is the last. */
+  /** The fetched batches, in reverse order. */
   #batches: LogBatch[] = [];
 
   constructor(view: ClusterView, range: LogRange) {

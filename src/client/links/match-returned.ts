@@ -16,7 +16,7 @@ export interface PromotedPartition {
   readonly bounds: Both<LogBounds>;
   readonly producerId: bigint;
   readonly isCompacted: boolean;
-  /** The source replaces the timestamps of what it appends. */
+  /** Whether the source overwrites the timestamps of appended records. */
   readonly isRestamped: boolean;
 }
 
@@ -38,10 +38,10 @@ interface Fingerprint {
 }
 
 const SEQUENCES = 2 ** 31;
-/** How many records are searched for the one that follows a hole of the source's compaction. */
+/** The maximum number of records that are searched for the record that follows a compaction hole at the source. */
 const MAX_LOOK_AHEAD = 500_000;
 
-/** Above the ids that clusters assign, and below 2^53. */
+/** Derives a producer id above the ids that clusters assign, and below 2^53. */
 export function deriveProducerId(clusterId: string, topic: string, partition: number, switchedAt: number): bigint {
   const digest = createHash("sha256")
     .update(JSON.stringify([clusterId, topic, partition, switchedAt]))
@@ -121,7 +121,7 @@ class OwnRecords {
   readonly #clusters: LinkClusters;
   readonly #promoted: PromotedPartition;
   readonly #batches: AsyncGenerator<LogBatch>;
-  /** What has been read and not taken, by a number that counts the records. */
+  /** The records that were read but not yet consumed, by their running number. */
   readonly #ahead = new Map<number, Fingerprint>();
   /** By digest: the number of the last such record in `#ahead`. */
   readonly #numbers = new Map<string, number>();

@@ -1,6 +1,6 @@
 /**
  * The records of a compacted partition that one cluster lacks, until a later record with the same key explains them. A pass keeps a bounded
- * number of keys. When they are more, it gives up half of the keys' hashes, and leaves those to a later pass.
+ * number of keys. If there are more, it drops half of the keys' hashes, and leaves those to a later pass.
  */
 import type { WhichCluster } from "./cluster-view.ts";
 
@@ -9,7 +9,7 @@ export interface MissingRecord {
   readonly lacking: WhichCluster;
 }
 
-/** The hashes that leave this remainder. */
+/** The key hashes that leave `remainder` when divided by `divisor`. */
 export interface KeySlice {
   readonly divisor: number;
   readonly remainder: number;
@@ -20,7 +20,7 @@ export const ALL_KEYS: KeySlice = { divisor: 1, remainder: 0 };
 const hashOf = (key: Uint8Array): number => Number(Bun.hash.wyhash(key) >> 11n);
 
 export class MissingKeys {
-  /** What this pass has given up. */
+  /** The slices that this pass has left to later passes. */
   readonly laterSlices: KeySlice[] = [];
   readonly #maxKeys: number;
   /** In the order of offsets. */
@@ -40,7 +40,7 @@ export class MissingKeys {
     return this.#records.size === 0;
   }
 
-  /** A later record has this key. */
+  /** Notes that a later record has this key. */
   supersede(key: Uint8Array | null): void {
     if (key !== null && !this.isEmpty) this.#records.delete(hashOf(key));
   }

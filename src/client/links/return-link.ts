@@ -23,7 +23,7 @@ import { returnRecords } from "./return-records.ts";
 export interface ReturnedPartition {
   readonly topic: string;
   readonly partition: number;
-  /** Written by this run. */
+  /** The number of records that this run has written. */
   readonly records: number;
   readonly end: number;
   readonly sourceEnd: number;
@@ -53,7 +53,7 @@ type Groups = ReadonlyMap<string, GroupOffsets>;
 
 const AT_ONCE = 6;
 
-/** Rejects with a Trouble. Nothing is written unless every offset can be. */
+/** Rejects with a Trouble. Either all offsets can be written, or none is. */
 export async function returnGroup(clusters: LinkClusters, group: string): Promise<Return> {
   const status = await readCheckedStatus(clusters);
   const { name: link } = status;

@@ -23,7 +23,7 @@ interface Bundle {
 }
 
 const MAX_BATCH_BYTES = 512 * 1024;
-/** The most that a header adds to its key and value. */
+/** The maximum overhead of a record header, beyond its key and value. */
 const HEADER_BYTES = 10;
 
 /** `maxMessageBytes`: of the source's topic. Rejects with a Trouble, and some records may have been written then. */
@@ -50,7 +50,7 @@ export async function returnRecords(
   const maxBytes = Math.min(MAX_BATCH_BYTES, 0.9 * maxMessageBytes - BATCH_HEADER_BYTES);
   for await (const bundle of readBundles(clusters, promoted, soFar.nextOffset, maxBytes)) {
     const offset = await append(bundle).catch((error: unknown) => {
-      // Older releases of Kafka forget a producer whose records have old timestamps, and accept only a new beginning.
+      // Older releases of Kafka forget a producer whose records have old timestamps, and accept only a sequence that starts at 0.
       if (keepTrouble(error).code !== "unknown-producer-id") throw error;
       [producerEpoch, sequence] = [producerEpoch + 1, 0];
       return append(bundle);

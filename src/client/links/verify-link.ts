@@ -30,7 +30,7 @@ import { matchReturned } from "./match-returned.ts";
 import { readPromoted } from "./return-link.ts";
 
 export interface VerifyRequest {
-  /** Patterns. */
+  /** The patterns that select the topics. */
   readonly topics: readonly string[];
   /** Records before the first one of this time are left out. */
   readonly sinceMs?: bigint | undefined;
@@ -73,7 +73,7 @@ type Range = Omit<LogComparison, "views" | "codecs" | "onProgress">;
 
 const TOPICS_AT_ONCE = 16;
 const PARTITIONS_AT_ONCE = 6;
-/** For each partition that is being compared. More keys take more passes. */
+/** The maximum number of missing keys that are tracked for each partition being compared. More keys take more passes. */
 const MAX_MISSING_KEYS = 500_000;
 
 /** Rejects with a Trouble if it cannot begin. */
@@ -159,7 +159,7 @@ class Verifier {
     const hasReached = (copy: readonly LogBounds[]): boolean =>
       state !== "linked" || target.every(({ stable, end }, index) => copy[index] && copy[index].end >= end && copy[index].stable >= stable);
     const copy = await settle(clock, sinceMs, () => views.copy.readBounds(topic), hasReached);
-    // After the copy, which can then be neither ahead of the source nor trimmed further.
+    // The source's bounds are read after the copy's, so the copy can be neither ahead of the source nor trimmed further.
     const source = await views.source.readBounds(topic);
     if (copy.length < target.length || copy.length > source.length) {
       const message = `the source has ${source.length} partitions, and the copy ${copy.length}`;

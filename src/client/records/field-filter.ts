@@ -9,7 +9,7 @@ import { toText } from "./text-filter.ts";
 
 const { BACKSLASH, CLOSE_ARRAY, CLOSE_OBJECT, COLON, COMMA, OPEN_ARRAY, OPEN_OBJECT, POINT, QUOTE, SPACE } = json;
 const PIECE_BYTES = 64 * 1024;
-/** Arrays within arrays use up no part of the path. */
+/** The maximum nesting depth. The path does not limit it, because arrays within arrays consume no part of the path. */
 const MAX_DEPTH = 1000;
 /** A longer number, or a longer name with escapes, is not compared. */
 const MAX_TOKEN_BYTES = 8000;
@@ -19,7 +19,7 @@ const NO_STRING = -1;
 
 /** An object or an array that the path leads into. */
 interface Level {
-  /** The bytes of the path that lead to it. */
+  /** The number of path bytes that were matched to reach this level. */
   readonly reached: number;
   readonly isArray: boolean;
   index: number;
@@ -28,9 +28,9 @@ interface Level {
 interface Walk {
   at: number;
   readonly levels: Level[];
-  /** Objects and arrays that are open beside the path. */
+  /** The number of open objects and arrays that are not on the path. */
   offPathDepth: number;
-  /** The bytes of the path that lead to the next value. */
+  /** The number of path bytes that were matched to reach the next value. */
   reached: number;
   /** The next string is the name of a field. */
   isName: boolean;
@@ -98,7 +98,7 @@ class FieldFinder {
     return "match";
   }
 
-  /** True: found. A loop runs much faster outside a generator. */
+  /** Returns true if the field was found. It is a separate method because a loop runs much faster outside a generator. */
   #walkPiece(bytes: Uint8Array, walk: Walk): boolean {
     const goal = this.#path.length;
     const limit = Math.min(bytes.length, walk.at + PIECE_BYTES);

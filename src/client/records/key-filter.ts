@@ -3,7 +3,7 @@ import { parseExactJson, printExactJson, sortKeys } from "../../schema/exact-jso
 import { SchemaError } from "../../schema/schema.ts";
 import { type DecoderChoice, encodePlain, type PlainDecoder } from "./plain-decoders.ts";
 
-/** Longer JSON is not parsed. Only its spaces and escapes could make it equal. */
+/** The factor by which JSON may be longer than the typed key and still be parsed. Only spaces and escapes could make longer JSON equal. */
 const MAX_GROWTH = 8;
 
 export interface KeyForm {

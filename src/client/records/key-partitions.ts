@@ -9,11 +9,11 @@ import type { KeyForm } from "./key-filter.ts";
 import { guessDecoder, tryGuessCommonDecoder } from "./plain-decoders.ts";
 import type { WriteWarning } from "./write-warnings.ts";
 
-/** Another rule must be at least so unlikely to have placed the sample in the same way. */
+/** The minimum odds against another partitioner having placed the sample in the same way. */
 const MIN_ODDS = 10_000;
 /** The share of sampled keys that a partitioner must explain before a write prefers it to Java's. */
 const MIN_SHARE = 0.9;
-/** Longer keys would take too long to hash. */
+/** The maximum size of a sampled key. Longer keys would take too long to hash. */
 const MAX_KEY_BYTES = 1024;
 const NAMED_KEYS = 300;
 /** The source of an import can have more partitions than its records name. */
@@ -75,13 +75,13 @@ function keepLikely(forms: readonly KeyForm[], keys: readonly Uint8Array[]): rea
 /** What a write must know of the keys that a topic has. It holds no part of the sample. */
 export interface TopicKeys {
   readonly partitioner: PartitionerName;
-  /** Why a key may miss its earlier records all the same. */
+  /** Why a key may still go to another partition than its earlier records. */
   readonly doubt?: WriteWarning | undefined;
   /** The decoder of all keys, if they are binary numbers or UUIDs. */
   readonly binary?: string | undefined;
 }
 
-/** Undefined is a sample that could not be read in time. */
+/** `sampled` is undefined if the sample could not be read in time. */
 export function judgeKeys(topic: string, sampled: readonly SampledKey[] | undefined, partitionCount: number): TopicKeys {
   const doubt = (reason: string): WriteWarning => ({
     code: "key-placement",

@@ -131,7 +131,7 @@ function isReadable(bytes: Uint8Array): boolean {
   return text !== undefined && !CONTROL.test(text);
 }
 
-/** As an int64 it would be above 4 * 10^18. */
+/** Returns whether the bytes are a double of ordinary magnitude. As an int64, such a value would be above 4 * 10^18. */
 function isEverydayDouble(bytes: Uint8Array): boolean {
   const size = Math.abs(viewOf(bytes).getFloat64(0));
   return size >= 1e-6 && size < 1e13;

@@ -13,11 +13,13 @@ export const CSV_HEAD = "\uFEFFpartition,offset,timestamp,key,value,headers,note
 const MAX_CELL_CHARACTERS = 32_000;
 const LAST_TIME_MS = 8_640_000_000_000_000n;
 const CONTROL = /[^\P{Cc}\t\r\n]/u;
-/** A first apostrophe gets one too, so that a program can always remove one. */
+/**
+ * Matches text that needs a leading apostrophe. Text that begins with an apostrophe gets one too, so that a program can always remove one.
+ */
 const FORMULA = /^(?:['\t\r\n]|\s*[=+\-@＝＋－＠])/;
 /** A spreadsheet that splits at semicolons does not see the quotes of a cell, and begins new cells within it. */
 const INNER_FORMULA = /(?<=[;\t\r\n])(?=[ "]*(?:=|[+\-@][^;\t\r\n]*[(|]))/g;
-/** A spreadsheet would round it, drop its zeros, or take it for a date. */
+/** Matches text that a spreadsheet would round, strip of its zeros, or take for a date. */
 const LIKE_NUMBER = /^\s*[($€£]?[\d.,][\d\s.,:/-]*(?:e[+-]?\d+|[%)]|[ap]m)?\s*$/i;
 const SAFE_NUMBER = /^(?=.{1,11}$)(?:0|[1-9]\d*)(?:\.\d*[1-9])?$/;
 
@@ -27,7 +29,7 @@ function toCell(text: string): string {
   return /[",;\t\r\n]|^ | $/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell;
 }
 
-/** With its line end. The last cell says what the others cannot: "key is base64, value is null". */
+/** Returns the row with its line ending. The last cell says what the others cannot: "key is base64, value is null". */
 export function writeCsvRow(record: ShownRecord): string {
   const notes: string[] = [];
   const fit = (name: string, text: string): string => {

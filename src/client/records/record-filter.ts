@@ -7,7 +7,10 @@ import { isOneOf, type KeyForm, listKeyForms, makeDecodedKeyTest } from "./key-f
 import { type DecoderChoice, guessDecoder } from "./plain-decoders.ts";
 import { makeTextFinder, toText } from "./text-filter.ts";
 
-/** Instructions times bytes. A match cannot be interrupted, so this bounds how long it holds the event loop. */
+/**
+ * The maximum work of a pattern match, as instructions times bytes. A match cannot be interrupted, so this bounds how long it holds the
+ * event loop.
+ */
 const MAX_PATTERN_STEPS = 1_000_000;
 const MAX_PROGRAM_SIZE = 500;
 
@@ -35,11 +38,11 @@ export interface DecodedJson {
   readonly value?: string | undefined;
 }
 
-/** "partly": no match in what was seen of it. */
+/** "partly" means that only a part of the record was searched, and that part has no match. */
 export type Verdict = "match" | "none" | "partly";
 
 export interface RecordFilter {
-  /** Whose JSON it looks at. Other parts need not be decoded. */
+  /** The record parts whose JSON the filter examines. Other parts need not be decoded. */
   readonly parts: readonly ("key" | "value")[];
   /** For a search by key: the encodings that the key may have. */
   readonly keyForms?: readonly KeyForm[];
@@ -62,7 +65,7 @@ export function compileFilter(search: RecordSearch): RecordFilter | InvalidSearc
   return filterEachPart(place, makeFieldFinder(name, text), false);
 }
 
-/** Looks at all pieces at once. */
+/** Runs the filter on the whole record without yielding. */
 export function judgeRecord(filter: RecordFilter, record: SearchedRecord, decoded?: DecodedJson): Verdict {
   const look = filter.look(record, decoded);
   for (;;) {

@@ -62,7 +62,7 @@ const FIELDS = new Set([
   ...[...PART_FIELDS, "keySchema", "valueSchema", "keyDecoder", "valueDecoder"],
 ]);
 const MARK = Buffer.from("\uFEFF");
-/** JSON allows these in a string. Terminals obey some, and editors drop others or take them for the end of a line. */
+/** JSON allows these characters in a string. Terminals obey some, and editors drop others or take them for the end of a line. */
 const FRAGILE = /[\u007f-\u009f\u2028\u2029\ufeff]/g;
 const MAX_PARTITION = 2 ** 31 - 1;
 /** Java adds the name of the zone in brackets. */
@@ -71,7 +71,7 @@ const ISO_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?
 export const asBuffer = (bytes: Uint8Array): Buffer =>
   Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** The value stays the same. */
+/** Escapes the FRAGILE characters, which does not change the JSON value. */
 export const escapeFragile = (json: string): string =>
   json.replace(FRAGILE, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
@@ -88,7 +88,7 @@ function writeText(bytes: Uint8Array | null, shown: ShownPart | undefined): stri
   return bytes === null ? "null" : JSON.stringify(asBuffer(bytes).toString());
 }
 
-/** The field that says what the text does not. */
+/** Writes the extra field of a key or value: its schema, its decoder, or its bytes as base64. */
 function writeNote(name: RecordPart, bytes: Uint8Array | null | undefined, shown?: ShownPart): string {
   if (shown !== undefined) return `,"${name}${typeof shown.by === "string" ? "Decoder" : "Schema"}":${JSON.stringify(shown.by)}`;
   return bytes === null || bytes === undefined || isUtf8(bytes) ? "" : `,"${name}Base64":"${asBuffer(bytes).toString("base64")}"`;
@@ -102,7 +102,7 @@ export function writeHeaders({ headers, shownHeaders }: ShownRecord): string {
   return `[${items.join(",")}]`;
 }
 
-/** With its line feed. */
+/** Returns the line with its line feed. */
 export function writeRecordLine(topic: string, record: ShownRecord): string {
   const { partition, offset, timestamp, key, value, shownKey, shownValue, deliveryCount } = record;
   const place = `"topic":${JSON.stringify(topic)},"partition":${partition},"offset":${writeInteger(offset)},"timestamp":${writeInteger(timestamp)}`;
@@ -125,7 +125,7 @@ export function describeMissingPartition(topic: string, count: number, partition
 
 const invalid = (message: string): Trouble => nonRetryable("invalid-record", escapeControls(message));
 
-/** Without space, and without the byte order marks that joined files have in any line. An empty result is no record. */
+/** Removes surrounding whitespace, and the byte order marks that concatenated files can have in any line. An empty result is no record. */
 export function trimLine(line: Uint8Array): Buffer {
   let start = 0;
   while (line[start] === MARK[0] && line[start + 1] === MARK[1] && line[start + 2] === MARK[2]) start += MARK.length;
@@ -206,7 +206,7 @@ function readBytes(fields: JsonObject, name: RecordPart, path: string): Uint8Arr
   if (typeof base64 !== "string" || base64.length % 4 !== 0 || /[^A-Za-z0-9+/=]|=[^=]|===/.test(base64))
     throw invalid(`${path}${name}Base64 is not base64`);
   const bytes = Buffer.from(base64, "base64");
-  // Otherwise a change of the text would be lost without a word.
+  // Otherwise an edit of the text would be silently lost.
   if (text !== undefined && text !== bytes.toString()) throw invalid(`${path}${name} and ${name}Base64 differ; remove one of them`);
   return bytes;
 }

@@ -14,7 +14,7 @@ export interface WriteWarning {
   readonly message: string;
 }
 
-/** No shorter retention is looked for, so live records cause no request for the settings. */
+/** The record age below which retention is not checked, so that live records cause no request for the settings. */
 const RECENT_MS = 60_000;
 /** In each of these units, the timestamps of the years 2001 to 2286 lie between `from` and `to`. */
 const OTHER_UNITS = [
@@ -23,7 +23,7 @@ const OTHER_UNITS = [
   { unit: "nanoseconds", from: 10n ** 18n },
 ].map((each) => ({ ...each, to: 10n * each.from }));
 
-/** `readSettings` answers undefined if the topic's settings are closed to this user. */
+/** `readSettings` returns undefined if this user may not describe the topic's settings. */
 export async function listTimeWarnings(
   topic: string,
   timestamps: readonly bigint[],

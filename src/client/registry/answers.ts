@@ -81,7 +81,7 @@ export class RegistryRefusal extends Trouble {
   /** Why a schema is incompatible. */
   readonly problems: readonly Problem[];
 
-  /** `registry`: what messages call it. */
+  /** `registry` is the registry's name in messages. */
   constructor(registry: string, { status, body }: RegistryAnswer) {
     const said = RefusalShape.safeParse(tryParse(body)).data;
     const errorCode = said?.error_code ?? status;

@@ -12,7 +12,7 @@ import type { AskRegistry } from "./registry-client.ts";
 export interface HttpRegistry {
   /** Addresses of one registry. They have no credentials, query or trailing slash, so messages may show them. */
   readonly urls: readonly string[];
-  /** Those of the login. */
+  /** Returns the authentication headers. */
   readonly readHeaders: () => Promise<Readonly<Record<string, string>>>;
   readonly tls: ClientTls | undefined;
 }
@@ -26,11 +26,11 @@ export interface HttpWorld {
   readonly retryBackoffMs: number;
 }
 
-/** An older registry answers with all its subjects or schemas at once. */
+/** The maximum size of a response. An older registry returns all its subjects or schemas at once. */
 const MAX_ANSWER_BYTES = 256 * 1024 ** 2;
 const MAX_PAUSE_MS = 5_000;
 const TOO_MANY_REQUESTS = 429;
-/** A rate limit passes by itself, and a large import meets it often. */
+/** The extra retries after status 429. A rate limit clears by itself, and a large import often hits it. */
 const MORE_TRIES_WHEN_LIMITED = 10;
 
 export function askOverHttp({ urls, readHeaders, tls }: HttpRegistry, world: HttpWorld): AskRegistry {

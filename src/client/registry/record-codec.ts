@@ -35,7 +35,7 @@ export type Decoded =
       readonly type: SchemaType | "INTERNAL";
       readonly chosen?: ChosenSchema;
     }
-  /** It is null, or names no schema. */
+  /** The key or value is null, or names no schema. */
   | { readonly kind: "plain" }
   /** `outage`: the registry or the decoder has failed, and the record may be sound. */
   | {
@@ -80,11 +80,11 @@ interface Group {
 const PLAIN: Decoded = { kind: "plain" };
 /** JSON is shown without validation. So its schema need not parse, and an imported one may not. */
 const ANY_JSON: SchemaSource = { type: "JSON", text: "true", references: [] };
-/** Binary data can look like ids, and then each record has another one. */
+/** The maximum number of unknown schema ids that one call looks up. Binary data can look like ids, and then each record has another one. */
 const MAX_MISSES_OF_A_CALL = 32;
 /** How long a schema that could not be read is not requested again. */
 const FAILURE_KEPT_MS = 10_000;
-/** These keep a call far below the decoder's limits for time and output. */
+/** These size limits keep a call far below the decoder's limits for time and output. */
 const MAX_RECORDS_OF_A_SLICE = 2_000;
 const MAX_BYTES_OF_A_SLICE = 2 * 1024 ** 2;
 
@@ -222,7 +222,7 @@ export class RecordCodec {
     });
     const subject = `${topic}-${part}`;
     let misses = 0;
-    /** Set when the registry is asked no more in this call. */
+    /** Set once this call stops sending requests to the registry. */
     let refusal: Trouble | undefined;
     for (const [id, { indexes, payloads }] of [...groups].sort(([, left], [, right]) => right.indexes.length - left.indexes.length)) {
       let schema = this.#schemas.tryGet(id, subject) ?? this.#tryGetFailure(id, subject) ?? refusal;

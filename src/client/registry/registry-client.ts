@@ -25,9 +25,9 @@ export type VersionName = number | "latest";
 
 export interface Verdict {
   readonly isCompatible: boolean;
-  /** Sentences. */
+  /** The reasons, as sentences. */
   readonly messages: readonly string[];
-  /** The same in parts, if the registry is Weir's. */
+  /** The same reasons as structured fields, if the registry is Weir's. */
   readonly problems: readonly Problem[];
 }
 
@@ -61,7 +61,7 @@ export function qualifyReference(from: string, subject: string): string {
   return subject.startsWith(":.") ? subject.replace(/^:\.:/, "") : getContextScope(from) + subject;
 }
 
-/** A path without that segment would be another request. */
+/** Rejects an empty name, "." and "..", because a path without that segment would be another request. */
 function toSegment(name: string): string {
   if (!/^\.{0,2}$/.test(name)) return encodeURIComponent(name.toWellFormed());
   throw mistake("invalid-subject", `"${name}" cannot be the name of a subject`);
@@ -82,7 +82,7 @@ function toBody({ schemaType, schema, references, metadata, ruleSet }: Schema) {
 }
 
 export class RegistryClient {
-  /** In messages. */
+  /** The registry's name in messages. */
   readonly name: string;
   readonly #ask: AskRegistry;
 
@@ -105,7 +105,7 @@ export class RegistryClient {
     return this.#request("GET", "/v1/metadata/tenants", {}, Names);
   }
 
-  /** With their texts. Older registries answer 404. */
+  /** Lists the schemas with their texts. Older registries respond with 404. */
   listSchemas({ prefix, deleted, latestOnly }: ListOptions & { readonly latestOnly?: boolean } = {}): Promise<SubjectVersion[]> {
     const query = { subjectPrefix: prefix, deleted, latestOnly };
     return this.#list("/schemas", query, Versions, SCHEMAS_OF_A_PAGE, ({ subject, version }) => `${version} ${subject}`);
@@ -144,7 +144,7 @@ export class RegistryClient {
     return unlessRefused(this.#request("POST", toSubjectPath(subject), { normalize }, VersionShape, toBody(schema)), 404);
   }
 
-  /** Answers the existing version if the subject has the schema. Older registries do not name the version. */
+  /** Returns the existing version if the subject has the schema. Older registries do not name the version. */
   async register(subject: string, schema: Schema, normalize = false): Promise<{ readonly id: number; readonly version?: number }> {
     const { id, version } = await this.#request("POST", `${toSubjectPath(subject)}/versions`, { normalize }, Registered, toBody(schema));
     return version ? { id, version } : { id };
@@ -163,13 +163,16 @@ export class RegistryClient {
     return { isCompatible: answer.is_compatible, messages: answer.messages, problems: answer.problems };
   }
 
-  /** Answers the deleted versions. A permanent deletion must follow a soft one. */
+  /** Returns the deleted versions. A permanent deletion must follow a soft one. */
   async delete(subject: string, version?: VersionName, permanent = false): Promise<number[]> {
     if (version === undefined) return this.#request("DELETE", toSubjectPath(subject), { permanent }, Numbers);
     return [await this.#request("DELETE", `${toSubjectPath(subject)}/versions/${version}`, { permanent }, z.int())];
   }
 
-  /** Undefined: the scope has none of its own. `inherited`: answers what is in force. The level is `compatibilityLevel`. */
+  /**
+   * Returns undefined if the scope has no configuration of its own. With `inherited`, it returns the effective one. The level is in
+   * `compatibilityLevel`.
+   */
   async readConfig(scope: string, inherited = false): Promise<JsonObject | undefined> {
     const asked = this.#request("GET", toScopePath("config", scope), { defaultToGlobal: inherited }, AnyObject);
     const config = await (scope === "" ? asked : unlessRefused(asked, 404));
@@ -196,7 +199,9 @@ export class RegistryClient {
     await unlessRefused(this.#request("DELETE", toScopePath(kind, scope), {}, z.unknown()), 404);
   }
 
-  /** A registry may give shorter pages than it was asked for, or ignore the parameters. So only a page without news is the end. */
+  /**
+   * A registry may give shorter pages than it was asked for, or ignore the parameters. So the list ends only at a page without new items.
+   */
   async #list<Item>(path: string, query: Query, shape: z.ZodType<Item[]>, mostItems: number, getKey: (item: Item) => string) {
     const items = new Map<string, Item>();
     let [offset, limit] = [0, mostItems];

@@ -1,4 +1,6 @@
-/** A schema as lines for people, and the difference of two. The work is bounded, because the console does it in the broker. */
+/**
+ * Formats a schema as readable lines, and computes the diff of two schemas. The work is bounded, because the console does it in the broker.
+ */
 import { type ExactJson, parseExactJson, printExactJson } from "../../schema/exact-json.ts";
 import { MAX_DEPTH } from "../../schema/limits.ts";
 import { SchemaError } from "../../schema/schema.ts";
@@ -13,7 +15,7 @@ type SchemaText = Pick<Schema, "schemaType" | "schema">;
 
 /** Indentation can make a deep schema hundreds of times larger. */
 const MAX_PRETTY_CHARACTERS = 4 * 1024 ** 2;
-/** Beyond these, all lines between the first and the last change are shown as replaced. */
+/** Beyond these limits, all lines between the first and the last change are shown as replaced. */
 const MAX_EDITS = 1_500;
 const MAX_STEPS = 5_000_000;
 
@@ -52,7 +54,7 @@ function indent(root: ExactJson): string {
   return lines.join("\n");
 }
 
-/** All lines of both. */
+/** The result contains all lines of both schemas. */
 export function diffLines(older: readonly string[], newer: readonly string[]): DiffLine[] {
   const shorter = Math.min(older.length, newer.length);
   let head = 0;

@@ -10,7 +10,7 @@ import { JAAS_PROPERTY, JaasFile, readSystemProperties } from "../../config/secu
 import { KERBEROS_MODULE } from "../../config/security/kerberos-settings.ts";
 import type { ProviderWorld } from "../../config/sources/providers.ts";
 
-/** Gives a setting and marks it as used. */
+/** Returns a setting and marks it as used. */
 export type Take = (key: string) => string | undefined;
 
 const JAAS_KEY = "sasl.jaas.config";
@@ -30,7 +30,7 @@ const LIBRDKAFKA_NAMES: ReadonlyMap<string, string> = new Map([
   ["sasl.oauthbearer.client.credentials.client.secret", "sasl.oauthbearer.client.secret"],
 ]);
 
-/** `take`, which also finds a setting under its other names. The result throws Trouble "usage" or "config-bad-jaas". */
+/** Wraps `take` so that it also finds a setting under its other names. The result throws Trouble "usage" or "config-bad-jaas". */
 export function withDialects(take: Take, world: ProviderWorld): Take {
   const takeEither: Take = (key) => {
     const other = LIBRDKAFKA_NAMES.get(key);

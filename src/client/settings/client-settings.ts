@@ -22,9 +22,9 @@ export const DEFAULT_BOOTSTRAP = "127.0.0.1:9092";
 const DEFAULT_PORT = 9092;
 
 export interface OwnProperties {
-  /** Of the `ownKeys` that are set. */
+  /** The values of the `ownKeys` that are set. */
   readonly values: ReadonlyMap<string, string>;
-  /** As messages show them. */
+  /** The unused keys, as messages show them. */
   readonly unusedKeys: readonly string[];
 }
 
@@ -50,7 +50,7 @@ export interface ClientSettings extends ClientSecurity {
 export interface ClientSettingsInput {
   /** As given on the command line; undefined: the file's, else 127.0.0.1:9092. */
   readonly bootstrapServer: string | undefined;
-  /** "KEY=VALUE" each; win over the file. */
+  /** Each is "KEY=VALUE", and overrides the file. */
   readonly properties: readonly string[];
   readonly file: PropertiesFile | undefined;
   /** For the certificates that the settings name. */
@@ -81,7 +81,7 @@ export function parseBootstrap(text: string, name = "--bootstrap-server"): reado
 /** `bootstrap` is this very list if the user has named no broker. */
 export const DEFAULT_PLACES = parseBootstrap(DEFAULT_BOOTSTRAP);
 
-/** The takeover of a lost machine takes up to 5 s. */
+/** How long to retry an unavailable leader or coordinator. The takeover of a lost machine takes up to 5 s. */
 const TAKEOVER_WAIT_MS = 6_000;
 /** Kafka's tools wait as long for a coordinator that loads millions of offsets (`default.api.timeout.ms`). */
 const LOAD_WAIT_MS = 60_000;

@@ -18,7 +18,7 @@ import { loadIdentity, loadTrusted, type ReadFile } from "../../security/certifi
 
 type Take = (key: string) => string | undefined;
 
-/** A Java client needs these. Here the content of a file decides. */
+/** A Java client needs these settings. Weir detects the store type from the file's content. */
 const NEEDLESS = ["ssl.truststore.type", "ssl.keystore.type"];
 
 /** Kafka's settings that make each pair of librdkafka's (`.location` and `.pem`) needless. A store with a password holds its key. */

@@ -19,7 +19,10 @@ type Send = (message: Uint8Array) => Promise<Uint8Array>;
 
 /** librdkafka's default. Java has none. */
 const DEFAULT_SERVICE = "kafka";
-/** When and how to get new tickets. The library gets them from the keytab when a login needs them. */
+/**
+ * These settings say when and how to get new tickets, and Weir does not need them. The library gets them from the keytab when a login needs
+ * them.
+ */
 const NEEDLESS = ["kinit.cmd", "min.time.before.relogin", "ticket.renew.jitter", "ticket.renew.window.factor"];
 
 /** `entry`: Java's. Without one, librdkafka's settings count. Throws Trouble "usage" or "config-bad-jaas". */
@@ -63,7 +66,7 @@ function readJavaSources(entry: JaasEntry): readonly TicketSource[] {
   );
 }
 
-/** Gives the Trouble if the source has no ticket, and nothing was sent. Rejects after later failures. */
+/** Returns the Trouble if the source has no ticket, and nothing was sent. Rejects after later failures. */
 async function tryLogIn(gssapi: Gssapi, source: TicketSource, target: string, send: Send, mayRetry = true): Promise<Trouble | undefined> {
   let hasSent = false;
   try {

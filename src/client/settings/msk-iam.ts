@@ -86,7 +86,10 @@ function makeCredentialChain(profile: string | undefined, region: string): () =>
   };
 }
 
-/** The name of a role's session is part of the principal, and MSK refuses a renewed login under another one. The SDK's names have the time. */
+/**
+ * The name of a role's session is part of the principal, and MSK refuses a renewed login under another one. The SDK's generated names
+ * contain the time.
+ */
 function makeRoleAssumers(region: string): Pick<DefaultProviderInit, "roleAssumer" | "roleAssumerWithWebIdentity"> {
   const loadSts = (): typeof import("@aws-sdk/client-sts") => require("@aws-sdk/client-sts");
   const rename = <Request extends { RoleSessionName: string }>(request: Request): Request =>
@@ -127,7 +130,7 @@ function signIamToken({ accessKeyId, secretAccessKey, sessionToken }: AwsCredent
 
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
-/** RFC 3986. */
+/** Percent-encodes text as RFC 3986 requires. */
 function encodeStrictly(text: string): string {
   return encodeURIComponent(text).replace(/[!'()*]/g, (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`);
 }

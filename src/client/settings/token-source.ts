@@ -17,7 +17,7 @@ import type { Place } from "../client-connection.ts";
 export interface TokenWorld {
   readonly askWeb: AskWeb;
   readonly clock: Pick<Clock, "wallMs">;
-  /** Undefined: this world has no Kerberos. */
+  /** Undefined if Kerberos is not available. */
   readonly getGssapi?: (() => Gssapi) | undefined;
 }
 
@@ -31,7 +31,7 @@ const URL_KEY = "sasl.oauthbearer.token.endpoint.url";
 const CREDENTIALS = "sasl.oauthbearer.client.credentials.";
 const UNTRUSTED_REMEDY =
   "name the issuer's authority with the option ssl.truststore.location of sasl.jaas.config. Without that option, NODE_EXTRA_CA_CERTS counts";
-/** Java classes that do what happens here. */
+/** These settings name Java classes whose work this file does. */
 const NEEDLESS = ["sasl.login.callback.handler.class", "sasl.oauthbearer.jwt.retriever.class"];
 
 /** `jaas`: options of `sasl.jaas.config`, which older clients have. Throws Trouble "usage". */

@@ -18,11 +18,14 @@ export interface Application extends ApplicationFields {
   readonly errors: readonly ApplicationError[];
   readonly groups: readonly string[];
   readonly transactionalIds: readonly string[];
-  /** Present only if it has asked for metadata, and has done nothing else at any broker that reports it. Never empty. */
+  /**
+   * The addresses that the application was given. Present only if it has asked for metadata, and has done nothing else at any broker that
+   * reports it. Never empty.
+   */
   readonly givenAddresses?: readonly string[] | undefined;
 }
 
-/** A tool's other errors are the typing mistakes of somebody who has read them already. */
+/** The APIs whose errors count for a tool. Its other errors are typing mistakes, which its user has already seen. */
 const APIS_OF_APPLICATIONS: readonly (string | null)[] = ["Produce", "SaslHandshake", "SaslAuthenticate", null];
 
 export const listProblems = ({ errors }: Application): ApplicationError[] => errors.filter((error) => error.isProblem);
@@ -55,7 +58,7 @@ export function explainByAborts(application: ApplicationFields, aborts: readonly
   return { ...application, errors };
 }
 
-/** `parts`: one for each broker, the latest first. */
+/** `parts` has one entry for each broker, the latest first. */
 function addParts(id: string, parts: readonly ApplicationFields[], nowMs: number): Application {
   const { principal, clientId, lastMs } = parts[0]!;
   const unite = (list: "software" | "addresses" | "listeners" | "zones" | "groups" | "transactionalIds" | "givenAddresses"): string[] => [
@@ -105,7 +108,7 @@ function addTopics(same: readonly ClientTopicFields[]): ClientTopicFields {
   return { name: same[0]!.name, producedBytes: add("producedBytes"), fetchedBytes: add("fetchedBytes"), lastMs };
 }
 
-/** `same`: the latest first. */
+/** `same` holds errors of one kind, the latest first. */
 function addErrors(same: readonly ClientErrorFields[], nowMs: number): ApplicationError {
   const latest = same[0]!;
   const firstMs = Math.min(...same.map((error) => error.firstMs));

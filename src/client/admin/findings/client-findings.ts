@@ -31,7 +31,7 @@ export async function readClientFindings(kafka: KafkaClient, filter: FindingFilt
   return gatherFindings((request) => Promise.all(brokers.map((id) => tryInTime(kafka.options.clock, ask(id, request)))), filter.topic);
 }
 
-/** Only old timestamps are reported while a broker gives no answer. The other findings say that something happens at no broker. */
+/** While any broker gives no response, only old timestamps are reported. The other findings need the reports of all brokers. */
 export async function gatherFindings(ask: AskBrokers, topic?: string): Promise<Finding[]> {
   const first = await ask({ candidates: { topic } });
   const allOld = first.flatMap((answer) => answer?.oldTimestamps ?? []);

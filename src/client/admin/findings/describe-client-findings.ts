@@ -1,4 +1,4 @@
-/** The words of the findings about producers and connections. It does no IO. */
+/** Builds the messages of the findings about producers and connections. It does no IO. */
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import type { KeySample, MetadataOnlyFields, OldTimestampFields, PartitionName } from "../../../protocol/clients/client-findings-report.ts";
 import { type ApplicationName, toApplicationId } from "../../../protocol/clients/clients-report.ts";
@@ -6,14 +6,14 @@ import type { Finding, NamedApplication } from "./finding.ts";
 import { countOf, quote, showCount } from "./finding-words.ts";
 
 const NAMED_MAX = 5;
-/** The share of a sample that decides its kind. */
+/** The share of a sample that must be of one kind for the whole sample to count as that kind. */
 const MOST = 0.8;
 /** Up to this number of distinct keys, all of them can end up in one partition by chance. */
 const FEW_KEYS = 10;
 
 export interface UnevenTopic extends PartitionName {
   readonly partitionCount: number;
-  /** Of the whole topic and of the partition, in the last `forMs`. */
+  /** The record counts of the whole topic and of the partition, in the last `forMs`. */
   readonly records: number;
   readonly partitionRecords: number;
   readonly forMs: number;

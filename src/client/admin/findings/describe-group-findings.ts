@@ -1,4 +1,7 @@
-/** The findings about a group's offsets and members in words. The message says what was seen, and the remedy what that usually means. */
+/**
+ * Builds the messages of the findings about a group's offsets and members. The message says what was seen, and the remedy what that usually
+ * means.
+ */
 import { showElapsed } from "../../../base/text/elapsed.ts";
 import type { GroupClientFields, GroupFindingFields } from "../../../protocol/lag/lag-report.ts";
 import type { Attention } from "../attention.ts";

@@ -1,4 +1,4 @@
-/** The words for what a coordinator finds in a group's history: repeated rebalances, one that waits, and expired offsets. */
+/** Builds the messages of the findings in a group's history: repeated rebalances, a waiting rebalance, and expired offsets. */
 
 import { cutText } from "../../../base/text/cut-text.ts";
 import { showElapsed } from "../../../base/text/elapsed.ts";

@@ -1,4 +1,4 @@
-/** What brokers have seen of an application that gets no error, in words for an operator. */
+/** A finding describes, for an operator, a problem that brokers have seen in an application that gets no error. */
 import type { FindingsRequest } from "../../../protocol/lag/lag-report.ts";
 import type { Attention, NamedApplication } from "../attention.ts";
 

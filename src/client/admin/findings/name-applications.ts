@@ -6,11 +6,13 @@ import { type Application, isTool } from "../clients/add-applications.ts";
 import { readApplications } from "../clients/read-applications.ts";
 import type { Finding } from "./finding.ts";
 
-/** A group with hundreds of members has as many client ids. */
+/** The maximum number of applications that a finding names. A group with hundreds of members has as many client ids. */
 const NAMED_MAX = 5;
 
 export interface UnnamedFinding extends Attention {
-  /** The members that it is about. Absent or empty: all who use its group or its transactional id. */
+  /**
+   * The client ids of the members that the finding concerns. If absent or empty, it concerns all users of its group or transactional id.
+   */
   readonly clientIds?: readonly string[] | undefined;
 }
 
@@ -23,7 +25,7 @@ export async function nameApplications(kafka: KafkaClient, findings: readonly Un
   return matchApplications(findings, found?.applications ?? []);
 }
 
-/** Those that were active last come first. */
+/** The most recently active applications come first. */
 export function matchApplications(findings: readonly UnnamedFinding[], applications: readonly Application[]): Finding[] {
   const candidates = applications.filter((application) => !isTool(application)).sort((left, right) => right.lastMs - left.lastMs);
   return findings.map(({ clientIds = [], ...finding }) => {

@@ -8,7 +8,7 @@ export const OVERVIEW_FINDINGS = 3;
 const LOOK_AT_LAG = "Look at the groups with the greatest lag in time.";
 const LOOK_AT_CLIENTS = "Run: weir cluster clients --problems";
 
-/** In the order of the list. What those are that are left out, and where to find them. */
+/** For each code, in display order: a name for the omitted findings, and where to find them. */
 const CODES: Readonly<Record<string, readonly [what: string, remedy: string]>> = {
   "transaction-old": ["old open transactions", "Run: weir transaction list"],
   "group-stuck": ["stuck groups", LOOK_AT_CLIENTS],
@@ -28,7 +28,7 @@ const CODES: Readonly<Record<string, readonly [what: string, remedy: string]>> =
 /** Hanging transactions count among the old ones. */
 const toListedCode = ({ code }: Attention): string => (code === "transaction-hanging" ? "transaction-old" : code);
 
-/** `omitted`: by code, those that the brokers have left out. Findings with other codes all stay. */
+/** `omitted` counts, by code, the findings that the brokers have left out. Findings with unlisted codes are all kept. */
 export function shortenFindings<Found extends Attention>(
   findings: readonly Found[],
   shown = OVERVIEW_FINDINGS,

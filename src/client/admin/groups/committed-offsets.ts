@@ -1,4 +1,4 @@
-/** The committed offsets of groups that are no share groups, and their lag. */
+/** Reads and changes the committed offsets of groups other than share groups, and computes their lag. */
 
 import { subtractGaps } from "../../../base/collections/offset-gaps.ts";
 import { ignoreTrouble } from "../../../base/trouble.ts";
@@ -28,7 +28,7 @@ import { readGroupLags } from "./lag-causes.ts";
 import { type Bounds, laterOf, type OnMissing, readBounds } from "./partition-bounds.ts";
 import { expectAllChanged } from "./partition-results.ts";
 
-/** All topics of a group, by name. */
+/** The OffsetFetch versions that can request all topics of a group, and identify topics by name. */
 const OFFSET_FETCH_VERSIONS = { min: 2, max: 9 } as const;
 const FIRST_WITH_STABLE = 7;
 const FIRST_WITH_MANY_GROUPS = 8;
@@ -40,7 +40,7 @@ export interface Position extends AssignedPartition {
 }
 
 export interface Committed extends AssignedPartition {
-  /** Null: there is none. */
+  /** Null if no offset is committed. */
   readonly offset: bigint | null;
 }
 
@@ -94,7 +94,7 @@ export function flattenCommitted(topics: OffsetFetchResponseGroup["topics"]): re
   );
 }
 
-/** The records from the offset on that are still there. Null if the offset or the partition's end is not known. */
+/** Counts the records from the committed offset on that still exist. Returns null if the offset or the log end offset is unknown. */
 function countLag(committed: Committed, { starts, ends }: Bounds): bigint | null {
   const key = keyOf(committed);
   const [start = 0n, end] = [starts.get(key), ends.get(key)];

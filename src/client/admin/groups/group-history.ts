@@ -15,7 +15,7 @@ export async function readGroupHistory(client: KafkaClient, groupId: string): Pr
   return askBroker(await client.coordinator(groupId), GROUP_HISTORY_CALL, { group: groupId }, `history of group ${groupId}`);
 }
 
-/** The subject of each is the member, if there is one. */
+/** The text of each rebalance cause. Its grammatical subject is the member, if there is one. */
 const CAUSES: Readonly<Record<RebalanceCause, string>> = {
   joined: "joined the group",
   rejoined: "asked for a rebalance",

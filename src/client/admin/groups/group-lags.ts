@@ -1,4 +1,7 @@
-/** The lag of many groups. The number of its requests depends on the brokers and partitions, and on the groups only behind a gap. */
+/**
+ * Reads the lag of many groups. The number of requests depends on the brokers and partitions. Only a group that is behind an offset gap
+ * needs a request of its own.
+ */
 
 import { collectInTurns, forEachInTurns, groupInTurns } from "../../../base/collections/in-turns.ts";
 import { forEachAtOnce } from "../../../base/collections/lists.ts";
@@ -17,7 +20,7 @@ import { toShareStarts } from "./share-offsets.ts";
 
 /** Counts only the topics that the client may describe. Null: not known, or there are no offsets. */
 export interface GroupLag {
-  /** Those with offsets. */
+  /** The topics for which the group has offsets. */
   topics: readonly string[];
   lag: bigint | null;
   lagMs: number | null;
@@ -47,7 +50,7 @@ export async function readLags(client: KafkaClient, listings: readonly Listing[]
   const work = [...(await groupInTurns(turns, entries, ({ listing }) => listing.coordinator))].map(async ([nodeId, own]) => {
     const coordinator = await client.broker(nodeId);
     const byKind = await groupInTurns(turns, own, isShare);
-    // The coordinator responds in order anyway. This way no turn builds more than one large request.
+    // The coordinator responds in order anyway. This way, no event-loop iteration builds more than one large request.
     await fillCommitted(coordinator, byKind.get(false) ?? [], onMissing);
     await fillTimes(coordinator, own);
     await fillShared(coordinator, byKind.get(true) ?? [], onMissing);

@@ -13,13 +13,13 @@ import { startListing } from "../../start-listing.ts";
 import { noteMissing, type OnMissing } from "./partition-bounds.ts";
 
 export interface Listing extends ListedGroup {
-  /** A node id. */
+  /** The node id of the group's coordinator. */
   readonly coordinator: number;
 }
 
 const TAGS_FROM_VERSION = 3;
 
-/** A broker that is down is not asked. `onOffline` is told if its groups have no other coordinator yet. */
+/** A broker that is down is not asked. `onOffline` is called if its groups have no other coordinator yet. */
 export async function readListings(client: KafkaClient, onMissing: OnMissing, onOffline = onMissing): Promise<readonly Listing[]> {
   const request = (version: number) =>
     newListGroupsRequest({ unknownTaggedFields: version >= TAGS_FROM_VERSION ? OFFLINE_GROUPS.request.write(null) : [] });

@@ -37,7 +37,7 @@ export interface MemberView {
   readonly epoch: number | null;
   readonly protocol: GroupType;
   readonly assigned: readonly AssignedPartition[];
-  /** What it shall own in the end. Null in a classic group and in a share group. */
+  /** The member's target assignment. Null in a classic group and in a share group. */
   readonly target: readonly AssignedPartition[] | null;
   /** In a streams group. `assigned` and `target` are then the input partitions of its active tasks. */
   readonly process?: string;
@@ -64,7 +64,7 @@ export interface GroupView {
   readonly inputTopics?: readonly string[];
 }
 
-/** Gives one group of an answer. Undefined: there is none of that type. Throws the group's Trouble, or DecodeError. */
+/** Returns one group of a response, or undefined if there is no group of that type. Throws the group's Trouble, or DecodeError. */
 export type Described = () => GroupView | undefined;
 
 /** One request for many groups of one type. The answers have the order of the ids. */
@@ -76,7 +76,7 @@ export const DESCRIBERS: Record<GroupType, (coordinator: ClientConnection, group
   },
   async classic(coordinator, groupIds) {
     const { groups } = await coordinator.request(describeGroupsApi, newDescribeGroupsRequest({ groups: groupIds }));
-    // Up to version 5 a group that does not exist is a dead one.
+    // Up to version 5, a group that does not exist is reported with the state Dead.
     return groups.map((group) => () => (isFound(group) && group.groupState !== "Dead" ? viewClassic(group) : undefined));
   },
   async share(coordinator, groupIds) {
@@ -110,7 +110,7 @@ function isFound<Group extends Pick<DescribedGroup, "groupId" | "errorCode" | "e
   return true;
 }
 
-/** What the types with epochs have in common. */
+/** Returns the fields that are common to the group types with epochs. */
 function viewHead(group: ConsumerGroup | ShareGroup | StreamsGroup, type: GroupView["type"]) {
   const { groupId, groupState, assignorName, groupEpoch, assignmentEpoch } = group;
   return { group: groupId, state: groupState, type, assignor: assignorName ?? "", epoch: groupEpoch, targetEpoch: assignmentEpoch };
@@ -194,7 +194,7 @@ function flatten({ topicPartitions }: Assignment): readonly AssignedPartition[] 
   return topicPartitions.flatMap(({ topicName, partitions }) => partitions.map((partition) => ({ topic: topicName, partition })));
 }
 
-/** None while the group rebalances. Throws DecodeError. */
+/** A member has no partitions while the group rebalances. Throws DecodeError. */
 function parseAssignment(memberId: string, bytes: Uint8Array): readonly AssignedPartition[] {
   const assignment = readAssignment(bytes);
   if (assignment === undefined) throw new DecodeError(`the assignment of member ${memberId} is malformed`);
@@ -207,7 +207,7 @@ export function comparePartitions(left: AssignedPartition, right: AssignedPartit
   return left.topic === right.topic ? left.partition - right.partition : left.topic < right.topic ? -1 : 1;
 }
 
-/** "orders:0-3,7 clicks:1". */
+/** Formats partitions, for example as "orders:0-3,7 clicks:1". */
 export function showPartitions(partitions: readonly AssignedPartition[]): string {
   const byTopic = Map.groupBy(partitions, ({ topic }) => topic);
   return [...byTopic]

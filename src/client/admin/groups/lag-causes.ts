@@ -8,7 +8,7 @@ import { type OpenTransaction, readOpenTransactions } from "../open-transactions
 import { type AssignedPartition, keyOf } from "./group-view.ts";
 import { noteMissing, type OnMissing } from "./partition-bounds.ts";
 
-/** A healthy producer has a younger transaction open nearly all the time. */
+/** The minimum age of an open transaction that counts as a cause of lag. A healthy producer has a younger one open nearly all the time. */
 const HOLDS_FROM_MS = 2_000;
 
 export interface LagCause {
@@ -17,11 +17,11 @@ export interface LagCause {
   readonly committedAtMs: number | null;
   /** The offset of the oldest unread record. */
   readonly next: number | null;
-  /** For how long the members have not got past it. */
+  /** For how long the members have been stuck at that record. */
   readonly stuckMs: number;
   /** Offsets that were deleted before the group had committed them. */
   readonly deleted: number;
-  /** A consumer with read_committed cannot go on before it ends. */
+  /** The open transaction that blocks a read_committed consumer. */
   readonly transaction: OpenTransaction | null;
 }
 

@@ -13,7 +13,7 @@ import { alterShareStarts, deleteShareStarts, readShareStarts } from "./share-of
 
 export interface Choice {
   readonly name: string;
-  /** Undefined: all. */
+  /** Undefined selects all partitions. */
   readonly partitions?: readonly number[] | undefined;
 }
 
@@ -50,7 +50,7 @@ export interface OffsetPlan {
   readonly ends: readonly bigint[];
 }
 
-/** The caller words these errors, because they name its options. */
+/** The caller supplies the text of these errors, because they name its options. */
 export interface PlanErrors {
   noTopics(groupId: string): Error;
   noPartition(topic: string, partition: number, count: number): Error;
@@ -108,7 +108,7 @@ export async function planOffsets(
   if (moves.partitions.length === 0) throw noOffsets(failure, origin, wanted);
   const partitions = moves.partitions.map((each) => {
     const { offset, metadata } = offsets.get(keyOf(each)) ?? {};
-    // Metadata describes one offset, and a share group has none.
+    // Commit metadata belongs to one offset, and a share group has no such metadata.
     const isKept = source !== undefined && metadata && offset === each.to && group.type !== "share";
     return { topic: each.topic, partition: each.partition, from: getOffset(before, each), to: each.to, ...(isKept ? { metadata } : {}) };
   });

@@ -9,10 +9,10 @@ import type { KafkaClient, TopicInfo } from "../../kafka-client.ts";
 import { startListing } from "../../start-listing.ts";
 import { type AssignedPartition, keyOf } from "./group-view.ts";
 
-/** A request of this size is built and encoded in about a millisecond. */
+/** The maximum number of partitions in a ListOffsets request. Such a request is built and encoded in about a millisecond. */
 const PARTITIONS_PER_REQUEST = 1_000;
 
-/** Receives the reason why something is missing. Undefined: nothing may be, and the first Trouble is thrown. */
+/** Receives the reason why a result is missing. If it is undefined, nothing may be missing, and the first Trouble is thrown. */
 export type OnMissing = ((trouble: Trouble) => void) | undefined;
 
 /** Offsets are by `keyOf`. */
@@ -43,7 +43,7 @@ export async function readBounds(client: KafkaClient, wanted: Iterable<AssignedP
   return { topics: new Map(topics.map((topic) => [topic.name, topic])), starts, ends };
 }
 
-/** By `keyOf`: the first offset whose record is not older than `timestamp` (or a place), or -1. */
+/** Returns, by `keyOf`, the first offset whose record is not older than `timestamp`, or -1. `timestamp` may also be EARLIEST or LATEST. */
 export async function readPlaces(
   client: KafkaClient,
   topics: readonly TopicInfo[],

@@ -17,7 +17,7 @@ import { type AssignedPartition, comparePartitions, type GroupView, keyOf } from
 import { laterOf, noteMissing, type OnMissing, readBounds } from "./partition-bounds.ts";
 import { expectAllChanged } from "./partition-results.ts";
 
-/** Enough for the first batch of many partitions in one answer. */
+/** The fetch size for reading record ages. It is enough for the first batch of many partitions in one response. */
 const AGE_FETCH_BYTES = 64 * 1024;
 
 export interface ShareStart extends AssignedPartition {
@@ -31,7 +31,7 @@ export interface ShareRow extends ShareStart {
   readonly end: bigint | null;
   /** By the timestamp of the record at the start offset. Null without lag, or without the permission to read the topic. */
   readonly oldestAgeSeconds: number | null;
-  /** How many the partition is assigned to. */
+  /** The number of members that the partition is assigned to. */
   readonly members: number;
 }
 
@@ -83,7 +83,7 @@ export async function alterShareStarts(
   );
 }
 
-/** Deletes those of the whole topics of `deleted`. `failure` begins the message of the Trouble. */
+/** Deletes the start offsets of all partitions of the topics in `deleted`. `failure` begins the message of the Trouble. */
 export async function deleteShareStarts(
   client: KafkaClient,
   groupId: string,
@@ -158,7 +158,7 @@ async function readAges(
       }
     }
   } catch (error) {
-    // Retention can pass the offset meanwhile.
+    // Retention may have deleted the offset meanwhile.
     if (!(error instanceof Trouble) || !["topic-authorization-failed", "offset-out-of-range"].includes(error.code)) throw error;
   }
   return ages;

@@ -15,7 +15,7 @@ export interface Bill {
   readonly dollarsPerMonth: { readonly requests: number; readonly storage: number; readonly total: number };
 }
 
-/** Its own stats are the sums of `tenants`. */
+/** The totals are the sums of `tenants`. */
 export interface TenantCosts extends Bill {
   /** The measuring time of the broker that started last. */
   readonly elapsedSeconds: number;
@@ -24,8 +24,8 @@ export interface TenantCosts extends Bill {
 }
 
 /**
- * All tenants with DESCRIBE on the cluster, and otherwise those that the client is a member or an administrator of. Any other client is
- * rejected. Tries once, and rejects with a Trouble.
+ * With DESCRIBE on the cluster, it returns all tenants. Otherwise it returns those that the client is a member or an administrator of. Any
+ * other client is rejected. Tries once, and rejects with a Trouble.
  */
 export async function readTenantCosts(client: KafkaClient): Promise<TenantCosts> {
   return sumTenantCosts(await readFromAllBrokers(client, TENANT_COSTS_CALL, "costs by tenant"));

@@ -18,7 +18,7 @@ export interface EmptyingPlan {
   /** The new start offsets, by partition. */
   readonly starts: ReadonlyMap<number, bigint>;
   readonly deleted: bigint;
-  /** The records from an open transaction on. */
+  /** The number of records from the start of an open transaction on, which are kept. */
   readonly kept: bigint;
   /** A sentence, if the topic has a table. The user must accept it. */
   readonly tableLoss: string | undefined;

@@ -25,7 +25,7 @@ import { describeConfigs } from "../configs.ts";
 
 type Beginning = Omit<Extract<RestoreRequest, { readonly verb: "begin" }>, "verb" | "name">;
 
-/** The names of those that are being restored, as far as this user may describe their settings. It tries once. */
+/** Lists the topics that are being restored, as far as this user may describe their settings. It tries once. */
 export async function listRestoring(client: KafkaClient, topics: readonly TopicInfo[]): Promise<readonly string[]> {
   const names = topics.map(({ name }) => name);
   const results = await describeConfigs(await client.any(), ConfigResourceType.TOPIC, names, [RESTORE_SETTING]);
@@ -37,7 +37,7 @@ export class TopicRestore {
   readonly name: string;
   readonly #client: KafkaClient;
   #topicId = "";
-  /** Forgotten after each failure. */
+  /** The cached partition leaders. They are dropped after each failure. */
   #owners: TopicInfo | undefined;
 
   constructor(client: KafkaClient, name: string) {

@@ -15,7 +15,7 @@ export interface Spent {
   readonly dollarsPerMonth: number;
 }
 
-/** `walWrites` is a part of `writes`. The last three count bytes. */
+/** `walWrites` is a part of `writes`. The last three fields count bytes. */
 export type ZoneBucketCosts = Readonly<Record<keyof Omit<ZoneBucketFields, "prices" | "hasParcels">, Spent>>;
 
 export interface WalChoice {
@@ -26,7 +26,7 @@ export interface WalChoice {
   /** Some broker has `zone.buckets`. */
   readonly hasZoneBuckets: boolean;
   readonly cheaper: "express" | "peer";
-  /** Produced to one broker without pauses. Null: `express:` is cheaper at no rate. */
+  /** The steady produce rate to one broker from which `express:` is cheaper. Null if it is cheaper at no rate. */
   readonly expressFromBytesPerSecond: number | null;
 }
 

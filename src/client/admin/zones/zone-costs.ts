@@ -17,9 +17,9 @@ import {
 } from "../../../protocol/cost-report.ts";
 import { compareWals, type WalChoice } from "./zone-bucket-costs.ts";
 
-/** A topic counts as keyed from this share of its bytes on. Rack-aware producers would let those bytes cross. */
+/** The share of bytes with keys from which a topic counts as keyed. Rack-aware producers would send those bytes across zones. */
 const KEYED_SHARE = 0.1;
-/** Rack-aware producers let some bytes cross while partitions move. */
+/** The share of cross-zone bytes that is tolerated. Rack-aware producers send some bytes across zones while partitions move. */
 const STRAY_SHARE = 0.05;
 
 type Mode = keyof ParcelCountFields;
@@ -31,7 +31,7 @@ interface PairCost {
   readonly to: string;
   clientBytes: number;
   brokerBytes: number;
-  /** Null: one end is unknown. */
+  /** Null if the zone at one end is unknown. */
   dollarsPerMonth: number | null;
 }
 
@@ -60,7 +60,7 @@ export interface ZoneCosts {
   /** Brokers without `broker.rack` or of an earlier release. Their traffic is missing. */
   readonly uncountedBrokers: number;
   readonly pairs: readonly PairCost[];
-  /** Each as if no other topic were relayed. */
+  /** Each topic is priced as if no other topic were relayed. */
   readonly topics: readonly (Relaying & Pick<TopicZoneFields, "name" | "relay"> & { readonly advice: string })[];
   readonly allTopics: Relaying;
   /** Without the topics that nothing was produced to. */
@@ -213,7 +213,7 @@ function listProducers(reports: readonly ZoneReport[]): readonly ProducerAdvice[
   return rows.sort((left, right) => right.dollarsPerMonth - left.dollarsPerMonth || left.name.localeCompare(right.name));
 }
 
-/** A relay is named as the leader of every partition, so a rack-aware producer takes them all for local. */
+/** A relay is named as the leader of every partition, so a rack-aware producer treats them all as local. */
 function adviseProducers(produced: RecordPathFields, isKeyed: boolean, isRelayed: boolean): string {
   const knownBytes = produced.local + remoteBytes(produced);
   if (knownBytes === 0) return "the zone of its producers is unknown";

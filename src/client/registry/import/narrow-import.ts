@@ -38,13 +38,13 @@ export function findTenant(subject: string, tenants: readonly string[]): string 
   return tenants.find((tenant) => tenant === name);
 }
 
-/** The subjects that `version` leads to. */
+/** Lists the subject of a version and the subjects that it references. */
 const listReached = ({ subject, references }: StoredVersion): string[] => [
   subject,
   ...references.map((reference) => qualifyReference(subject, reference.subject)),
 ];
 
-/** What the context `scope` has, with all that it inherits. */
+/** Returns the configuration of the context `scope`, including all that it inherits. */
 function getConfig({ settings }: RegistryCopy, scope: string): JsonObject {
   return Object.assign({}, ...["", GLOBAL_SCOPE, scope].map((each) => settings.get(each)?.config));
 }

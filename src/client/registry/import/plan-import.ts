@@ -10,12 +10,15 @@ import type { Conflict, ImportSource } from "./narrow-import.ts";
 import type { RegistryCopy, StoredVersion } from "./read-registry.ts";
 
 export interface ImportPlan {
-  /** Each comes after those that it refers to. The highest id is first, so an interrupted import leaves the target's next id above all. */
+  /**
+   * The versions to add. Each comes after those that it refers to. The highest id is first, so an interrupted import leaves the target's
+   * next id above all.
+   */
   readonly additions: readonly StoredVersion[];
-  /** Soft ones, after the additions. Each comes before those that it refers to. */
+  /** The soft deletions, which run after the additions. Each comes before those that it refers to. */
   readonly deletions: readonly StoredVersion[];
   readonly configs: ReadonlyMap<string, JsonObject>;
-  /** Those that differ at the end. Undefined: the scope inherits its mode. */
+  /** The modes that must be changed at the end. Undefined: the scope inherits its mode. */
   readonly modes: ReadonlyMap<string, string | undefined>;
   /** These versions are left out. */
   readonly conflicts: readonly Conflict[];
@@ -44,7 +47,7 @@ function isSameSchema(left: Schema, right: Schema): boolean {
   return left.schema === right.schema && Bun.deepEquals(toParts(left), toParts(right));
 }
 
-/** Each after those of `versions` that it refers to, and otherwise in their order. */
+/** Sorts `versions` so that each comes after those that it references. Otherwise their order is kept. */
 function sortByReferences(versions: readonly StoredVersion[]): StoredVersion[] {
   const waiting = new Map(versions.map((each) => [toKey(each), each]));
   const sorted: StoredVersion[] = [];

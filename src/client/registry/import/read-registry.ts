@@ -8,7 +8,7 @@ export interface StoredVersion extends SubjectVersion {
   readonly isDeleted: boolean;
 }
 
-/** What a scope has of its own. */
+/** The settings that a scope has itself, without inherited ones. */
 export interface Settings {
   readonly config: JsonObject | undefined;
   readonly mode: string | undefined;
@@ -23,7 +23,7 @@ export interface RegistryCopy {
 export type Progress = (step: string, done: number, total: number) => void;
 
 const REQUESTS_AT_ONCE = 8;
-/** No registry has settings for it. */
+/** A subject name for which no registry has settings. */
 const NO_SUBJECT = "weir-import-probe-5f0c1d7e";
 
 /** The results are in the order of the items. The first failure ends it. */
