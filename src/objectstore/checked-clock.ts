@@ -9,7 +9,7 @@
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 
-/** Clocks that differ by less agree. */
+/** Two clocks count as agreeing if they differ by less than this. */
 export const CLOCK_TOLERANCE_MS = 5_000;
 /** The resolution of the Date header. */
 const RESOLUTION_MS = 1_000;
@@ -17,7 +17,7 @@ const JUMP_DOUBTED_MS = 3_600_000;
 
 export class CheckedClock implements Clock {
   readonly #machine: Clock;
-  /** The second time minus the monotonic time. */
+  /** The offset of the second clock (see above) from the monotonic clock. */
   #offsetMs: number;
   #hasStoreTime = false;
   /** When a jump was noticed, by the monotonic clock. */
@@ -30,7 +30,7 @@ export class CheckedClock implements Clock {
 
   /** A response of the store has arrived. `sentMs`: when its request was sent, by the monotonic clock. */
   readonly noteStoreTime = (dateMs: number, sentMs: number): void => {
-    // A slow answer allows a wide range, and so changes nothing.
+    // A slow response allows a wide range of offsets, so it does not change the offset.
     const [lowestMs, highestMs] = [dateMs - this.monotonicMs(), dateMs + RESOLUTION_MS - sentMs];
     this.#offsetMs = Math.min(highestMs, Math.max(lowestMs, this.#offsetMs));
     this.#hasStoreTime = true;

@@ -8,7 +8,7 @@ import { codeOf } from "../base/trouble.ts";
 import { compareKeys } from "./keys.ts";
 import type { ObjectInfo } from "./object-store.ts";
 
-/** At most `limit` keys that begin with `prefix` and lie after `after`. */
+/** Returns at most `limit` keys that begin with `prefix` and sort after `after`. */
 export async function listFiles(root: string, prefix: string, after: string | undefined, limit: number): Promise<ObjectInfo[]> {
   const found: ObjectInfo[] = [];
   const slash = prefix.lastIndexOf("/");

@@ -30,9 +30,12 @@ import {
 } from "./object-store.ts";
 import { describeError, type StoreTroubleCode, storeTrouble } from "./troubles.ts";
 
-/** Not a possible key part (keys never begin with a dot), so never listed. */
+/** The folder for temporary files. It is never listed, because no part of a key begins with a dot. */
 const TEMPORARY_FOLDER = ".tmp";
-/** A process id, a nonce and a count. Other programs may use a folder of the same name, and their files stay. */
+/**
+ * The name of a temporary file has a process id, a nonce and a counter. Other programs may use a folder of the same name, and their files
+ * are kept.
+ */
 const TEMPORARY_NAME = /^(\d+)-[0-9a-f]{12}-\d+$/;
 
 export class DirectoryStore implements ObjectStore {
@@ -69,7 +72,7 @@ export class DirectoryStore implements ObjectStore {
     return store;
   }
 
-  /** To read from: creates and removes nothing. Rejects with a Trouble when `directory` is not there. */
+  /** Opens the store read-only, so nothing is created or removed. Rejects with a Trouble if `directory` does not exist. */
   static async openToRead(directory: string, clock: Clock): Promise<DirectoryStore> {
     const store = new DirectoryStore(directory, join(directory, TEMPORARY_FOLDER, `${process.pid}-`), clock);
     try {
@@ -185,7 +188,7 @@ export class DirectoryStore implements ObjectStore {
     try {
       for (let level = folder; level !== "."; level = dirname(level)) await rmdir(join(this.#root, level));
     } catch {
-      // It has other files, or is gone.
+      // The folder has other files, or no longer exists.
     }
   }
 

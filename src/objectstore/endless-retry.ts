@@ -16,11 +16,11 @@ const BACKOFF: Backoff = { firstPauseMs: 50, maxPauseMs: 2_000, shares: [0.5, 1]
 export interface RetryEvents {
   readonly failing: EventName;
   readonly working: EventName;
-  /** The attempt from which a failing call is said to fail; default the first. */
+  /** The first attempt whose failure is reported. The default is 1. */
   readonly fromAttempt?: number;
-  /** What the failure means for users; begins its line. */
+  /** What the failure means for users. The log message begins with it. */
   readonly effect?: string;
-  /** The line of a failure that lasts is repeated this often; default never. */
+  /** The interval at which a lasting failure is logged again. By default it is logged only once. */
   readonly repeatEveryMs?: number;
 }
 
@@ -41,14 +41,14 @@ export class EndlessRetry {
     this.#events = events;
   }
 
-  /** The trouble of a call that is being repeated now; undefined when all is well. */
+  /** The error of a call that is being retried, or undefined if no call is failing. */
   get trouble(): Trouble | undefined {
     return this.#failing.values().next().value;
   }
 
   /**
-   * `canRepeat` tells a trouble to wait out from one that ends the call; bugs (not Troubles) always end it.
-   * Rejects with `signal.reason` once aborted.
+   * Retries `call` after each Trouble that `canRepeat` accepts. Any other error, such as a bug, ends the call. Rejects with `signal.reason`
+   * once aborted.
    */
   async run<Value>(
     what: string,

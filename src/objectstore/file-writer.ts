@@ -8,12 +8,12 @@ import { type FileHandle, open, unlink } from "node:fs/promises";
 import type { Clock } from "../base/clock.ts";
 
 const DIRECT_FROM_BYTES = 256 * 1024;
-/** What O_DIRECT may ask of places and lengths, on every device (logical blocks are at most as large). */
+/** The alignment of offsets and lengths that satisfies O_DIRECT on every device, because no logical block is larger. */
 const DIRECT_BLOCK_BYTES = 4096;
 /**
- * What others write to the same device, such as a WAL, waits behind each write. So small objects are written in small pieces: writes of 4
- * MiB nearly doubled the p99 latency of producers. Large objects mean much load. Their pieces grow, because on a busy disk each write takes
- * long.
+ * The limits of the size of one write. Other writes to the same device, such as a WAL's, wait behind each one. So small objects are written
+ * in small pieces: writes of 4 MiB nearly doubled the p99 latency of producers. Large objects mean high load. Their pieces are larger,
+ * because each write is slow on a busy disk.
  */
 const MIN_WRITE_BYTES = 256 * 1024;
 const MAX_WRITE_BYTES = 4 * 1024 * 1024;
@@ -41,7 +41,7 @@ export async function writeNewFile(path: string, bytes: Uint8Array, clock: Clock
   }
 }
 
-/** False when O_DIRECT is rejected here; then nothing is left. */
+/** Returns false if O_DIRECT is rejected here. No file is left in that case. */
 async function tryWriteDirect(path: string, bytes: Uint8Array, clock: Clock): Promise<boolean> {
   if (await writeDirect(path, bytes, clock)) return true;
   await unlink(path).catch(() => {});

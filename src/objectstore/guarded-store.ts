@@ -1,4 +1,4 @@
-/** A store that can be closed to writes and deletions while it cannot be trusted. Callers wait as in an outage, and reads go on. */
+/** A store that can block writes and deletions while the bucket cannot be trusted. Callers wait as in an outage, and reads continue. */
 import type { Trouble } from "../base/trouble.ts";
 import type { ObjectStore } from "./object-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "./store-decorator.ts";
@@ -7,10 +7,10 @@ import { storeTrouble } from "./troubles.ts";
 const CHANGES: readonly StoreCall["operation"][] = ["createOnce", "put", "delete"];
 
 export class GuardedStore extends StoreDecorator {
-  /** Why nothing is written. Undefined: everything passes. */
+  /** The reason why writes are blocked, or undefined if all requests are allowed. */
   distrust: Trouble | undefined;
 
-  /** For the checks that can end the distrust. */
+  /** The underlying store, for the checks that can unblock writes. */
   get unguarded(): ObjectStore {
     return this.inner;
   }

@@ -1,30 +1,30 @@
 /**
- * Decides whether a silent read or upload may be given up early, because its connection is more likely dead than the store slow. That needs
- * evidence: a call of its kind and of at least half its size has taken less than 1 s, and none has been slow since. So on a
- * slow store or network only the calls that are open at its beginning are given up.
+ * Decides whether a stalled read or upload may be aborted early, because a dead connection is more likely than a slow store. That needs
+ * evidence: a call of the same kind and of at least half the size has taken less than 1 s, and none has been slow since. So when the store
+ * or the network becomes slow, only the calls that are in flight at that moment are aborted.
  */
 import { SMALL_BYTES } from "../flow/network/delivery-window.ts";
 import { countMovedBytes } from "./scheduled-store.ts";
 import type { StoreCall } from "./store-decorator.ts";
 
-/** A bucket that takes 3 s is only slow. */
+/** The time without progress after which a call counts as hung. A bucket that takes 3 s is only slow. */
 export const HUNG_MS = 4_000;
 const QUICK_MS = 1_000;
 
 type Kind = "read" | "upload";
 
 export class HungCalls {
-  /** The size of the largest quick call since the last one that was not. */
+  /** For each kind, the size of the largest fast call since the last slow one. */
   readonly #quickBytes = new Map<Kind, number>();
 
-  /** Only with `progress` does a deadline count silence, and not the time that the bytes need. */
+  /** This requires `progress`, because only then does the deadline count the time without progress instead of the whole transfer time. */
   mayGiveUpEarly(call: StoreCall): boolean {
     const kind = findKind(call);
     const quickBytes = kind && this.#quickBytes.get(kind);
     return quickBytes !== undefined && call.options?.progress !== undefined && countMovedBytes(call) <= 2 * quickBytes;
   }
 
-  /** `tookMs`: of one attempt, also if it has failed. */
+  /** Records one attempt, even a failed one. `tookMs` is its duration. */
   note(call: StoreCall, tookMs: number, hasSucceeded: boolean): void {
     const kind = findKind(call);
     if (kind === undefined) return;
@@ -38,7 +38,10 @@ function findKind({ operation, options }: StoreCall): Kind | undefined {
   return operation === "createOnce" && options?.priority === "uploads" ? "upload" : undefined;
 }
 
-/** Such a time-out is a guess. If the store has only become slow, all open requests meet it at once, and that is no outage. */
+/**
+ * Returns whether a call was aborted early. Such a timeout is a guess. If the store has only become slow, all in-flight requests time out
+ * at once, which is not an outage.
+ */
 export function wasGivenUpEarly({ code }: { readonly code: string }, deadlineMs: number | undefined): boolean {
   return code === "store-timeout" && deadlineMs === HUNG_MS;
 }

@@ -16,7 +16,7 @@ const PART = "[A-Za-z0-9_=+@-][A-Za-z0-9._=+@-]*";
 const KEY_PATTERN = new RegExp(`^${PART}(/${PART})*$`);
 const LIST_PREFIX_PATTERN = new RegExp(`^(${PART}/)*(${PART})?$`);
 
-/** For names that others have chosen. */
+/** Returns whether a name that somebody else has chosen is a valid key. */
 export const isKey = (key: string): boolean => key.length <= MAX_KEY_BYTES && KEY_PATTERN.test(key);
 export const isListPrefix = (prefix: string): boolean => prefix.length <= MAX_KEY_BYTES && LIST_PREFIX_PATTERN.test(prefix);
 
@@ -35,7 +35,7 @@ export function assertFolder(folder: string): void {
   assert(folder.endsWith("/"), `not a folder of object keys: ${JSON.stringify(folder)}`);
 }
 
-/** Takes the operator's prefix without slashes at its ends; "" is none. */
+/** Validates the operator's prefix, and returns it without leading and trailing slashes. "" means no prefix. */
 export function checkPrefix(prefix: string): string {
   const trimmed = prefix.replace(/^\/+|\/+$/g, "");
   if (trimmed === "" || (trimmed.length <= MAX_PREFIX_BYTES && KEY_PATTERN.test(trimmed))) return trimmed;

@@ -14,8 +14,8 @@ import { assertFolder } from "./keys.ts";
 
 export interface PutResult {
   /**
-   * "created": this call's bytes are there. "exists": somebody's bytes are there, perhaps the caller's. "unknown" never leaves this
-   * interface: see createOnce.
+   * "created" means that this call's bytes are stored. "exists" means that the key already has bytes, perhaps the caller's. An unknown
+   * outcome is never returned as a value (see `createOnce`).
    */
   readonly outcome: "created" | "exists";
 }
@@ -30,7 +30,7 @@ export interface ListPage {
   readonly objects: readonly ObjectInfo[];
   /** Pass as `after` to go on; undefined at the end. */
   readonly next: string | undefined;
-  /** The store gave them in another order, and they were sorted here: possible for a whole listing, not for a page of one. */
+  /** True if the store returned the keys out of order and they were sorted here. That is possible only if the page is the whole listing. */
   readonly wasUnordered?: boolean;
 }
 
@@ -49,20 +49,25 @@ export interface KeptObject {
 
 export interface StoreCallOptions {
   readonly signal?: AbortSignal;
-  /** The whole call including retries; then Trouble "store-timeout" (retryable). A request whose bytes still move is not given up. */
+  /**
+   * The timeout of the whole call, including retries. After it, the call fails with the retryable Trouble "store-timeout". A request that
+   * still transfers bytes is not aborted.
+   */
   readonly deadlineMs?: number;
-  /** Its turn on a full network. Default: that of the store (`open-store.ts`). */
+  /** The request's priority on a saturated network. The default is the store's priority (`open-store.ts`). */
   readonly priority?: Priority;
   /** From `Bandwidth.watch`, for a caller that wants to know whether the bytes move. */
   readonly progress?: Progress | undefined;
   /** True: a failed request is not repeated, because the caller does that by its own rules. */
   readonly isSingleAttempt?: boolean;
   /**
-   * For probes. True: after a 429 the request is sent again a second later. Otherwise a create is then answered by reading its key, which
-   * says nothing of whether the store honours the condition.
+   * This option is for probes. If it is true, the request is sent again one second after a 429. Otherwise a throttled create is answered by
+   * reading its key, which does not show whether the store honours the condition.
    */
   readonly waitsForKey?: boolean;
-  /** True: an acknowledgement or the metadata log waits for it. Like the requests of a side's store, it then waits for no job. */
+  /**
+   * Whether an acknowledgement or the metadata log waits for the request. Like a WAL replica's requests, it then does not wait for a job.
+   */
   readonly isAwaited?: boolean;
   /** For `weir doctor`. True: a write carries the checksum of other bytes. Only a store with a server sends one. */
   readonly hasWrongChecksum?: boolean;
@@ -70,8 +75,8 @@ export interface StoreCallOptions {
 
 export interface GetOptions extends StoreCallOptions {
   /**
-   * Memory of the range's length that the store may read into; then the result is that array. Nothing is written to it once the call has
-   * settled. A body may as well answer with memory of its own.
+   * A buffer of the range's length that the store may read into, and then returns. Nothing is written to it once the call has settled. An
+   * implementation may return its own buffer instead.
    */
   readonly into?: Uint8Array;
 }
@@ -133,7 +138,10 @@ export interface ObjectStore {
    */
   delete(keys: readonly string[], options?: StoreCallOptions): Promise<readonly KeptObject[]>;
 
-  /** The server's wall clock (Date header of the newest answer) minus ours, in ms; undefined when the body has no clock of its own. */
+  /**
+   * The server's wall clock (the Date header of the newest response) minus ours, in ms. It is undefined if the store has no clock of its
+   * own.
+   */
   readonly clockSkewMs: number | undefined;
 
   /** True: the store rejected the newest request to delete several keys, and each was deleted by a request of its own. */
@@ -151,12 +159,12 @@ export interface ObjectStore {
   /** Scheme, host and port of the server that answered last. Undefined before its first response, and for a store without a server. */
   readonly serverUrl?: string | undefined;
 
-  /** Why the whole store is unavailable at present, where somebody watches (`store-watch.ts`); undefined while it answers. */
+  /** The reason why the whole store is unavailable, if `store-watch.ts` monitors it. It is undefined while the store responds. */
   readonly outage?: Trouble | undefined;
 
   /**
    * Until the returned function is called, the store stays ready for a request while it is idle. It renews its session and keeps a
-   * connection open. Absent: a pause costs the next request nothing.
+   * connection open. The method is absent if idle time does not slow the next request.
    */
   keepWarm?(): () => void;
 
@@ -191,7 +199,9 @@ export async function* listWholeFolder(
   } while (token !== undefined);
 }
 
-/** `listFolder` for a body that lists in order. The page is reversed, so that a caller that relies on the order fails in tests. */
+/**
+ * Implements `listFolder` for a store that lists in order. The page is reversed, so that a caller that relies on the order fails in tests.
+ */
 export async function listFolderByKeys(
   store: Pick<ObjectStore, "list">,
   folder: string,
@@ -203,7 +213,7 @@ export async function listFolderByKeys(
   return { objects: objects.toReversed(), token: next };
 }
 
-/** Rejects also with the trouble of the first object that the store keeps. */
+/** Like `ObjectStore.delete`, but also rejects with the error of the first object that the store did not delete. */
 export async function deleteAll(store: ObjectStore, keys: readonly string[], options?: StoreCallOptions): Promise<void> {
   const [kept] = await store.delete(keys, options);
   if (kept !== undefined) throw kept.trouble;

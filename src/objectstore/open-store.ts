@@ -30,14 +30,14 @@ export async function openObjectStore(place: StorePlace, dependencies: OpenStore
 }
 
 /**
- * A further store of a process, for the sides of WALs. Its requests count with those of the first one. The gauges and the outage reports
- * are the first store's alone, because a side reports its own failures.
+ * Opens an additional store for WAL replicas. Its requests are counted with those of the main store. Only the main store has gauges and
+ * reports outages, because a replica reports its own failures.
  */
 export function openSideStore(place: StorePlace, dependencies: OpenStoreDependencies): Promise<ObjectStore> {
   return openFurtherStore(place, { ...dependencies, isForSides: true }, DEFAULT_RETRY_POLICY, "wal");
 }
 
-/** A whole file of a table may have 64 MiB, and a reader does not say so. */
+/** The retry policy for table files. A whole file may have 64 MiB, and a reader does not announce its size. */
 const TABLE_RETRY_POLICY = { ...DEFAULT_RETRY_POLICY, maxAttempts: 4, attemptMs: 45_000 };
 
 /** As `openSideStore`, for the files of tables. */

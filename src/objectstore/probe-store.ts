@@ -28,7 +28,7 @@ export async function probeConditionalWrites(store: ObjectStore, random: Random,
     await probeOnce(store, random, options);
   } catch (error) {
     if (!(error instanceof Trouble) || error.code !== "store-no-conditional-writes") throw error;
-    // A sweep may have deleted the object of a probe that stood still. A store that ignores the condition fails again.
+    // The sweep may have deleted the object of a stalled probe. A store that ignores the condition fails again.
     await probeOnce(store, random, options);
   }
 }

@@ -9,9 +9,9 @@ import { makeProbeKey, probeConditionalWrites } from "./probe-store.ts";
 import { storeTrouble } from "./troubles.ts";
 
 export const RACERS = 8;
-/** A longer body keeps the store between its check and its write for longer. */
+/** The size of each racing write. A longer body widens the window between the store's check and its write. */
 const BODY_BYTES = 16_384;
-/** Races after a first breach. There are several, because a faulty store can pass one by luck. */
+/** The number of further races after a first violation. There are several, because a faulty store can pass one by luck. */
 const CONFIRMING_RACES = 4;
 
 /** `store`: the cluster's folder. Rejects with Trouble "store-no-conditional-writes", or with the store's if no create was answered. */

@@ -1,8 +1,8 @@
 /**
- * What all retries of one store may cost together, so that a store in trouble gets less to do and not more: the retry quota of the AWS
- * SDKs' standard mode. A bucket of tokens: each retry takes some, more after a timeout; a call that succeeds at its first attempt brings
- * one, one that succeeds after retries brings back what its last retry took. An empty bucket means first attempts only, so in the long run
- * at most one request in six is a retry.
+ * Limits all retries of one store together, so that a struggling store gets less load and not more. It is a token bucket, like the retry
+ * quota of the AWS SDKs' standard mode. Each retry takes tokens, and more after a timeout. A call that succeeds at its first attempt adds
+ * one token. A call that succeeds after retries returns the tokens of its last retry. An empty bucket means first attempts only, so in the
+ * long run at most one request in six is a retry.
  *
  * No clock: a store that answers nothing gets no retries, however long it takes. Callers that wait for it pause by themselves.
  */
@@ -21,7 +21,7 @@ export class RetryBudget {
     return this.#tokens;
   }
 
-  /** What a retry after a trouble of `code` costs, taken; undefined when there is not that much. */
+  /** Takes the tokens for a retry after the error `code`, and returns their number. Returns undefined if too few are left. */
   tryTake(code: string): number | undefined {
     const cost = TIMEOUTS.has(code) ? TIMEOUT_RETRY_COST : RETRY_COST;
     if (this.#tokens < cost) return undefined;

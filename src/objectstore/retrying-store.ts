@@ -25,7 +25,10 @@ export interface RetryPolicy {
   readonly maxPauseMs: number;
   /** For the whole call, when the caller gives none. */
   readonly defaultDeadlineMs: number;
-  /** An attempt is given up after this, and a second more for each 256 KiB that it moves; default: with the deadline of the whole call. */
+  /**
+   * The timeout of one attempt, to which a second is added for each 256 KiB that it transfers. The default is the deadline of the whole
+   * call.
+   */
   readonly attemptMs?: number;
 }
 
@@ -57,7 +60,7 @@ export class RetryingStore extends StoreDecorator {
   readonly #refused: Counter | undefined;
   readonly #hung = new HungCalls();
 
-  /** Without a budget each call's own limits are all there are. */
+  /** Without a retry budget, only the limits of each call apply. */
   constructor(
     inner: ObjectStore,
     clock: Clock,
@@ -120,7 +123,7 @@ export class RetryingStore extends StoreDecorator {
     }
   }
 
-  /** Only if a retry is allowed. */
+  /** A hung call is aborted early only if it can be retried. */
   #mayGiveUpEarly(call: StoreCall): boolean {
     const hasRetry = call.options?.isSingleAttempt !== true && this.#policy.maxAttempts > 1;
     const hasBudget = this.#budget === undefined || 2 * this.#budget.tokens >= this.#budget.capacity;

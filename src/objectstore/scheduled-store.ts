@@ -1,4 +1,7 @@
-/** Gives each request its turn on the network (`flow/network/bandwidth.ts`). It lies above the retries, so waiting uses up no deadline. */
+/**
+ * Queues each request for network bandwidth (`flow/network/bandwidth.ts`). It wraps the retries, so time in the queue does not count
+ * against the deadline.
+ */
 import type { Bandwidth, Priority } from "../flow/network/bandwidth.ts";
 import { SMALL_BYTES } from "../flow/network/delivery-window.ts";
 import type { ObjectStore } from "./object-store.ts";
@@ -8,7 +11,7 @@ export class ScheduledStore extends StoreDecorator {
   readonly #bandwidth: Bandwidth;
   readonly #priority: Priority;
 
-  /** `priority`: of a call that names none. */
+  /** `priority` is the default for calls that do not set one. */
   constructor(inner: ObjectStore, bandwidth: Bandwidth, priority: Priority) {
     super(inner);
     this.#bandwidth = bandwidth;

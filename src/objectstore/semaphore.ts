@@ -9,7 +9,7 @@ export class Semaphore {
     this.#free = limit;
   }
 
-  /** Resolves with a place taken; rejects with the signal's reason, and then none is taken. */
+  /** Resolves when a permit is acquired. Rejects with the signal's reason, and then no permit is acquired. */
   take(signal: AbortSignal): Promise<void> {
     if (signal.aborted) return Promise.reject(signal.reason);
     if (this.tryTake()) return Promise.resolve();
@@ -19,7 +19,7 @@ export class Semaphore {
     });
   }
 
-  /** False: none is free. */
+  /** Acquires a permit without waiting. Returns false if none is free. */
   tryTake(): boolean {
     if (this.#free === 0) return false;
     this.#free--;

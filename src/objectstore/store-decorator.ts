@@ -23,7 +23,7 @@ export interface StoreCall {
   readonly operation: StoreOperation;
   /** The key, the prefix of a listing, or the first key of a deletion. */
   readonly key: string;
-  /** How many are sent or asked for. 0 if that is not known. */
+  /** The number of bytes that are sent or requested, or 0 if it is not known. */
   readonly bytes: number;
   readonly options: StoreCallOptions | undefined;
 }

@@ -17,7 +17,7 @@ export interface StorePrices {
 /** S3 Standard in us-east-1. */
 export const S3_PRICES: StorePrices = { writes: 0.005, reads: 0.0004, storage: 0.023 };
 
-/** A bucket of `zone.buckets`. Its objects live for a minute at most, so their storage is left out. */
+/** The prices of a bucket of `zone.buckets`. Its objects live for a minute at most, so their storage is left out. */
 export interface ZoneBucketPrices extends Omit<StorePrices, "storage"> {
   /** Dollars for a GB that is written, and for one that is read. */
   readonly writtenGb: number;
@@ -52,16 +52,16 @@ export const DELETED_TOPICS = "(deleted)";
 export const NAMED_DELETED_TOPICS = 500;
 const FIRST_SWEEP_ENTRIES = 2 * NAMED_DELETED_TOPICS;
 
-/** What the metadata says now. */
+/** Looks up topics and tenants in the current cluster metadata. */
 export interface UsageNames {
   findTopicName(topicId: string): string | undefined;
-  /** Such as `shop.`, or empty if no tenant owns the name. */
+  /** Returns the tenant's prefix, such as `shop.`, or "" if no tenant owns the topic. */
   findTenantPrefix(topicName: string): string;
   hasTenant(tenant: string): boolean;
 }
 
 interface TopicPayload {
-  /** It outlives a deletion, which does not undo the requests. */
+  /** The topic's name. It is kept after the topic's deletion, because the requests were still made. */
   readonly name: string;
   bytes: number;
 }
@@ -80,7 +80,7 @@ export class StoreUsage {
   readonly metadataRequests: Record<RequestClass, number> = { writes: 0, reads: 0, deletions: 0 };
   sentBytes = 0;
   receivedBytes = 0;
-  /** By zone. The other stats leave these buckets out. */
+  /** The usage of each zone's bucket. The other statistics leave these buckets out. */
   readonly zoneBuckets = new Map<string, StoreUsage>();
   /** The size of uploaded segment objects, and that of the record batches in them. */
   objectBytes = 0;
@@ -91,7 +91,7 @@ export class StoreUsage {
   fetchedBytes = 0;
   /** The part of `fetchedBytes` for which each tenant pays. A tenant need not exist yet, because it may adopt its topics later. */
   readonly fetchedByTenant = new Map<string, number>();
-  /** By topic id, in the order of the first upload. A sum of deleted topics has its name as the key. */
+  /** The uploaded bytes by topic id, in the order of the first upload. An entry that sums up deleted topics has its name as the key. */
   #payloads = new Map<string, TopicPayload>();
   readonly #sweepEntries = { payloads: FIRST_SWEEP_ENTRIES, fetched: FIRST_SWEEP_ENTRIES };
 

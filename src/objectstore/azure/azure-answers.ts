@@ -4,13 +4,16 @@ import type { FolderPage, ObjectInfo } from "../object-store.ts";
 
 type Value = Bun.XML.Value | Bun.XML.Value[] | undefined;
 
-/** Without the folders of a hierarchical namespace. */
+/** A page of a blob listing, without the folders of a hierarchical namespace. */
 export interface BlobListing extends FolderPage {
   /** An entry shows that the account has a hierarchical namespace. */
   readonly isHierarchical: boolean;
 }
 
-/** Undefined: it is not a whole listing. An entry that cannot be read spoils all, because a key that is left out would count as absent. */
+/**
+ * Returns undefined if the text is not a complete listing. One unreadable entry invalidates it, because an omitted key would count as
+ * absent.
+ */
 export function parseBlobListing(text: string): BlobListing | undefined {
   const { Blobs: blobs, NextMarker: marker } = toElement(parseXml(text)?.EnumerationResults);
   if (typeof marker !== "string" || blobs === undefined || Array.isArray(blobs)) return undefined;
@@ -30,7 +33,7 @@ export function parseBlobListing(text: string): BlobListing | undefined {
   return { objects, token: marker || undefined, isHierarchical };
 }
 
-/** From Content-Length and Last-Modified, in a listing or as headers. */
+/** Parses Content-Length and Last-Modified, which come from a listing or from response headers. */
 export function toFacts(length: unknown, modified: unknown): Omit<ObjectInfo, "key"> | undefined {
   if (typeof length !== "string" || !/^\d{1,15}$/.test(length) || typeof modified !== "string") return undefined;
   const lastModifiedMs = Date.parse(modified);
@@ -69,7 +72,7 @@ const ENABLE_KEY =
   "Check that the account's encryption key exists in Key Vault and is enabled, and that the account's identity may use it.";
 const LEASED = "Break the blob's lease. Weir takes none, so another program has it.";
 
-/** By Azure's error code. */
+/** Maps Azure's error codes to their meanings and remedies. */
 const VERDICTS: ReadonlyMap<string, Verdict> = new Map<string, Verdict>([
   ["BlobNotFound", { meaning: "missing" }],
   ["ContainerNotFound", { meaning: "store-no-bucket" }],
@@ -103,7 +106,7 @@ const VERDICTS: ReadonlyMap<string, Verdict> = new Map<string, Verdict>([
   ["SnapshotsPresent", { remedy: "Delete the blob's snapshots, and exclude this prefix from what makes them." }],
 ]);
 
-/** As `Dialect.judge`. The status is enough for ServerBusy (503) and OperationTimedOut (500). */
+/** Implements `Dialect.judge`. ServerBusy (503) and OperationTimedOut (500) are classified by their HTTP status alone. */
 export function judgeAnswer({ operation, status, headers, text }: HttpAnswer): Verdict {
   const { Code: inBody, Message: message, AuthenticationErrorDetail: detail } = toElement(parseXml(text)?.Error);
   // The response to HEAD has only the header.
@@ -111,10 +114,10 @@ export function judgeAnswer({ operation, status, headers, text }: HttpAnswer): V
   // After its first sentence, the detail quotes the signature and the signed text.
   const reason = typeof detail === "string" ? detail.replace(/(?:\. |\n).*/s, "").replace(/'[\w+/=]{40,}'/g, "") : "";
   const said = [code, typeof message === "string" ? message.split("\n")[0] : "", reason].filter(Boolean).join(": ");
-  // A lease also fails a condition, and only a blob that exists has one.
+  // A lease also fails the precondition, and only an existing blob can have a lease.
   const isTaken = status === 409 ? code === "BlobAlreadyExists" : status === 412 && code !== "";
   if (operation === "createOnce" && isTaken) return { meaning: "exists", said };
-  // The date of a signature may be 15 minutes off. The next request has that of this answer.
+  // Azure accepts a signature whose date is up to 15 minutes off. The next request takes its date from this response.
   if (code === "AuthenticationFailed" && /date header too/i.test(reason)) return { meaning: "store-clock-skew", said };
   if (code === "BlobNotFound" && status !== 404) return { said };
   return { ...(VERDICTS.get(code) ?? (status === 401 ? { meaning: "credentials-refused" } : {})), said };

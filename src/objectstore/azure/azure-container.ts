@@ -6,7 +6,7 @@ export interface AzureContainer {
   readonly account: string;
   readonly container: string;
   readonly prefix: string;
-  /** The URL of the Blob service, without a slash at its end. That of an emulator has the account as its path. */
+  /** The URL of the Blob service, without a trailing slash. An emulator's URL has the account as its path. */
   readonly endpoint: string;
 }
 
@@ -48,7 +48,7 @@ export function parseAzureContainer(rest: string, fail: Fail, environment: Envir
   return { account, container, prefix: parts.join("/"), endpoint: checkEndpoint(named ?? own.get("blobendpoint") ?? usual, fail) };
 }
 
-/** Returns it without a slash at its end. */
+/** Validates the endpoint, and returns it without a trailing slash. */
 export function checkEndpoint(text: string, fail: Fail): string {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/.test(url.protocol)) throw fail(`${AZURE_FORM}, with an endpoint that begins with http:// or https://`);
@@ -59,12 +59,12 @@ export function checkEndpoint(text: string, fail: Fail): string {
   return url.href.replace(/\/+$/, "");
 }
 
-/** Undefined: the host is none of Azure's, such as an emulator's or a custom domain. */
+/** Returns the account in the endpoint's host name, or undefined if the host is not Azure's, such as an emulator or a custom domain. */
 function findAccount(endpoint: string): string | undefined {
   return /^https?:\/\/([a-z0-9]+)\.(?:\w+\.)?blob\./.exec(endpoint)?.[1];
 }
 
-/** The account that the key or the SAS in the environment belongs to. Undefined: nothing says. */
+/** Returns the account that the key or the SAS in the environment belongs to, or undefined if no variable names it. */
 export function readOwnAccount(environment: Environment): string | undefined {
   const connection = readConnectionString(environment);
   const connected = connection.get("accountname") ?? findAccount(connection.get("blobendpoint") ?? "");
@@ -77,7 +77,7 @@ export function readConnectionString(environment: Environment): ReadonlyMap<stri
   return new Map(fields.map(([, name = "", value = ""]) => [name.toLowerCase(), value.trim()]));
 }
 
-/** For an address from Azure's portal or from Hadoop, the `az://` value of the same place. Undefined: it is no such address. */
+/** Converts an address from Azure's portal or from Hadoop to the equivalent `az://` URL. Returns undefined for any other text. */
 export function rewriteAzureUrl(text: string): string | undefined {
   const pattern =
     /^(?:https?|abfss?|wasbs?|az|azure):\/\/(?:([a-z0-9-]+)@)?([a-z0-9]+)(?:-secondary)?\.(?:blob|dfs)\.([a-z.]+)([\w./=+@-]*)/;

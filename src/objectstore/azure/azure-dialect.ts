@@ -19,7 +19,7 @@ import { type AzureContainer, BLOB_ROLE } from "./azure-container.ts";
 import type { AzureLogin } from "./azure-login.ts";
 import { signWithKey } from "./shared-key.ts";
 
-/** The first that lists from a name on. */
+/** The first API version that can start a listing at a given name. */
 export const API_VERSION = "2026-02-06";
 export const FLAT_REMEDY =
   "Use a storage account without a hierarchical namespace. An account with one (Data Lake Storage) can hold only tables.";
@@ -27,7 +27,7 @@ export const FLAT_REMEDY =
 const CHECKSUM_HEADER = "x-ms-meta-weircrc64";
 
 export interface AzureCredentials extends Expiring {
-  /** A token, or the signature of a SAS. It is hidden in messages. "" with a key, which no request contains. */
+  /** A token, or the signature of a SAS, which is hidden in messages. It is "" with an account key, because no request contains the key. */
   readonly secret: string;
 }
 

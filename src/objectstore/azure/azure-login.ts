@@ -6,7 +6,7 @@ import type { Environment } from "../../base/system/process-environment.ts";
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import { readConnectionString, readOwnAccount } from "./azure-container.ts";
 
-/** `source`: where it is from, for messages. */
+/** `source` says where the credentials come from, for messages. */
 export type AzureLogin = { readonly source: string } & (
   | { readonly kind: "key"; readonly key: Uint8Array }
   | { readonly kind: "sas"; readonly query: string; readonly endMs: number | undefined }
@@ -68,12 +68,12 @@ export function toSasLogin(text: string, source: string): AzureLogin {
   if (/[^!-~]|[#?]/.test(query) || !fields.get("sig") || !fields.get("sv")) {
     throw refuse(`${source} has no shared access signature`, "Give the part of the SAS URL after the question mark, with sv= and sig=.");
   }
-  // A user delegation SAS also ends with its key. A stored access policy may keep the end to itself.
+  // A user delegation SAS also expires with its key. A SAS with a stored access policy may not state its expiry.
   const ends = ["se", "ske"].map((name) => Date.parse(fields.get(name) ?? "")).filter(Number.isFinite);
   return { kind: "sas", source, query, endMs: ends.length === 0 ? undefined : Math.min(...ends) };
 }
 
-/** In the order of Azure's own chain, without the tools of developers. */
+/** Chooses an identity in the order of Azure's own credential chain, but without the developer tools. */
 export function chooseIdentity(environment: Environment): AzureLogin {
   const read = (name: string): string | undefined => environment[name]?.trim() || undefined;
   const [tenantId, clientId] = [read("AZURE_TENANT_ID"), read("AZURE_CLIENT_ID")];

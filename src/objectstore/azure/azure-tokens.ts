@@ -11,7 +11,7 @@ import {
 } from "@azure/identity";
 import type { Identity } from "./azure-login.ts";
 
-/** It is the same in Azure's national clouds. */
+/** The OAuth scope of Azure Storage. It is the same in Azure's national clouds. */
 const SCOPE = "https://storage.azure.com/.default";
 const PASSING_CODES = /\b(?:network_error|endpoints_resolution_error|temporarily_unavailable|server_error)\b/;
 
@@ -23,12 +23,14 @@ export interface AzureToken {
 /** Makes one attempt. Each has a new credential, which reads its files again. Only a managed identity's token may come from a cache. */
 export async function fetchToken(identity: Identity): Promise<AzureToken> {
   const found = await makeCredential(identity).getToken(SCOPE);
-  // The runtime's error for a bad header would repeat it.
+  // The runtime's error for an invalid header would reveal the token.
   if (found === null || !/^[!-~]+$/.test(found.token)) throw new Error("the response has no usable token");
   return { token: found.token, endMs: found.expiresOnTimestamp };
 }
 
-/** Whether an error of `fetchToken` may pass by itself. A machine's service answers 404 and 410 while it is updated. */
+/**
+ * Returns whether an error of `fetchToken` may be transient. A machine's metadata service returns 404 and 410 while it is being updated.
+ */
 export function isPassing(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   const { status = 0 } = (error.cause ?? {}) as { status?: number };

@@ -3,7 +3,7 @@ import { createHmac } from "node:crypto";
 import type { HttpRequest } from "../http/send-request.ts";
 import { compareKeys } from "../keys.ts";
 
-/** They follow Content-Length in the signed text. */
+/** The headers that follow Content-Length in the string to sign. */
 const STANDARD_HEADERS = [
   "content-md5",
   "content-type",

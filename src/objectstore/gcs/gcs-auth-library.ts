@@ -21,7 +21,7 @@ import { type GoogleToken, isPassingStatus, isToken, quoteService, sendForToken,
 
 /** Only a token with this scope can be downscoped for the readers of tables. IAM roles limit what it allows. */
 const SCOPES = ["https://www.googleapis.com/auth/cloud-platform"];
-/** The library has it built in, and ignores the `token_uri` of a file. */
+/** Google's token endpoint. The library hard-codes it, and ignores the `token_uri` of a credential file. */
 const OAUTH_URL = "https://oauth2.googleapis.com/token";
 const SECRET_FIELDS = ["assertion", "client_secret", "refresh_token", "subject_token"];
 const USUAL_LIFETIME_MS = 3_600_000;
@@ -121,7 +121,7 @@ class Exchange {
   readonly transporter: gaxios.Gaxios;
   failure: string | undefined;
   isPassing = false;
-  /** Undefined: the last answer has a time of day instead. */
+  /** The token's lifetime, or undefined if the last response has an expiry time instead. */
   lifetimeMs: number | undefined;
   readonly #oauthUrl: string;
 
@@ -154,7 +154,7 @@ function hideSent(said: string, body: unknown): string {
   return secrets.reduce((text, secret) => text.replaceAll(secret, "[hidden]"), said);
 }
 
-/** OAuth and Google's other APIs each have a form. */
+/** Extracts the error message. OAuth and Google's other APIs use different error formats. */
 function describeRefusal(answer: unknown): string | undefined {
   if (!isObject(answer)) return undefined;
   return isObject(answer.error) ? String(answer.error.message) : [answer.error, answer.error_description].filter(Boolean).join(": ");

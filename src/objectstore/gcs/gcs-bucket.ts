@@ -4,7 +4,7 @@ import { findUnknownOption, splitOptions } from "../../base/text/place-options.t
 export interface GcsBucket {
   readonly bucket: string;
   readonly prefix: string;
-  /** Without a slash at its end. Undefined: Google's public service. */
+  /** The endpoint's URL without a trailing slash, or undefined for Google's public service. */
   readonly endpoint: string | undefined;
   /** The project that pays for requests to a bucket with Requester Pays. */
   readonly userProject: string | undefined;
@@ -50,7 +50,7 @@ export function isBucketName(name: string): boolean {
 
 export const isProject = (text: string): boolean => /^[a-z0-9][a-z0-9.:-]{0,99}$/.test(text);
 
-/** An emulator, because Google's endpoints have TLS. */
+/** Returns whether the endpoint has no TLS. Such an endpoint is an emulator, because Google's endpoints have TLS. */
 export const isPlainHttp = ({ endpoint }: Pick<GcsBucket, "endpoint">): boolean => endpoint?.startsWith("http:") === true;
 
 function explainOption(option: string): string {

@@ -11,7 +11,7 @@ import { GCS_ENDPOINT, type GcsBucket } from "./gcs-bucket.ts";
 import { GCS_REMEDIES, isThrottled, judgeGcsAnswer } from "./gcs-errors.ts";
 
 export interface GcsCredentials extends Expiring {
-  /** Undefined: requests go without one. */
+  /** The access token, or undefined if requests are sent without one. */
   readonly token: string | undefined;
 }
 
@@ -25,7 +25,7 @@ type Query = Readonly<Record<string, string | undefined>>;
 
 const OBJECT_FIELDS = "name,size,timeCreated,updated";
 
-/** `path` follows the bucket's. */
+/** Builds a URL of the JSON API. `path` is appended to the bucket's path. */
 export function toGcsUrl({ endpoint = GCS_ENDPOINT, bucket, userProject }: GcsBucket, path: string, query: Query, api = ""): string {
   const pairs = Object.entries({ ...query, userProject }).flatMap(([name, value]) => (value ? `${name}=${encodeUrlPart(value)}` : []));
   return `${endpoint}${api}/storage/v1/b/${bucket}${path}${pairs.length === 0 ? "" : "?"}${pairs.join("&")}`;

@@ -21,7 +21,7 @@ export const GCS_REMEDIES: Partial<Record<StoreTroubleCode, string>> = {
 
 const SLOW_DOWN = "Cloud Storage raises a bucket's limit of about 1,000 writes a second within minutes. Requests are retried.";
 
-/** The first whose pattern matches "STATUS REASON MESSAGE" applies. */
+/** The known causes of errors. The first entry whose pattern matches "STATUS REASON MESSAGE" applies. */
 const CAUSES: readonly (readonly [pattern: RegExp, meaning: Meaning, remedy?: string])[] = [
   [/^404 \S* No such object: /, "missing"],
   [/^404 \S* The specified bucket does not exist/, "store-no-bucket"],
@@ -75,14 +75,14 @@ export function judgeGcsAnswer({ operation, status, text }: HttpAnswer): Verdict
   const { reason, message } = parseError(text);
   const said = reason === "" ? message : `${reason}: ${message}`;
   const isCreate = operation === "createOnce";
-  // The emulator gives no reason of Google's.
+  // The emulator does not send Google's reason code.
   if (isCreate && status === 412 && (reason === "conditionNotMet" || /^precondition failed$/i.test(message))) return { meaning: "exists" };
   if ([410, 499, 503].includes(status)) return { meaning: isCreate ? "store-outcome-unknown" : "store-unavailable", said };
   const [, meaning, remedy] = CAUSES.find(([pattern]) => pattern.test(`${status} ${reason} ${message}`)) ?? [];
   return { meaning, said, remedy };
 }
 
-/** Whether the bucket wants fewer writes. Reads have a limit of their own. */
+/** Returns whether the bucket is throttling writes. Reads have a separate limit. */
 export function isThrottled({ operation, status }: HttpAnswer, { remedy }: Verdict): boolean {
   return ["createOnce", "put", "delete"].includes(operation) && (status === 503 || remedy === SLOW_DOWN);
 }

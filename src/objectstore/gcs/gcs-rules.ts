@@ -10,12 +10,14 @@ import { judgeGcsAnswer } from "./gcs-errors.ts";
 import { askToken, findTokenSource } from "./gcs-tokens.ts";
 import { quoteService, sendForToken } from "./token-requests.ts";
 
-/** A bucket begins with 1,000 writes a second, and a busy broker makes 40, its deletions included. */
+/**
+ * The number of brokers that a new bucket can serve. It starts at 1,000 writes a second, and a busy broker makes 40, including deletions.
+ */
 const BROKERS_AT_FIRST = 20;
 const DAY_SECONDS = 86_400;
-/** Weir's live objects meet none of these. It sets no custom time. */
+/** Lifecycle conditions that Weir's live objects never meet. Weir sets no custom time. */
 const SPARING_CONDITIONS = ["daysSinceNoncurrentTime", "noncurrentTimeBefore", "daysSinceCustomTime", "customTimeBefore"];
-/** Every version of a deleted object meets these sooner or later. */
+/** Lifecycle conditions that every version of a deleted object eventually meets. */
 const PASSING_CONDITIONS = ["age", "daysSinceNoncurrentTime", "isLive", "matchesPrefix"];
 
 const toObject = (value: unknown): JsonObject => (isObject(value) ? value : {});
@@ -72,7 +74,7 @@ export class GcsRuleReader implements RuleReader {
   }
 }
 
-/** One for each prefix. Another storage class does no harm, because all classes are read at once. */
+/** Returns one rule for each prefix. A change of the storage class does no harm, because every class can be read without delay. */
 function toRules(rule: JsonObject, id: string): LifecycleRule[] {
   const condition = toObject(rule.condition);
   const { isLive, numNewerVersions = 0, age = 0, daysSinceNoncurrentTime = 0 } = condition;

@@ -1,4 +1,7 @@
-/** A bucket of Google Cloud Storage: `HttpStore` with the dialect, the tokens and the pace of deletions. */
+/**
+ * The store for a bucket of Google Cloud Storage. It is an `HttpStore` with the GCS dialect, access tokens and a rate limiter for
+ * deletions.
+ */
 import type { Environment } from "../../base/system/process-environment.ts";
 import { makeCrc32cChecksum } from "../http/checksums.ts";
 import { DeletePace } from "../http/delete-pace.ts";
@@ -13,11 +16,11 @@ import { TokenError } from "./token-requests.ts";
 export interface GcsStoreOptions extends Omit<HttpStoreOptions, "prefix">, Pick<BodyParts, "crc32c" | "s3Access"> {
   /** Chooses the source of tokens. */
   readonly environment: Environment;
-  /** That of an outside catalog. It is used instead, and never renewed. */
+  /** A token from an external catalog. It replaces the environment's credentials, and is never renewed. */
   readonly token?: string | undefined;
 }
 
-/** The stores of one place share their pace, because the WAL's objects are written by one and deleted by another. */
+/** The stores of one bucket share their deletion rate limiter, because one store writes the WAL's objects and another deletes them. */
 const paces = new WeakMap<GcsBucket, DeletePace>();
 
 export class GcsStore extends HttpStore<GcsCredentials> {

@@ -24,12 +24,12 @@ import { type GoogleToken, isPassingStatus, isToken, quoteService, sendForToken,
 
 export type TokenSource = { readonly kind: "file"; readonly path: string } | { readonly kind: "metadata"; readonly url: string };
 
-/** An address needs no DNS. */
+/** The metadata server is given as an IP address, so that it needs no DNS. */
 const METADATA_HOST = "169.254.169.254";
 const TOKEN_PATH = "/computeMetadata/v1/instance/service-accounts/default/token";
 const NAME_A_FILE = "Set GOOGLE_APPLICATION_CREDENTIALS to the path of a service account key or of a federation's credential file.";
 
-/** Undefined: requests go without a token. */
+/** Returns undefined if requests are sent without a token. */
 export function findTokenSource(bucket: Pick<GcsBucket, "endpoint">, environment: Environment): TokenSource | undefined {
   const { GOOGLE_APPLICATION_CREDENTIALS: named, GCE_METADATA_HOST: host, CLOUDSDK_CONFIG: folder, HOME: home } = environment;
   if (named) return { kind: "file", path: named };
@@ -41,7 +41,10 @@ export function findTokenSource(bucket: Pick<GcsBucket, "endpoint">, environment
   return { kind: "metadata", url: `http://${(host || METADATA_HOST).replace(/^http:\/\/|\/+$/g, "")}${TOKEN_PATH}` };
 }
 
-/** One attempt. Rejects with a TokenError. `last` has the file that worked last, for a time when it is deleted or half written. */
+/**
+ * Makes one attempt to get a token, and rejects with a TokenError. `last` keeps the last credential file that worked, in case the file is
+ * deleted or half written.
+ */
 export async function askToken(source: TokenSource, clock: Clock, last: Pick<S3Access, "googleFile"> = {}): Promise<GoogleToken> {
   if (source.kind === "metadata") return askMetadataServer(source.url);
   const file = await readCredentialFile(source.path).catch((error: unknown) => last.googleFile ?? Promise.reject(error));

@@ -4,7 +4,7 @@ import { escapeControls } from "../../base/trouble.ts";
 
 export interface GoogleToken {
   readonly token: string;
-  /** From now on. A token's end is not kept as a wall time, so a wrong clock does not matter. */
+  /** The remaining lifetime. The expiry is not kept as a wall time, so a wrong clock does not matter. */
   readonly lifetimeMs: number;
 }
 

@@ -10,12 +10,12 @@ import { ArrivedBody } from "./read-body.ts";
 import type { Send } from "./send-request.ts";
 import { TRANSFER_JOB, type TransferJob } from "./transfer-job.ts";
 
-/** A shorter body costs the event loop less than the request itself. */
+/** The body size above which a write is a bulk transfer. A shorter body costs the event loop less than the request itself. */
 export const BULK_BYTES = 256 * 1024;
 
 export class BulkRequests {
   readonly jobs: Pick<Jobs, "start">;
-  /** By the signal of its call: its steps. */
+  /** The job steps of each store call, keyed by the call's abort signal. */
   readonly #steps = new WeakMap<AbortSignal, Promise<unknown>>();
   #job: RunningJob<TransferJob> | undefined;
 
@@ -23,7 +23,7 @@ export class BulkRequests {
     this.jobs = jobs;
   }
 
-  /** For one request. The body of a success is read into `into`. */
+  /** Returns a function that sends one request on the job thread. The body of a successful response is read into `into`. */
   makeSend(into: Uint8Array | undefined): Send {
     return async (request, content, signal, { ca } = {}) => {
       const { body, receivedBytes, headers, ...status } = await this.track(
@@ -38,13 +38,16 @@ export class BulkRequests {
     return this.#getJob().step("sum", { name, bytes });
   }
 
-  /** For each step that borrows the caller's memory. */
+  /** Must be called for each job step that borrows the caller's memory, so that `whenReturned` waits for it. */
   track<Result>(signal: AbortSignal | undefined, step: Promise<Result>): Promise<Result> {
     if (signal !== undefined) this.#steps.set(signal, Promise.allSettled([this.#steps.get(signal), step]));
     return step;
   }
 
-  /** Undefined: the call has made no step. After its signal has aborted, it can make no further one. */
+  /**
+   * Returns a promise for the end of the call's job steps, or undefined if it has made none. Once its signal has aborted, a call can make
+   * no further step.
+   */
   whenReturned(signal: AbortSignal): Promise<unknown> | undefined {
     return this.#steps.get(signal);
   }

@@ -8,15 +8,15 @@ export const PIECE_BYTES = 1024 ** 2;
 
 /** A kind of checksum. */
 export interface Checksum {
-  /** For messages and jobs. */
+  /** The name that identifies the checksum in messages and in job steps. */
   readonly name: string;
-  /** True: it takes more than a millisecond for a MiB. */
+  /** Whether computing the checksum takes more than a millisecond per MiB. */
   readonly isSlow?: boolean;
   /** `finish` gives the sum as the store's headers spell it. */
   begin(): { add(bytes: Uint8Array, start: number, end: number): void; finish(): string };
 }
 
-/** In base64. */
+/** An MD5 digest, encoded in base64. */
 export const MD5: Checksum = {
   name: "MD5",
   isSlow: true,
@@ -42,7 +42,7 @@ export const CRC64: Checksum = {
 
 const BASE64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
-/** The four bytes, big-endian, in base64. */
+/** Returns a CRC32C checksum whose four bytes are big-endian and encoded in base64. */
 export function makeCrc32cChecksum(crc32c: Crc32c): Checksum {
   const begin = () => {
     let crc = 0;
@@ -65,7 +65,7 @@ export function sumWhole(bytes: Uint8Array, checksum: Checksum): string {
   return sum.finish();
 }
 
-/** With a turn of the event loop between the pieces. */
+/** Computes the checksum in pieces, and yields to the event loop between them. */
 export async function sumInPieces(bytes: Uint8Array, checksum: Checksum, clock: Clock): Promise<string> {
   const sum = checksum.begin();
   for (let start = 0; start < bytes.length; start += PIECE_BYTES) {

@@ -8,10 +8,10 @@
 import type { Clock } from "../../base/clock.ts";
 
 const STOP_MS = 1_000;
-/** The rejections of this time count as one, so that deletions never stop altogether. */
+/** Rejections within this interval count as one, so that deletions never stop altogether. */
 const STEP_MS = 2_000;
 const CALM_MS = 10_000;
-/** Between two deletions, for each step. */
+/** The minimum interval between two deletions, for each throttling step. */
 const GAPS_MS = [0, 10, 20, 40];
 
 export class DeletePace {

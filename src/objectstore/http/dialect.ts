@@ -29,7 +29,7 @@ export interface HttpAnswer {
 export type Meaning = "exists" | "missing" | "perhaps-missing" | "credentials-refused" | StoreTroubleCode;
 
 export interface Verdict {
-  /** Undefined: the status decides. It also decides whenever it leaves open whether a create was applied. */
+  /** If this is undefined, the HTTP status decides. The status also decides whenever it leaves open whether a create was applied. */
   readonly meaning?: Meaning | undefined;
   /** The vendor's code and message. Queries and credentials are removed from it later. */
   readonly said?: string | undefined;
@@ -44,11 +44,11 @@ export interface BulkDeletion {
 }
 
 export interface Dialect<Held extends Expiring> {
-  /** For `ObjectStore.description`, from the checked prefix. */
+  /** Builds `ObjectStore.description` from the validated prefix. */
   describe(prefix: string): string;
-  /** In the vendor's words, instead of the general ones. */
+  /** Remedies in the vendor's terms, which replace the general ones. */
   readonly remedies: Partial<Record<StoreTroubleCode, string>>;
-  /** Whether it takes `Range: bytes=-N`. */
+  /** Whether the store supports `Range: bytes=-N`. */
   readonly hasSuffixRanges: boolean;
   /** As in `ObjectStore`. */
   readonly limitsKeyWrites?: boolean;
@@ -66,21 +66,27 @@ export interface Dialect<Held extends Expiring> {
   /** At most `MAX_LIST_PAGE` keys. The listing may begin with `from` or after it. `token` continues the listing with the same `from`. */
   toList(prefix: string, from: string | undefined, token: string | undefined): HttpRequest;
   toDelete(key: string): HttpRequest;
-  /** For 2 to `MAX_LIST_PAGE` keys. Absent: each key is deleted by a request of its own. */
+  /** Builds a request that deletes 2 to `MAX_LIST_PAGE` keys. Without this method, each key is deleted by its own request. */
   toDeleteMany?(keys: readonly string[]): BulkDeletion;
   /** Called once before each deletion. Returns how many milliseconds it must wait. */
   delayDeletion?(): number;
 
-  /** For a status of 300 or more. */
+  /** Classifies a response with a status of 300 or more. */
   judge(answer: HttpAnswer): Verdict;
-  /** For a "get" with a status below 300. Undefined: the body has the object's bytes as they were written. */
+  /** Checks the response to a "get" with a status below 300. Returns undefined if the body has the object's bytes as they were written. */
   judgeObject?(answer: HttpAnswer): Verdict | undefined;
-  /** For a write, a "get" or a deletion with a status below 300: whether the store has answered, and not a proxy with a page of its own. */
+  /**
+   * Returns whether the response comes from the store, and is not a proxy's own page. It is called for a write, a "get" or a deletion with
+   * a status below 300.
+   */
   isFromStore(answer: HttpAnswer): boolean;
-  /** For a successful write or whole "get": the object's checksum, spelled as `checksum` does. Undefined: the response has none. */
+  /**
+   * Returns the object's checksum from the response to a successful write or whole "get", in the encoding of `checksum`. Returns undefined
+   * if the response has none.
+   */
   findChecksum(answer: HttpAnswer): string | undefined;
-  /** Undefined: the response does not describe an object. */
+  /** Returns undefined if the response does not describe an object. */
   parseHead(answer: HttpAnswer): Omit<ObjectInfo, "key"> | undefined;
-  /** Undefined: the response is not a whole listing. The last page has no token. */
+  /** Returns undefined if the response is not a complete listing. The last page has no token. */
   parseListing(answer: HttpAnswer): FolderPage | undefined;
 }

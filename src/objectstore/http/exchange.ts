@@ -28,7 +28,7 @@ export interface ExchangeParts<Held extends Expiring> {
 export interface Reply extends HttpAnswer {
   /** The body of a successful "get", still unread. */
   readonly body: ReadableStream<Uint8Array> | null;
-  /** Undefined: a success. */
+  /** The classification of the error, or undefined if the request succeeded. */
   readonly verdict: Verdict | undefined;
 }
 
@@ -38,10 +38,10 @@ export interface Payload {
   readonly read?: ObjectRead;
 }
 
-/** A page of 1,000 keys has less than a quarter of this. */
+/** The maximum size of a response that is read as text. A page of 1,000 keys has less than a quarter of this. */
 const MAX_TEXT_BYTES = 16 * 1024 ** 2;
 const MAX_DETAIL_LENGTH = 600;
-/** A shorter text among the credentials is a name or a type. */
+/** The minimum length of a credential string that is hidden in messages. A shorter one is a name or a type. */
 const MIN_SECRET_LENGTH = 8;
 const UNTRUSTED_REMEDY =
   "If a private certificate authority has signed the server's certificate, set NODE_EXTRA_CA_CERTS to its PEM file. The check cannot be turned off.";
@@ -51,7 +51,7 @@ export class Exchange<Held extends Expiring> {
   readonly #operation: string;
   readonly #key: string;
   readonly #used: Held[] = [];
-  /** A request is out, or was answered in a way that does not exclude that it was applied. */
+  /** True while a request is in flight, or if its response does not rule out that it was applied. */
   #mayBeApplied = false;
 
   constructor(parts: ExchangeParts<Held>, operation: string, key: string) {
@@ -60,7 +60,7 @@ export class Exchange<Held extends Expiring> {
     this.#key = key;
   }
 
-  /** Resolves with any answer that is whole, also with a rejection. */
+  /** Resolves with any complete response, even an error response. */
   async send(operation: HttpOperation, request: HttpRequest, signal: AbortSignal, payload: Payload = {}): Promise<Reply> {
     const { credentials } = this.#parts;
     for (let isRenewed = false; ; isRenewed = true) {
@@ -75,7 +75,7 @@ export class Exchange<Held extends Expiring> {
     }
   }
 
-  /** For a reply that the caller has no use for. */
+  /** Converts a reply that the caller cannot use to a Trouble. */
   toTrouble({ status, headers, verdict }: Reply): Trouble {
     const isCreate = this.#operation === "createOnce";
     if (verdict === undefined) {
@@ -94,7 +94,7 @@ export class Exchange<Held extends Expiring> {
     return this.#make(isCode ? meaning : classifyStatus(status, isCreate), detail, remedy);
   }
 
-  /** For `StoreCalls.run`. */
+  /** Converts a failure to the error that `StoreCalls.run` rejects with. */
   readonly classify = (failure: CallFailure): unknown => {
     const { error } = failure;
     if (error instanceof Trouble) return error;
@@ -155,7 +155,7 @@ export class Exchange<Held extends Expiring> {
   }
 }
 
-/** Rejects if it is longer than any document of a store. */
+/** Rejects if the body is longer than any document that a store sends. */
 export async function readText(body: ReadableStream<Uint8Array> | null): Promise<string> {
   const chunks: Uint8Array[] = [];
   let lengthBytes = 0;

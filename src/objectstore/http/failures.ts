@@ -12,7 +12,7 @@ export interface CallFailure {
   readonly operation: string;
   readonly key: string;
   readonly error: unknown;
-  /** A request with these credentials has succeeded before: rejected now, they were rotated or have expired. */
+  /** Whether a request with these credentials has succeeded before. If such credentials are rejected, they were rotated or have expired. */
   readonly credentialsWorked?: boolean;
   /** False when the call ended before its request went out. */
   readonly sent: boolean;
@@ -29,13 +29,13 @@ export const REDIRECTS: ReadonlySet<number | undefined> = new Set([301, 302, 307
 const NEVER_SENT =
   /ConnectionRefused|ECONNREFUSED|ENOTFOUND|EAI_AGAIN|FailedToOpenSocket|DNS|Unable to connect|certificate|CERT_|_CERT|TLS handshake failed/i;
 
-/** For a call that timed out or was given up. Undefined: the caller gets its own reason back. */
+/** Classifies a call that timed out or was aborted. Returns undefined if the caller should get its own abort reason. */
 export function classifyEnded({ operation, sent, timedOut }: CallFailure): StoreTroubleCode | undefined {
   if (operation === "createOnce" && sent) return "store-outcome-unknown";
   return timedOut ? "store-timeout" : undefined;
 }
 
-/** For a request that got no whole response. */
+/** Classifies a request that got no complete response. */
 export function classifyNetworkError({ operation, error }: CallFailure): StoreTroubleCode {
   const { code } = (error ?? {}) as { code?: unknown };
   // The runtime's message may quote the URL, and a bucket or a key may have any name.
@@ -44,7 +44,7 @@ export function classifyNetworkError({ operation, error }: CallFailure): StoreTr
   return operation === "createOnce" ? "store-outcome-unknown" : "store-unavailable";
 }
 
-/** For a rejection that the vendor's own codes do not explain. */
+/** Classifies an error response that the vendor's own codes do not explain. */
 export function classifyStatus(status: number, isCreate: boolean): StoreTroubleCode {
   if (status === 401 || status === 403) return "store-access-denied";
   if (status === 416) return "store-object-short";

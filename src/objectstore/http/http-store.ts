@@ -25,7 +25,7 @@ export interface HttpStoreOptions extends StoreCallsOptions {
 }
 
 interface Call extends ServerCall {
-  /** With the store's prefix. */
+  /** The key, including the store's prefix. */
   readonly wholeKey: string;
   /** Rejects with `Throttled` for HTTP 429. */
   send(operation: HttpOperation, request: HttpRequest, payload?: Payload): Promise<Reply>;
@@ -125,7 +125,7 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     return keys.filter((key) => !deleted.has(keyPrefix + key));
   }
 
-  /** It holds no place among the concurrent requests meanwhile. Returns `options` with the time that is left. */
+  /** Waits for the deletion rate limiter, without holding a slot for concurrent requests. Returns `options` with the remaining deadline. */
   async #awaitDeletion(options: StoreCallOptions): Promise<StoreCallOptions> {
     const { signal, deadlineMs = 0 } = options;
     const waitMs = Math.min(this.#dialect.delayDeletion?.() ?? 0, deadlineMs);
@@ -150,7 +150,7 @@ export class HttpStore<Held extends Expiring> extends ServerStore<Call> {
     return { bytes, checksum, contentRange: reply.headers.get("content-range") ?? undefined };
   }
 
-  /** "other-bytes": `range` is not the object's tail, or the object is empty. */
+  /** Returns "other-bytes" if `range` is not the object's tail, or if the object is empty. */
   async #tryTail(call: Call, range: string, lengthBytes: number): Promise<ObjectTail | undefined | "other-bytes"> {
     const reply = await this.#sendGet(call, { range, lengthBytes });
     if (reply.status === 416) return "other-bytes";

@@ -9,7 +9,7 @@ export class KeepWarm {
   readonly #holds = new Set<object>();
   #timer: TimerHandle | undefined;
 
-  /** A failure of `warmUp` is ignored. The next request meets it too, and reports it. */
+  /** A failure of `warmUp` is ignored. The next request fails in the same way, and reports it. */
   constructor(clock: Clock, warmUp: () => Promise<unknown>) {
     this.#clock = clock;
     this.#warmUp = warmUp;
@@ -19,7 +19,7 @@ export class KeepWarm {
     return this.#holds.size > 0;
   }
 
-  /** Returns the function that lets go. It may be called twice. */
+  /** Keeps the store warm until the returned function is called. Calling that function twice is harmless. */
   hold(): () => void {
     const hold = {};
     this.#holds.add(hold);

@@ -2,7 +2,7 @@
 
 export interface ReadBody {
   readonly bytes: Uint8Array;
-  /** More than `bytes` has: the body is longer than the memory, and was not read to its end. */
+  /** This exceeds the length of `bytes` if the body is longer than the buffer, and so was not read to its end. */
   readonly receivedBytes: number;
 }
 

@@ -10,17 +10,17 @@ import { longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 
-/** Credentials are the same if all their members that are strings are. */
+/** Two credentials are equal if all their string members are equal. */
 export interface Expiring {
-  /** Absent: they hold until the server rejects them. */
+  /** Without an expiration, the credentials are valid until the server rejects them. */
   readonly expiration?: Date | undefined;
 }
 
-/** Asked for new ones this long before the old ones end, as the SDK of AWS does. */
+/** How long before their expiry credentials are renewed. The AWS SDK uses the same time. */
 const RENEW_BEFORE_MS = 300_000;
-/** Between two requests to the source while it has nothing better. */
+/** The minimum interval between requests to the credential source while it has no newer credentials. */
 const ASK_EVERY_MS = 2_000;
-/** From a request without a response to the next one. */
+/** The backoff for repeating a request that the credential source has not answered. */
 const ASK_AGAIN = { firstPauseMs: 10_000, maxPauseMs: 60_000 };
 /** After this, credentials that the server has rejected are tried again. The rejection may have been its mistake. */
 const REFUSED_WAIT_MS = 2_000;
@@ -43,8 +43,8 @@ export class RenewedCredentials<Held extends Expiring> {
   #hasWorked = false;
 
   /**
-   * `ask`: their source, without a memory of its own. It gets the `context` of `provide`. `getSkewMs`: as `ObjectStore.clockSkewMs`,
-   * because the server's clock decides when credentials expire.
+   * `ask` fetches credentials from their source, and must not cache them. It receives the `context` of `provide`. `getSkewMs` returns
+   * `ObjectStore.clockSkewMs`, because the server's clock decides when credentials expire.
    */
   constructor(ask: (context: unknown) => Promise<Held>, clock: Clock, getSkewMs: () => number = () => 0) {
     this.#getSkewMs = getSkewMs;
@@ -57,12 +57,12 @@ export class RenewedCredentials<Held extends Expiring> {
     return this.#hasWorked;
   }
 
-  /** Undefined: there are none, or a renewal is due. */
+  /** Returns undefined if there are no credentials, or if a renewal is due. */
   tryGetFresh(): Held | undefined {
     return this.#current === undefined || this.#shouldRenew(this.#current) ? undefined : this.#current;
   }
 
-  /** For each request. Rejects with the source's error when there are none that hold. */
+  /** Returns the credentials for a request. Rejects with the source's error if there are no valid ones. */
   readonly provide = async (context?: unknown): Promise<Held> => {
     const current = this.#current;
     if (current !== undefined && !this.#shouldRenew(current)) return current;
@@ -78,17 +78,21 @@ export class RenewedCredentials<Held extends Expiring> {
     this.#isRefused = false;
   }
 
-  /** Rises with each renewal that brought others. */
+  /** This number increases with each renewal that returns different credentials. */
   get generation(): number {
     return this.#generation;
   }
 
-  /** The server rejects those of `generation`: unless there are others already, the source is asked at the next request. */
+  /**
+   * Records that the server has rejected the credentials of `generation`. Unless newer ones exist, the next request asks the source again.
+   */
   noteRefused(generation: number): void {
     if (generation >= this.#generation) this.#isRefused = true;
   }
 
-  /** After a rejection of those of `generation`: whether there are others. It asks for them at once, and waits only briefly. */
+  /**
+   * Returns whether newer credentials exist, after those of `generation` were rejected. It asks the source at once, and waits only briefly.
+   */
   async replace(generation: number): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs();
     if (generation >= this.#generation && (this.#renewal !== undefined || nowMs - this.#replacedMs >= ASK_EVERY_MS)) {

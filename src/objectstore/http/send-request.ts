@@ -1,7 +1,7 @@
 /**
  * The one `fetch` of all object stores. The runtime takes the proxy from HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
  *
- * Invariants: a request that was given up before its turn never looks at its body. `fetch` has copied the body when it returns (the runtime
+ * Invariants: a request that was aborted while it was queued never reads its body. `fetch` has copied the body when it returns (the runtime
  * does so, and the test of `s3/s3-http.ts` holds it to that). So once a call of the store has ended nobody reads the caller's bytes, even
  * where the copy is still being sent.
  *
@@ -23,11 +23,11 @@ export interface HttpRequest {
 export interface SendOptions {
   /** The certificate authorities that a server's certificate must be from, as PEM. Undefined: those that the runtime trusts. */
   readonly ca?: string | undefined;
-  /** Default false. True: for a service of this machine. */
+  /** Whether to bypass the proxy, for a service of this machine. The default is false. */
   readonly avoidsProxy?: boolean;
 }
 
-/** `sendRequest`, here or in a job. */
+/** Runs `sendRequest`, either on this thread or in a job. */
 export type Send = (...request: Parameters<typeof sendRequest>) => Promise<Pick<Response, "status" | "statusText" | "headers" | "body">>;
 
 /** Rejects with the signal's reason when that comes first. */
@@ -39,7 +39,8 @@ export async function sendRequest(
 ): Promise<Response> {
   signal?.throwIfAborted();
   return fetch(url, {
-    // A followed redirect would lose the signature, or repeat a create. Told to the caller, it names the region or the place.
+    // Following a redirect would lose the signature, or repeat a create. So the caller gets the redirect, which names the right region or
+    // URL.
     redirect: "manual",
     ...(url.startsWith("https:") ? toFetchOptions(ca) : { verbose: false }),
     ...(avoidsProxy ? { proxy: false } : {}),

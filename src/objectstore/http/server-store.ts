@@ -20,7 +20,7 @@ export interface ServerCall {
 }
 
 export interface ObjectRead {
-  /** The value of the Range header, and the most bytes that it asks for. Undefined: the whole object. */
+  /** The value of the Range header, and the maximum number of bytes that it requests. Both are undefined for the whole object. */
   readonly range: string | undefined;
   readonly lengthBytes: number | undefined;
   /** As in `GetOptions`. */
@@ -37,7 +37,10 @@ export interface ReadResult {
 export type CallOptions = Store.StoreCallOptions | undefined;
 
 const SINGLE_DELETES_AT_ONCE = 16;
-/** A little more than the second that some stores want between two writes to a key. */
+/**
+ * The pause before a throttled request is repeated. It is a little more than the second that some stores require between two writes to a
+ * key.
+ */
 const KEY_PAUSE_MS = 1_100;
 
 export abstract class ServerStore<Call extends ServerCall> implements Store.ObjectStore {
@@ -70,7 +73,7 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
   protected abstract read(call: Call, read: ObjectRead): Promise<ReadResult | undefined>;
   protected abstract readTail(call: Call, lengthBytes: number, objectBytes: number): Promise<Store.ObjectTail | undefined>;
   protected abstract readInfo(call: Call): Promise<Store.ObjectInfo | undefined>;
-  /** The page may begin with the key `after`. Its keys have no prefix of the store. */
+  /** Reads one page of a listing, which may begin with the key `after`. The returned keys do not include the store's prefix. */
   protected abstract readPage(call: Call, after: string | undefined, token: string | undefined, length?: number): Promise<Store.FolderPage>;
   protected abstract warmUp(): Promise<unknown>;
   abstract delete(keys: readonly string[], options?: CallOptions): Promise<readonly Store.KeptObject[]>;
@@ -184,7 +187,7 @@ export abstract class ServerStore<Call extends ServerCall> implements Store.Obje
     }
   }
 
-  /** A request for each key, some at a time. A failure concerns its key alone, so that what was deleted before it counts. */
+  /** Deletes each key with its own request, several at a time. A failure affects only its key, so earlier deletions still count. */
   protected async deleteEach(
     keys: readonly string[],
     options: CallOptions,

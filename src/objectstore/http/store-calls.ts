@@ -18,9 +18,9 @@ export interface StoreCallsOptions extends Pick<BodyParts, "clock" | "isForSides
   readonly prefix: string;
   /** As `CheckedClock.noteStoreTime`. */
   readonly onStoreTime?: ((dateMs: number, sentMs: number) => void) | undefined;
-  /** Further calls wait, first come first served. */
+  /** The limit of concurrent requests. Further calls wait in a FIFO queue. */
   readonly maxConcurrentRequests?: number;
-  /** A call without a deadline of its own ends after this. */
+  /** The timeout of a call that has no deadline of its own. */
   readonly defaultDeadlineMs?: number;
   /** As in `Dialect`. */
   readonly remedies?: Partial<Record<StoreTroubleCode, string>>;
@@ -33,11 +33,11 @@ export interface AnswerFacts {
 }
 
 /**
- * The runtime allows a process 256 fetches. The first store and that of the sides stay below it. Tables have
- * `table/files/request-limiter.ts`.
+ * The limits of concurrent requests for the main store and for the store of WAL replicas. Together they stay below the 256 fetches that the
+ * runtime allows a process. Tables use `table/files/request-limiter.ts`.
  */
 const MAX_CONCURRENT_REQUESTS = { first: 192, sides: 56 };
-/** Up to here, an awaited read stays on the event loop. */
+/** The maximum size of a read with `isAwaited` that stays on the event loop. */
 const AWAITED_READ_BYTES = 1024 * 1024;
 const DEFAULT_DEADLINE_MS = 30_000;
 
@@ -45,14 +45,14 @@ export class StoreCalls {
   /** What the store puts before each key. It is "" or ends with "/". */
   readonly keyPrefix: string;
   readonly description: string;
-  /** Undefined: every request is sent from this thread. */
+  /** This is undefined if every request is sent from this thread. */
   readonly bulk: BulkRequests | undefined;
   /** These two are as in `ObjectStore`. */
   clockSkewMs: number | undefined;
   serverUrl: string | undefined;
   readonly #options: StoreCallsOptions;
   readonly #permits: Semaphore;
-  /** The signals of the calls that are awaited. */
+  /** The abort signals of the calls that an acknowledgement or the metadata log waits for. */
   readonly #awaited = new WeakSet<AbortSignal>();
   readonly #progresses = new WeakMap<AbortSignal, Progress>();
 
@@ -80,7 +80,7 @@ export class StoreCalls {
     };
   };
 
-  /** One call: a place among the concurrent ones, and a deadline. Rejects with what `classify` makes of a failure. */
+  /** Runs one call within the concurrency limit and its deadline. Rejects with the error that `classify` returns for a failure. */
   async run<Answer>(
     operation: string,
     key: string,
@@ -114,7 +114,7 @@ export class StoreCalls {
   /** `signal` is that of the call. */
   readonly getProgress = (signal: AbortSignal): Progress | undefined => this.#progresses.get(signal);
 
-  /** `signal` is that of the call. As in `StoreCallOptions`. */
+  /** Returns `StoreCallOptions.isAwaited` for the call that has this abort signal. */
   isAwaited(signal: AbortSignal): boolean {
     return this.#awaited.has(signal);
   }
@@ -125,8 +125,8 @@ export class StoreCalls {
   }
 
   /**
-   * `lengthBytes`: of a range or a tail. Only segment objects are read in such parts, and by the hundred. Undefined: a whole object, which
-   * is metadata unless it is a table's.
+   * Returns whether a read is sent from the job thread. `lengthBytes` is the length of a range or a tail. Only segment objects are read in
+   * such parts, hundreds at a time. It is undefined for a whole object, which is metadata unless it belongs to a table.
    */
   isBulkRead(lengthBytes: number | undefined, signal: AbortSignal): boolean {
     if (this.bulk === undefined) return false;
@@ -148,8 +148,8 @@ export class StoreCalls {
   }
 
   /**
-   * The body's bytes; with `into`, as much of it as they fill. After the abort nothing is written there any more: its owner uses it for
-   * something else (`endingWith` does not wait for this).
+   * Returns the body's bytes, or the part of `into` that they fill. Nothing is written to `into` after the abort, because its owner then
+   * reuses it (`endingWith` does not wait for this method).
    */
   async readBody(
     key: string,
@@ -210,7 +210,9 @@ export function findObjectSize(contentRange: string | undefined, receivedBytes: 
   return Number.isSafeInteger(size) ? size : receivedBytes;
 }
 
-/** `call`, or the signal's reason when that comes first. Libraries look for credentials without minding the signal. */
+/**
+ * Settles like `call`, or rejects with the signal's reason if it aborts first. Libraries ignore the signal while they look for credentials.
+ */
 export function endingWith<T>(signal: AbortSignal, call: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     // The signal is that of this one call, so the listener need not be removed.

@@ -13,7 +13,7 @@ import type { StorePrices } from "../store-usage.ts";
 import type { StoreKind, StorePlace } from "./store-kind.ts";
 import { AZURE } from "./vendors.ts";
 
-/** The hot tier with ZRS in East US 2. */
+/** The prices of the hot tier with ZRS in East US 2. */
 const AZURE_PRICES: StorePrices = { writes: 0.00625, reads: 0.0004, storage: 0.023 };
 
 const permit = (action: string, letter: string): string => `blobs/${action} (the role ${BLOB_ROLE}, or "${letter}" in a SAS)`;

@@ -25,7 +25,7 @@ export const AZURE_URIS: UriKind = {
     const endpoint = readEndpoint(findProperty(access, "adls.connection-string", host), fail) ?? ownEndpoint ?? atAzure;
     const given = readLogin(access, host, account, fail);
     if (given === undefined && endpoint !== ownEndpoint && endpoint !== atAzure) throw failForeignEndpoint(fail, endpoint);
-    // The broker's key or SAS belongs to its own account.
+    // The broker's key or SAS is valid only for the broker's own account.
     const login = given ?? (endpoint === ownEndpoint ? undefined : chooseIdentity(readProcessEnvironment()));
     const { prefix, folder } = splitFolder(parts);
     return { place: toAzurePlace({ account, container, prefix, endpoint }, login), folder, login: JSON.stringify([endpoint, given]) };
@@ -42,7 +42,7 @@ export const AZURE_URIS: UriKind = {
   },
 };
 
-/** Catalogs end the name with the host, or with the account. */
+/** Catalogs append either the host or the account to the property's name. */
 function findProperty(access: StorageAccess, name: string, host: string): string | undefined {
   const hosts = [host, host.replace(".dfs.", ".blob."), host.replace(".blob.", ".dfs."), host.split(".")[0]];
   return hosts.map((end) => access[`${name}.${end}`]).find(Boolean);

@@ -10,7 +10,7 @@ export const GCS_URIS: UriKind = {
     const [bucket = "", ...parts] = path.split("/");
     if (!isBucketName(bucket)) throw fail("the name of a Cloud Storage bucket");
     const token = access["gcs.oauth2.token"] || undefined;
-    // The runtime's error for a bad header would repeat it.
+    // The runtime's error for an invalid header would reveal the token.
     if (/[^!-~]/.test(token ?? "")) throw fail("a token in ASCII and without spaces from the catalog");
     const ownEndpoint = own.access["gcs.service.host"] ?? GCS_ENDPOINT;
     const endpoint = tryParseEndpoint(access["gcs.service.host"] || ownEndpoint);

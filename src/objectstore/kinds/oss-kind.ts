@@ -6,7 +6,7 @@ import type { StorePrices } from "../store-usage.ts";
 import type { StoreKind, StorePlace } from "./store-kind.ts";
 import { ALIBABA } from "./vendors.ts";
 
-/** Standard with ZRS, without the free requests of each month. */
+/** The prices of the Standard class with ZRS, ignoring the monthly free requests. */
 const OSS_PRICES: StorePrices = { writes: 0.0014, reads: 0.0001, storage: 0.0232 };
 
 export const OSS_KIND: StoreKind = {
@@ -40,7 +40,7 @@ export function toOssPlace(named: OssBucket, keys?: OssKeys): StorePlace {
     vendor: ALIBABA,
     prices: OSS_PRICES,
     permissions: { put: "oss:PutObject", get: "oss:GetObject", list: "oss:ListObjects", delete: "oss:DeleteObject" },
-    // Versioning is no matter of cost here. `inspect` fails it.
+    // On OSS, versioning is not a question of cost. `inspect` reports it as a failure.
     rules: { prefix, lifecyclePermission: "oss:GetBucketLifecycle", versioningPermission: undefined, open: openRules },
     inspect: async (use, { clock }) => (await openRules(clock)).inspect(use),
     async open(parts) {

@@ -41,7 +41,7 @@ function readKeys(access: StorageAccess, fail: (expected: string) => Error): Oss
   const [accessKeyId, accessKeySecret, securityToken] = names.map((name) => access[name] || undefined);
   if (accessKeyId === undefined || accessKeySecret === undefined)
     throw fail(`both ${names[0]} and ${names[1]} from the catalog, or neither`);
-  // The runtime's error for a bad header would repeat it.
+  // The runtime's error for an invalid header would reveal the credentials.
   if (/[^!-~]/.test(accessKeyId + (securityToken ?? ""))) throw fail("credentials in ASCII and without spaces from the catalog");
   return { accessKeyId, accessKeySecret, securityToken };
 }

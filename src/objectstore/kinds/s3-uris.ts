@@ -5,7 +5,7 @@ import { toS3Place } from "./s3-kind.ts";
 import type { StorageAccess } from "./store-kind.ts";
 import { type Fail, failForeignEndpoint, splitFolder, type UriKind } from "./uri-kind.ts";
 
-/** The SDK reaches it by the region alone. */
+/** Matches AWS's own endpoints, which the SDK derives from the region alone. */
 const AWS_ENDPOINT = /^https:\/\/s3(?:\.([a-z]{2}(?:-[a-z]+)+-\d+))?\.amazonaws\.com$/;
 
 export const S3_URIS: UriKind = {
@@ -34,7 +34,7 @@ function readCredentials(access: StorageAccess, fail: Fail): Credentials | undef
   const { "s3.access-key-id": accessKeyId, "s3.secret-access-key": secretAccessKey, "s3.session-token": sessionToken } = access;
   if (!accessKeyId && !secretAccessKey && !sessionToken) return undefined;
   if (!accessKeyId || !secretAccessKey) throw fail("both s3.access-key-id and s3.secret-access-key from the catalog, or neither");
-  // The runtime's error for a bad header would repeat it.
+  // The runtime's error for an invalid header would reveal the credentials.
   if (/[^!-~]/.test(accessKeyId + (sessionToken ?? ""))) throw fail("credentials in ASCII and without spaces from the catalog");
   return { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) };
 }
@@ -46,7 +46,7 @@ function chooseServer(named: StorageAccess, own: StorageAccess, hasCredentials: 
   const isOwn = (namedEndpoint ?? ownEndpoint) === ownEndpoint || endpoint === ownEndpoint;
   if (!isOwn && !hasCredentials) throw failForeignEndpoint(fail, namedEndpoint);
   const region = named["s3.region"] || named["client.region"] || atAws?.[1] || (isOwn ? own["s3.region"] : undefined);
-  // It becomes a part of the host name.
+  // The region becomes a part of the host name.
   if (region !== undefined && !/^[\w-]{1,63}$/.test(region)) throw fail("a region of letters, digits and dashes from the catalog");
   const style = named["s3.path-style-access"] ?? (isOwn ? own["s3.path-style-access"] : String(endpoint !== undefined));
   return { endpoint: isOwn ? ownEndpoint : endpoint, region, pathStyle: style?.toLowerCase() === "true" };

@@ -13,15 +13,21 @@ import type { StorePrices } from "../store-usage.ts";
 import type { Vendor } from "./vendors.ts";
 
 export interface StoreKind {
-  /** Its values begin with this, such as "s3://". A kind whose scheme ends with "//" can also hold the side of a WAL. */
+  /** The start of its URLs, such as "s3://". A kind whose scheme ends with "//" can also hold a WAL replica. */
   readonly scheme: string;
   /** Its syntax, for messages. */
   readonly form: string;
-  /** `rest` follows the scheme. Throws what `fail` makes of the text that says what was expected. `form` lists all that is allowed here. */
+  /**
+   * Parses `rest`, the text after the scheme. On an error it throws the result of `fail`, which takes a description of what was expected.
+   * `form` lists every syntax that is allowed here.
+   */
   parse(rest: string, fail: (expected: string) => Error, form: string): StorePlace;
-  /** For a value that the metadata log records. Throws like `parse` if the value alone does not say where the bucket is. */
+  /** Checks a URL that the metadata log records. Throws like `parse` if the URL alone does not say where the bucket is. */
   checkShared?(rest: string, fail: (expected: string) => Error): void;
-  /** For an address that the vendor's other tools use, the value that means the same here. It has no secret. Undefined: it is none. */
+  /**
+   * Converts an address that the vendor's other tools use to the equivalent Weir URL, without secrets. Returns undefined for any other
+   * text.
+   */
   rewrite?(address: string): string | undefined;
 }
 
@@ -30,40 +36,43 @@ export type StorageAccess = Readonly<Record<string, string>>;
 
 /** One value of `object.store` or `table.store`, or the bucket that `wal` names. */
 export interface StorePlace {
-  /** As in the setting, without options. */
+  /** The store's URL as in the setting, without options. */
   readonly name: string;
   /** What Kafka's tools are shown as the log directory. */
   readonly logDir: string;
-  /** What other programs put before a slash and a key. It is absolute, and has no percent-encoding. */
+  /** The base URI to which other programs append a slash and a key. It is absolute, and has no percent-encoding. */
   readonly uri: string;
-  /** Tells apart stores with the same `uri`. Undefined: the vendor's own service, or no server. */
+  /** Distinguishes stores with the same `uri`. It is undefined for the vendor's own service, and for a store without a server. */
   readonly server?: string | undefined;
   /** What other programs need beside `uri` and their credentials. It has no secret. */
   readonly access: StorageAccess;
-  /** The objects are lost with it. A store in a zone or a region is a server. */
+  /** The failure domain whose loss also loses the objects. A store in a zone or a region is a server. */
   readonly keptIn: "memory" | "directory" | "zone" | "region";
   /** The vendor's id of that zone, if the bucket's name has it. Unlike a zone's name, it is the same in every account. */
   readonly zoneId?: string | undefined;
   readonly vendor: Vendor;
-  /** What its writes carry, if the setting has a choice. */
+  /** The checksum that writes carry, if the setting offers a choice. */
   readonly checksum?: "crc32c" | "md5";
   /** True: requests may go through Weir's own HTTP client (decision 0033), and the URL takes the option `sdkOnly`. */
   readonly hasDirectPath?: boolean;
-  /** That option as written. True: every request goes through the vendor's SDK. Undefined: `config/sdk-only.ts` chooses. */
+  /**
+   * The `sdkOnly` option of the URL. If it is true, every request goes through the vendor's SDK. If it is undefined, `config/sdk-only.ts`
+   * chooses.
+   */
   readonly sdkOnly?: boolean | undefined;
-  /** They apply unless the `cost.` settings say otherwise. */
+  /** The default prices, which the `cost.` settings override. */
   readonly prices: StorePrices;
   /** The vendor's names of the permissions, for remedies. */
   readonly permissions: Readonly<Record<"put" | "get" | "list" | "delete", string>>;
-  /** Why no cluster can be created here. One that exists still opens, and the side of a WAL may be here. */
+  /** The reason why no cluster can be created here. An existing cluster still opens, and a WAL replica may be stored here. */
   readonly unfitForCluster?: Trouble | undefined;
-  /** Absent: the store has no rules that remove or keep objects. */
+  /** This is absent if the store has no rules that remove or keep objects. */
   readonly rules?: BucketRules;
-  /** For `weir doctor`: what only this vendor has, such as soft delete. What cannot be read is a finding with the verdict "unknown". */
+  /** Checks vendor-specific settings, such as soft delete, for `weir doctor`. A setting that cannot be read gets the verdict "unknown". */
   inspect?(use: StoreUse, parts: Pick<BodyParts, "clock" | "random" | "crc32c">): Promise<readonly StoreFinding[]>;
-  /** Returns the body, without decorators. It makes no request. Rejects with a Trouble that names the setting. */
+  /** Returns the bare store, without decorators. It makes no request. Rejects with a Trouble that names the setting. */
   open(parts: BodyParts): Promise<ObjectStore>;
-  /** Returns credentials that only read one folder. Rejects with a Trouble. Absent: the vendor has none. */
+  /** Returns credentials that only read one folder. Rejects with a Trouble. The method is absent if the vendor has no such credentials. */
   vend?(request: VendRequest, parts: Pick<BodyParts, "clock" | "s3Access">): Promise<VendedCredentials>;
   /** Present with `vend`. */
   readonly vendingSettings?: VendingSettings;
@@ -73,9 +82,9 @@ export interface StorePlace {
 export interface StoreUse {
   /** How many brokers write to it, as far as that is known. At least 1. */
   readonly brokers: number;
-  /** The objects of WALs or parcels go there, so each produced byte is written and deleted once more. */
+  /** Whether WAL objects or relay objects go to the bucket, so that each produced byte is written and deleted once more. */
   readonly hasShortLivedObjects: boolean;
-  /** Default false. True: it has only the files of tables, which need no conditional writes. */
+  /** Whether the bucket holds only table files, which need no conditional writes. The default is false. */
   readonly isForTables?: boolean;
 }
 
@@ -107,7 +116,7 @@ export interface VendRequest {
 
 export interface VendedCredentials {
   readonly access: StorageAccess;
-  /** Counted from the request. */
+  /** The lifetime of the credentials, counted from the request. */
   readonly lifetimeMs: number;
 }
 
@@ -119,19 +128,21 @@ export interface BodyParts {
   readonly onStoreTime?: (dateMs: number, sentMs: number) => void;
   /** Shared by the stores of one process. */
   readonly s3Access?: S3Access;
-  /** Default false. True: a directory is not created. */
+  /** If this is true, a missing directory is not created. The default is false. */
   readonly isReadOnly?: boolean;
-  /** Default false. True: it is a further store of its process, for the sides of WALs. */
+  /** Whether this is an additional store of the process, for WAL replicas. The default is false. */
   readonly isForSides?: boolean;
-  /** Default false. True: it has the files of tables, so its objects may be large and others may have chosen its prefix. */
+  /** Whether the store holds table files, so that its objects may be large and others may have chosen its prefix. The default is false. */
   readonly isForTables?: boolean;
-  /** Default false. True: a backup or a restore moves whole segment objects through it, and has no memory for a second copy of them. */
+  /**
+   * Whether a backup or a restore moves whole segment objects through the store, with no memory for a second copy. The default is false.
+   */
   readonly isForCopies?: boolean;
   /** It takes the place of `StorePlace.sdkOnly`. */
   readonly sdkOnly?: boolean | undefined;
   /** For `weir doctor`, as in `S3DirectOptions`. */
   readonly onDeclined?: ((failure: string | undefined) => void) | undefined;
-  /** They send the requests that have many bytes. Default: the calling thread sends all. */
+  /** The jobs that send large requests. By default, the calling thread sends all requests. */
   readonly transferJobs?: Pick<Jobs, "start"> | undefined;
 }
 
@@ -140,7 +151,7 @@ export interface BucketRules {
   /** The part of the bucket that Weir uses. "" is the whole bucket. */
   readonly prefix: string;
   readonly lifecyclePermission: string;
-  /** Undefined: the bucket has no versions. */
+  /** This is undefined if the bucket does not support versioning. */
   readonly versioningPermission: string | undefined;
   open(clock: Clock): Promise<RuleReader>;
 }
@@ -157,8 +168,8 @@ export interface LifecycleRule {
   readonly id: string;
   readonly prefix: string;
   readonly isEnabled: boolean;
-  /** Removes objects, or moves them where a GET does not reach them at once. */
+  /** Whether the rule removes objects, or moves them to a storage class that a GET cannot read at once. */
   readonly harms: boolean;
-  /** After this time the rule removes every version of a deleted object. Undefined: it keeps some. */
+  /** The number of days after which the rule removes every version of a deleted object, or undefined if it keeps some. */
   readonly keepsVersionsDays?: number | undefined;
 }

@@ -10,8 +10,8 @@ export interface UriKind {
   /** The spelling of that start in `StorePlace.uri`. */
   readonly start: string;
   /**
-   * `path` follows `start`. The broker's own credentials must reach only the server of `own` or the vendor's service. Throws what `fail`
-   * makes of the text that says what was expected.
+   * `path` follows `start`. The broker's own credentials must reach only the server of `own` or the vendor's service. On an error it throws
+   * the result of `fail`, which takes a description of what was expected.
    */
   locate(path: string, access: StorageAccess, own: StorePlace, fail: Fail): LocatedFolder;
   /** Matches the names of the properties that it reads. */

@@ -19,7 +19,7 @@ const DIRECTORY_URIS: UriKind = {
 };
 
 const URI_KINDS: readonly UriKind[] = [S3_URIS, GCS_URIS, AZURE_URIS, OSS_URIS, DIRECTORY_URIS];
-/** With a key of 700 bytes it stays within the limit of S3. */
+/** The maximum length of a location's path. Together with a key of 700 bytes, it stays within S3's limit. */
 const MAX_PATH_BYTES = 320;
 
 /** The spelling of `StorePlace.uri`. */
@@ -50,7 +50,10 @@ export function pickAccess(properties: StorageAccess): StorageAccess {
   return Object.fromEntries(Object.entries(properties).filter(([name]) => URI_KINDS.some((kind) => kind.properties?.test(name))));
 }
 
-/** The wall time at which the credentials in `access` end. Infinity: it does not say. Undefined: it has none. */
+/**
+ * Returns the wall time at which the credentials in `access` expire. Returns Infinity if no expiry is given, and undefined if there are no
+ * credentials.
+ */
 export function findAccessEndMs(access: StorageAccess): number | undefined {
   return URI_KINDS.map((kind) => kind.findEndMs?.(access)).find((endMs) => endMs !== undefined);
 }

@@ -6,11 +6,11 @@ export interface Vendor {
   readonly service: string;
   /** Dollars for a GB between two zones of a region, for both ends together. */
   readonly zonePrice: number;
-  /** The request that deletes many keys. Absent: Weir deletes each by itself. */
+  /** The name of the request that deletes many keys. If it is absent, Weir deletes keys one by one. */
   readonly bulkDelete?: string;
   /** How reports spell `wal=bucket:`. */
   readonly walName: string;
-  /** For its buckets in one zone. Absent: it has none that Weir can use. */
+  /** The prices of the vendor's single-zone buckets. They are absent if it has none that Weir can use. */
   readonly zoneBucketPrices?: ZoneBucketPrices;
 }
 

@@ -45,7 +45,7 @@ interface NamedServer {
   readonly isInternal?: boolean;
 }
 
-/** Throws what `fail` makes of the text that says what was expected. */
+/** On an error it throws the result of `fail`, which takes a description of what was expected. */
 export function chooseOssServer(
   bucket: string,
   named: NamedServer,
@@ -73,16 +73,16 @@ function parseEndpoint(bucket: string, text: string, fail: (expected: string) =>
   return url;
 }
 
-/** Undefined: `endpoint` is not Alibaba's own for one region. */
+/** Returns undefined if `endpoint` is not one of Alibaba's regional endpoints. */
 export function findOssRegion(endpoint: string): string | undefined {
   const match = REGIONAL_HOST.exec(URL.parse(endpoint)?.hostname ?? "");
   return match?.[1] ?? match?.[2];
 }
 
-/** OSS rejects a bucket in the path. It stands there only for a host that can have no name before it. */
+/** OSS rejects a bucket name in the path. So path style is used only for a host that cannot have a subdomain. */
 export const isPathStyle = (endpoint: string): boolean => /^(?:[\d.]+|\[.*\]|localhost)$/.test(new URL(endpoint).hostname);
 
-/** A slash and an object's name follow it. */
+/** Returns the URL to which a slash and an object's name are appended. */
 export function getBucketUrl({ bucket, endpoint }: OssBucket): string {
   return isPathStyle(endpoint) ? `${endpoint}/${bucket}` : endpoint.replace("://", `://${bucket}.`);
 }

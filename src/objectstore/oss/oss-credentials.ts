@@ -41,7 +41,7 @@ const KEY_VARIABLES = [
 const TIMEOUT_MS = 8_000;
 const SESSION_SECONDS = 3_600;
 
-/** The runtime's error for a bad header would repeat it. */
+/** The runtime's error for an invalid header would reveal the credential. */
 export const isKeyText = (value: unknown): value is string => typeof value === "string" && /^[!-~]+$/.test(value);
 
 /** Rejects with a retryable Trouble if a service is down, and otherwise with an Error. Neither has a secret. */
@@ -98,7 +98,7 @@ export function findStsUrl({ region, endpoint }: OssBucket, read: ReadVariable):
   throw new Error("ALIBABA_CLOUD_STS_ENDPOINT must be a host or an https: URL");
 }
 
-/** Always in security hardening mode. */
+/** Reads the credentials of the machine's RAM role, always in the metadata service's security hardening mode. */
 async function readMachineRole(place: OssBucket, role: string, metadataUrl: string): Promise<OssKeys> {
   const who = "the metadata service";
   const get = async (method: string, path: string, headers: HttpRequest["headers"]): Promise<string> => {

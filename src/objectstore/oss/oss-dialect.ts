@@ -11,7 +11,9 @@ import type { OssKeys } from "./oss-credentials.ts";
 import { OssSigner } from "./oss-signer.ts";
 import { findText, listChildren, tryParseDocument } from "./oss-xml.ts";
 
-/** By status and code. Throttling has status 429 or 503 under many codes, so the status decides it. */
+/**
+ * Maps an HTTP status and an error code to their meaning. Throttling has status 429 or 503 with many codes, so the status alone decides it.
+ */
 const MEANINGS: ReadonlyMap<string, Meaning> = new Map<string, Meaning>([
   ["409 FileAlreadyExists", "exists"],
   ["409 StaleFile", "store-conflict"],
@@ -50,7 +52,7 @@ const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
   ],
 ];
 
-/** OSS compresses some types of content when it may, and then names no length. */
+/** OSS compresses some content types if the client allows it, and then sends no length. */
 const PLAIN = { "accept-encoding": "identity" };
 
 export class OssDialect implements Dialect<OssKeys> {
@@ -113,7 +115,7 @@ export class OssDialect implements Dialect<OssKeys> {
     return { method: "DELETE", url: this.#signer.toUrl(key), headers: {} };
   }
 
-  /** OSS names no failures, so the response must name the successes. */
+  /** OSS does not list the keys that it failed to delete, so the request asks for the list of deleted keys. */
   toDeleteMany(keys: readonly string[]): BulkDeletion {
     const objects = keys.map((key) => `<Object><Key>${Bun.escapeHTML(key)}</Key></Object>`);
     const content = Buffer.from(`<?xml version="1.0" encoding="UTF-8"?><Delete><Quiet>false</Quiet>${objects.join("")}</Delete>`);
@@ -150,7 +152,7 @@ export class OssDialect implements Dialect<OssKeys> {
     return headers.has("x-oss-request-id");
   }
 
-  /** Objects that were uploaded in parts have none. */
+  /** Objects from multipart uploads have no Content-MD5. */
   findChecksum({ headers }: HttpAnswer): string | undefined {
     return headers.get("content-md5") ?? undefined;
   }

@@ -10,7 +10,9 @@ import { VERSIONING_REMEDY } from "./oss-store.ts";
 import { findText, listChildren, tryParseDocument } from "./oss-xml.ts";
 
 const TIMEOUT_MS = 10_000;
-/** OSS slows down above 1,000 guarded creates a second. A busy broker makes 40. */
+/**
+ * The number of brokers above which `weir doctor` warns. OSS slows down above 1,000 guarded creates a second, and a busy broker makes 40.
+ */
 const MAX_BROKERS = 20;
 
 type Judged = Omit<StoreFinding, "check">;

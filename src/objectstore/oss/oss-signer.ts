@@ -10,7 +10,7 @@ const UNSIGNED = "UNSIGNED-PAYLOAD";
 export class OssSigner {
   readonly #place: OssBucket;
   readonly #bucketUrl: string;
-  /** It changes once a day, and with the secret. */
+  /** The cached signing key. It changes once a day, and when the secret changes. */
   #derived: { readonly scope: string; readonly secret: string; readonly key: Buffer | string } | undefined;
 
   constructor(place: OssBucket) {
@@ -18,7 +18,10 @@ export class OssSigner {
     this.#bucketUrl = getBucketUrl(place);
   }
 
-  /** In the canonical form that `sign` needs. The key "" is the bucket itself. The value "" is a parameter without one. */
+  /**
+   * Returns a URL in the canonical form that `sign` needs. The key "" means the bucket itself. The value "" gives a parameter without a
+   * value.
+   */
   toUrl(key: string, query: Readonly<Record<string, string | undefined>> = {}): string {
     const parameters = Object.keys(query)
       .sort()

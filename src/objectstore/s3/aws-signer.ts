@@ -16,7 +16,7 @@ export interface AwsSignerOptions {
   readonly clock: Clock;
 }
 
-/** In the shape that the SDK asks for. */
+/** SHA-256 and its HMAC, with the interface that the SDK requires. */
 class Sha256 {
   readonly #hash: Hash | Hmac;
 
@@ -56,7 +56,7 @@ export class AwsSigner {
     return (await this.#signer.sign(request, { signingDate: new Date(this.#clock.wallMs()) })).headers;
   }
 
-  /** The chain is then asked again, because it may have newer credentials. */
+  /** Records a rejection, so that the credential chain is asked again. It may have newer credentials. */
   noteRefused(): void {
     this.#credentials.noteRefused(this.#credentials.generation);
   }

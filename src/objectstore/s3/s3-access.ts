@@ -10,7 +10,7 @@ export interface S3Access {
   credentials?: Credentials;
   /** It takes the place of `AWS_PROFILE`, and of keys in the environment. */
   readonly profile?: string | undefined;
-  /** From the default chain. It is not looked up again. */
+  /** The region from the AWS default chain. It is not looked up again. */
   region?: string;
   /** The content of Google's credential file. */
   googleFile?: Readonly<Record<string, unknown>>;

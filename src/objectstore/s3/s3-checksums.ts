@@ -37,7 +37,7 @@ export class S3Checksums {
     if (this.isMd5) this.#areEtagsMd5 = this.#areEtagsMd5 !== false && toMd5(etag) === sum;
   }
 
-  /** Undefined: a whole read cannot be verified. */
+  /** Returns the checksum that a whole read must have, or undefined if it cannot be verified. */
   findExpected({ checksum, etag, encryption }: ObjectMarks): string | undefined {
     if (this.isMd5) return this.#areEtagsMd5 === true && encryption === undefined ? toMd5(etag) : undefined;
     // "-N" marks a checksum over the checksums of N parts.

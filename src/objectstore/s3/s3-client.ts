@@ -78,7 +78,7 @@ export function makeS3Client(
     forcePathStyle: pathStyle,
     maxAttempts: 1,
     requestHandler: new S3HttpHandler(recallAuthorities(access)),
-    // "memoized": the SDK must not remember them beside us.
+    // "memoized" tells the SDK not to cache the credentials, because Weir does that.
     credentials: Object.assign(credentials, { memoized: true }),
     requestChecksumCalculation: "WHEN_REQUIRED",
     responseChecksumValidation: "WHEN_REQUIRED",
@@ -98,7 +98,8 @@ export function makeS3Client(
       // With an IP address as the endpoint, the SDK puts two slashes after a directory bucket's name. Every key would begin with one.
       if (endpoint !== undefined) request.path = request.path.replace(/(--xa?-s3\/)\//, "$1");
       if (request.method === "PUT") request.headers["x-amz-content-sha256"] = "UNSIGNED-PAYLOAD";
-      // Asked for by header and not by ChecksumMode: the SDK would verify in slow JavaScript what the addon verifies fast.
+      // The checksum is requested by a header, because with ChecksumMode the SDK would verify it in JavaScript, which is slower than the
+      // addon.
       if (context.commandName === "GetObjectCommand" && !isMd5) request.headers["x-amz-checksum-mode"] = "ENABLED";
       if (context.commandName === "DeleteObjectsCommand" && context.s3ExpressIdentity === undefined) replaceChecksumByMd5(request);
       return next(args);

@@ -20,8 +20,8 @@ export interface SessionRequest {
 }
 
 /**
- * Undefined: the server at a configured endpoint has no sessions, and takes the ordinary credentials. Rejects with a Trouble, so that
- * the request that needed the session cannot mistake the response for its own.
+ * Returns undefined if the server at a configured endpoint has no sessions, and takes the ordinary credentials. Rejects with a Trouble, so
+ * that the request that needed the session cannot mistake the response for its own.
  */
 export async function createSession({ place, description, credentials, clock }: SessionRequest): Promise<Session | undefined> {
   let serverMs: number | undefined;

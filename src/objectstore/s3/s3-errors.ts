@@ -48,7 +48,7 @@ const CODE_BY_S3_NAME: ReadonlyMap<string, StoreTroubleCode> = new Map<string, S
   ["ConditionalRequestConflict", "store-conflict"],
   ["OperationAborted", "store-conflict"],
   ["SlowDown", "store-unavailable"],
-  // minio's.
+  // MinIO sends these two codes.
   ["SlowDownRead", "store-unavailable"],
   ["SlowDownWrite", "store-unavailable"],
   ["ServiceUnavailable", "store-unavailable"],
@@ -106,7 +106,7 @@ export function classifyS3Error(failure: S3Failure): unknown {
   if (cause !== undefined) return make(cause.code, failure, { remedy: cause.remedy });
   if (known !== undefined) return make(known, failure);
   if (ELSEWHERE.has(name) || REDIRECTS.has(status)) return classifyElsewhere(failure, name);
-  // By name, because the SDK gives it the status 503 when it came with 200.
+  // This error is identified by its name, because the SDK reports status 503 when it came in a 200 response.
   if (name === "InternalError") return make(isCreate ? "store-outcome-unknown" : "store-unavailable", failure);
   if (status === undefined) return make(classifyNetworkError(failure), failure);
   if (mayRefuseCrc32c(failure, status)) return make("store-refused", failure, { remedy: MD5_REMEDY });
@@ -129,11 +129,11 @@ function mayRefuseCrc32c({ operation, error, isMd5 }: S3Failure, status: number)
 const DIRECT_FAILURES: ReadonlySet<string> = new Set<StoreTroubleCode>(["store-outcome-unknown", "store-timeout", "store-unavailable"]);
 const DIRECT_REMEDY = `If this goes on, check that the store is up and reachable from here, and run \`weir doctor\`. If only Weir's own S3 client fails, add ${SDK_ONLY}=true to the options of the s3:// URL.`;
 
-/** For what `classifyS3Error` has made of a request of `direct/s3-direct.ts`. */
+/** Adds a remedy to the error that `classifyS3Error` has returned for a request of `direct/s3-direct.ts`. */
 export function adviseOnDirectFailure(error: unknown): unknown {
   if (!(error instanceof StoreTrouble) || !DIRECT_FAILURES.has(error.code)) return error;
   const { code, message, retryable, exitCode, cause } = error;
-  // Such as a source of credentials that is down.
+  // An error with a specific remedy keeps it, for example if the credential source is down.
   if (error.remedy !== getGeneralRemedy(code as StoreTroubleCode)) return error;
   return new StoreTrouble(error.store, { code, message, remedy: DIRECT_REMEDY, retryable, exitCode, cause });
 }
@@ -161,12 +161,12 @@ function classifyElsewhere(failure: S3Failure, name: string): Trouble {
   const { error } = failure;
   const region = regionIn(error);
   if (region !== undefined) {
-    // The names of a new bucket may take hours to point to its region.
+    // The DNS names of a new bucket may take hours to point to its region.
     if (region === failure.region && name === "TemporaryRedirect") return make("store-unavailable", failure);
     const remedy = `Set region=${region} in object.store, and correct an endpoint that names another region.`;
     return make("store-wrong-region", failure, { said: `the bucket is in ${region}`, remedy });
   }
-  // It also complains of access keys that are none.
+  // S3 also returns this error for a malformed access key.
   if (name === "AuthorizationHeaderMalformed" && !/region/i.test(describeError(error))) return make("store-access-denied", failure);
   if (ELSEWHERE.has(name)) return make("store-wrong-region", failure);
   return make("store-redirected", failure, { said: `to ${responseHeaders(error).location ?? "nowhere"}` });
@@ -182,7 +182,7 @@ function responseHeaders(error: unknown): Readonly<Record<string, string | undef
   return (error as { $response?: { headers?: Record<string, string> } }).$response?.headers ?? {};
 }
 
-/** The server knows the credentials not, or no longer: others may be at hand. */
+/** Returns whether the server does not know the credentials, or no longer accepts them. Newer ones may be available. */
 export function areCredentialsRefused(error: unknown): boolean {
   return error instanceof Error && CREDENTIALS_REFUSED.has(error.name);
 }
@@ -207,7 +207,7 @@ export function isPreconditionFailed(error: unknown): boolean {
   return error instanceof Error && error.name === "PreconditionFailed";
 }
 
-/** Cloudflare R2 answers so to a second write to a key within a second. */
+/** Cloudflare R2 returns 429 for a second write to a key within a second. */
 export function isTooManyRequests(error: unknown): boolean {
   return statusOf(error) === 429;
 }

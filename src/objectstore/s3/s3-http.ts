@@ -31,7 +31,7 @@ export class S3HttpHandler extends FetchHttpHandler {
     answer.headers.forEach((value, name) => {
       headers[name] = value;
     });
-    // What GET brings is read by the caller, as a stream; other answers are small and are read at once.
+    // The caller reads the body of a GET as a stream. Other responses are small, and are read at once.
     const content = method === "GET" && answer.body !== null ? answer.body : await new Response(answer.body).bytes();
     return { response: { statusCode: answer.status, reason: answer.statusText, headers, body: content } };
   }

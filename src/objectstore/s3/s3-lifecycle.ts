@@ -70,8 +70,8 @@ function findVersionDays({ Filter, NoncurrentVersionExpiration: expiration }: Li
 }
 
 /**
- * Versions that are not current, markers of deletions and uploads that were given up are nothing that Weir reads, and objects with tags are
- * none of ours. A GET reads objects of the class GLACIER_IR at once.
+ * Weir reads no noncurrent versions, delete markers or aborted uploads, and its objects have no tags. A GET reads objects of the class
+ * GLACIER_IR without delay.
  */
 function doesHarm({ Filter, Expiration, Transitions = [] }: LifecycleRuleOutput): boolean {
   if (Filter?.Tag !== undefined || (Filter?.And?.Tags ?? []).length > 0) return false;

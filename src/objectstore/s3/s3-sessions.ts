@@ -10,7 +10,7 @@ import type { Credentials } from "./s3-credentials.ts";
 
 export interface Session {
   readonly credentials: Credentials;
-  /** By the server's clock, counted from its response. */
+  /** The session's lifetime by the server's clock, counted from its response. */
   readonly lifetimeMs: number;
 }
 
@@ -18,7 +18,7 @@ export interface Session {
 const RENEW_AT = 0.6;
 const END_AT = 0.95;
 const RENEW_EVERY_MS = 2_000;
-/** The response that there are no sessions may have been that of a proxy in trouble. */
+/** How long the store assumes that the server has no sessions before it asks again. The response may have come from a failing proxy. */
 const UNSUPPORTED_FOR_MS = 60_000;
 
 interface HeldSession {

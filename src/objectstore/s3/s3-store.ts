@@ -65,7 +65,7 @@ export interface S3StoreOptions extends S3Place, StoreCallsOptions, Pick<S3Direc
 }
 
 interface S3Call extends ServerCall {
-  /** Its newest request went without the SDK. */
+  /** Whether the call's latest request bypassed the SDK. */
   isDirect?: boolean;
 }
 
@@ -73,7 +73,10 @@ interface Found extends ReadResult {
   readonly lastModified: string | undefined;
 }
 
-/** It has a region and an account. Other stores also respond with `aws:kms`, but have no Bucket Keys and no fee. */
+/**
+ * Matches the ARN of an AWS KMS key, which has a region and an account. Other stores also respond with `aws:kms`, but have no Bucket Keys
+ * and no fee.
+ */
 const AWS_KMS_KEY = /^arn:aws[\w-]*:kms:[\w-]+:\d{12}:/;
 
 export class S3Store extends ServerStore<S3Call> {
@@ -270,7 +273,7 @@ export class S3Store extends ServerStore<S3Call> {
     }
   }
 
-  /** For the first or last bytes. Only an empty object cannot satisfy such a range. */
+  /** Reads the first or last bytes of an object. Only an empty object cannot satisfy such a range. */
   #getEdge(call: ServerCall, read: DirectRead): Promise<Found | undefined> {
     return this.#get(call, read).catch((error: unknown) => {
       if (!isRangeUnsatisfiable(error)) throw error;

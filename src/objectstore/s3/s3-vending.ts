@@ -16,7 +16,7 @@ import { askChain, type S3Place } from "./s3-client.ts";
 import { S3HttpHandler } from "./s3-http.ts";
 import { recallAuthorities } from "./s3-trust.ts";
 
-/** The most that STS allows when the broker has a role itself. */
+/** The lifetime of vended credentials. It is the maximum that STS allows when the broker itself uses a role. */
 const LIFETIME_SECONDS = 3_600;
 const DEADLINE_MS = 10_000;
 const MAX_SESSION_NAME = 64;
@@ -78,13 +78,13 @@ export async function vendS3Credentials(
 /** `partition` is the second part of an ARN, such as "aws-cn". */
 export function printReadPolicy(partition: string, bucket: string, folder: string, isAws: boolean): string {
   const bucketArn = `arn:${partition.startsWith("aws") ? partition : "aws"}:s3:::${bucket}`;
-  // These three begin a wildcard or a variable.
+  // These three characters are escaped, because they begin a wildcard or a variable in a policy.
   const files = `${folder.replace(/[*?$]/g, (special) => `\${${special}}`)}/*`;
   const Statement = [
     { Effect: "Allow", Action: "s3:GetObject", Resource: `${bucketArn}/${files}` },
     { Effect: "Allow", Action: "s3:ListBucket", Resource: bucketArn, Condition: { StringLike: { "s3:prefix": files } } },
   ];
-  // Without it, a bucket with a KMS key cannot be read. Other vendors reject the condition.
+  // Without this statement, a bucket with a KMS key cannot be read. Other vendors reject the condition.
   const decrypt = { Effect: "Allow", Action: "kms:Decrypt", Resource: "*", Condition: { StringLike: { "kms:ViaService": "s3.*" } } };
   return JSON.stringify({ Version: "2012-10-17", Statement: isAws ? [...Statement, decrypt] : Statement });
 }

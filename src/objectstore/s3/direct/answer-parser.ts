@@ -25,7 +25,7 @@ export class BadAnswer extends Error {
   override readonly name = "BadAnswer";
 }
 
-/** For all that is not the body: status lines, headers, the sizes of chunks and trailers. */
+/** The size limit for everything but the body: status lines, headers, chunk sizes and trailers. */
 const MAX_FRAMING_BYTES = 64 * 1024;
 const LF = 0x0a;
 const CR = 0x0d;
@@ -65,7 +65,7 @@ export class AnswerParser {
     this.#into = into;
   }
 
-  /** Undefined: more is needed. Throws BadAnswer. It keeps no view of `chunk`. */
+  /** Parses the next chunk, and returns undefined if more bytes are needed. Throws BadAnswer. It keeps no view of `chunk`. */
   push(chunk: Buffer): HttpAnswer | undefined {
     let at = 0;
     while (at < chunk.length && this.#expected !== "nothing") {
@@ -75,7 +75,7 @@ export class AnswerParser {
     return this.#expected === "nothing" ? this.#finish(this.#isReusable && at === chunk.length) : undefined;
   }
 
-  /** The connection has ended. Only a failure may end in this way, because nobody can tell whether its body was cut. */
+  /** Handles the end of the connection. Only an error response may end in this way, because a truncated body could not be detected. */
   end(): HttpAnswer | undefined {
     return this.#expected === "close" ? this.#finish(false) : undefined;
   }

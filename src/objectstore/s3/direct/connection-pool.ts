@@ -17,11 +17,11 @@ const SUSPECT_AFTER_MS = 500;
 export class ConnectionPool implements JobSteps {
   readonly #server: Server;
   readonly #clock: Clock;
-  /** The longest idle comes first. */
+  /** The idle connections. The one that has been idle longest comes first. */
   readonly #idle: HttpConnection[] = [];
-  /** The oldest request comes first. */
+  /** The connections with a request in flight. The one with the oldest request comes first. */
   readonly #busy = new Set<HttpConnection>();
-  /** It is connecting, and no request waits for it. */
+  /** A connection that is being opened in advance. No request waits for it. */
   #spare: HttpConnection | undefined;
   #sweep: TimerHandle | undefined;
 
@@ -63,7 +63,7 @@ export class ConnectionPool implements JobSteps {
     this.#spare ??= new HttpConnection(this.#server, this.#clock, this.#owner);
   }
 
-  /** Requests that are under way fail. */
+  /** Closes all connections. In-flight requests fail. */
   close(): void {
     this.#sweep?.cancel();
     this.#sweep = undefined;

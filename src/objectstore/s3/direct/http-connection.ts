@@ -32,13 +32,15 @@ export interface HttpRequest {
 }
 
 export interface ConnectionOwner {
-  /** It is ready for a request: after its handshake, unless one waits already, and after each response. */
+  /**
+   * Called when the connection is ready for a request: after its handshake, unless a request is already waiting, and after each response.
+   */
   onIdle(connection: HttpConnection): void;
   /** Called once. */
   onClosed(connection: HttpConnection): void;
 }
 
-/** No byte of the request has left. */
+/** The connection failed before any byte of the request was sent. */
 export class NotConnected extends Error {
   override readonly name = "NotConnected";
 }
@@ -50,11 +52,17 @@ interface Exchange extends PromiseWithResolvers<HttpAnswer> {
   readonly note: Uint8Array | undefined;
 }
 
-/** Includes the name lookup and the TLS handshake. A lost SYN is repeated after a second. */
+/** The connect timeout, which includes the name lookup and the TLS handshake. A lost SYN is retransmitted after a second. */
 const CONNECT_MS = 3_000;
-/** The loser of a hedge is mostly answered a moment later. Waiting for that is cheaper than a new handshake. */
+/**
+ * How long a connection waits for the response to an aborted upload. The loser of a hedged request is usually answered a moment later, and
+ * waiting for that is cheaper than a new handshake.
+ */
 const ABANDONED_MS = 1_000;
-/** The memory of such a chunk serves the next one. Left to the collector, each would be new memory. */
+/**
+ * Received chunks of at least this size are freed at once, so that the next chunk reuses the memory. With garbage collection, each would
+ * need new memory.
+ */
 const FREED_CHUNK_BYTES = 16 * 1024;
 /** A small request is copied here, so that it needs one system call. */
 const joined = Buffer.allocUnsafeSlow(64 * 1024);

@@ -23,7 +23,9 @@ interface SignedRequest {
 const KEY = "address";
 const SCOPE = /^AWS4-HMAC-SHA256 Credential=[^,]*\/\d{8}\/([^/,]+)\/([^/,]+)\/aws4_request,/;
 
-/** Undefined: the SDK does something that `s3-signer.ts` cannot. Rejects as a request does that finds no region or no credentials. */
+/**
+ * Returns undefined if the SDK does something that `s3-signer.ts` cannot. Rejects like a request if no region or no credentials are found.
+ */
 export async function findAddress(client: S3Client, bucket: string, keyPrefix: string): Promise<S3Address | undefined> {
   const command = new PutObjectCommand({ Bucket: bucket, Key: keyPrefix + KEY, Body: new Uint8Array(0), ChecksumCRC32C: "AAAAAA==" });
   const signed = Promise.withResolvers<SignedRequest>();

@@ -45,7 +45,9 @@ export interface S3DirectOptions extends ClientOptions {
   readonly bulk: BulkRequests | undefined;
   /** As in `StoreCalls`. */
   readonly getProgress?: (signal: AbortSignal) => Progress | undefined;
-  /** Called when requests begin to go through the SDK, with what has failed. Undefined: nothing has, as behind a proxy. */
+  /**
+   * Called with the failure when requests begin to go through the SDK. The argument is undefined if nothing has failed, as behind a proxy.
+   */
   readonly onDeclined?: ((failure: string | undefined) => void) | undefined;
 }
 
@@ -65,19 +67,19 @@ interface DirectWrite {
   /** The CRC32C or the MD5, as S3 takes it. */
   readonly checksum: string;
   readonly isBulk: boolean;
-  /** False: it has `If-None-Match: *`. A failure is handled alike in both cases. */
+  /** If this is false, the request has `If-None-Match: *`. A failure is handled alike in both cases. */
   readonly replaces: boolean;
 }
 
-/** The size of a whole object is not known before. This is enough for those of a WAL. */
+/** The maximum size of a whole-object read, whose size is not known in advance. It is enough for WAL objects. */
 const MAX_WHOLE_BYTES = 8 * 1024 * 1024;
 const MAX_ERROR_BYTES = 64 * 1024;
-/** A rejection may pass, as one of expired credentials does. */
+/** How long requests go through the SDK after a rejection. A rejection may be transient, for example with expired credentials. */
 const REFUSED_FOR_MS = 60_000;
 const UNREACHABLE_FOR_MS = 10_000;
-/** These say nothing against the way in which the request was made. */
+/** These statuses do not suggest that anything is wrong with the direct client's request. */
 const ORDINARY_FAILURES: ReadonlySet<number> = new Set([408, 409, 412, 416, 429]);
-/** Such a key is the same in a URL. */
+/** Matches keys that need no escaping in a URL. */
 const PLAIN_KEY = /^[\w./-]+$/;
 const HEADER_VALUE = /^[!-~]*$/;
 
@@ -104,7 +106,7 @@ export class S3Direct {
     this.#route?.bulkPool?.close();
   }
 
-  /** A PUT if `request` has a body, and otherwise a GET. Undefined: declined. */
+  /** Sends a PUT if `request` has a body, and otherwise a GET. Returns undefined if the request must go through the SDK instead. */
   async trySend(key: string, request: Partial<DirectRead & DirectWrite>, signal: AbortSignal): Promise<HttpAnswer | undefined> {
     const { body, checksum, range, lengthBytes = MAX_WHOLE_BYTES, into, isBulk = false } = request;
     if (this.#isDeclining() || !PLAIN_KEY.test(key)) return undefined;
@@ -141,7 +143,7 @@ export class S3Direct {
       answer = await this.#send(route, { head, body, maxAnswerBytes, into, socket }, isBulk, signal);
     } catch (error) {
       signal.throwIfAborted();
-      // By name, because an error loses its class on its way from a job.
+      // The error is identified by its name, because it loses its class when it comes from a job.
       const { name } = error as Error;
       if (name === "NotConnected") this.#declineFor(UNREACHABLE_FOR_MS);
       else if (name === "BadAnswer") this.#declineFor(REFUSED_FOR_MS);
@@ -199,7 +201,7 @@ export class S3Direct {
     return Number.isNaN(this.#date.ms) ? undefined : this.#date.ms;
   }
 
-  /** Requests do not share a search, because one that waits for credentials may never end. */
+  /** Concurrent requests do not share one lookup, because a lookup that waits for credentials may never end. */
   async #findRoute(): Promise<Route | undefined> {
     const { client, bucket, keyPrefix, ca, clock, bulk } = this.#options;
     const address = this.#route ?? (await findAddress(client, bucket, keyPrefix));

@@ -91,7 +91,7 @@ class SigningKey {
   readonly secret: string;
   readonly day: string;
   readonly scope: string;
-  /** Each has its pad, and then room for what is hashed with it. */
+  /** Each buffer holds its HMAC pad, followed by space for the data that is hashed with it. */
   readonly #inner: Buffer;
   readonly #outer = Buffer.alloc(BLOCK_BYTES + DIGEST_BYTES, 0x5c);
   readonly #innerDigest = this.#outer.subarray(BLOCK_BYTES);
