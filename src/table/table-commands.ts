@@ -17,9 +17,9 @@ export interface StoredTable {
 export interface TableCommands {
   /** Lists those among `topics` that have a table and are visible. Rejects with a Trouble. */
   list(topics: readonly TopicView[], isVisible: (topic: string) => boolean, hasDetail: boolean): Promise<readonly TableFields[]>;
-  /** Undefined: the topic has no table, or its creation has not begun. Rejects with a Trouble. */
+  /** Returns undefined if the topic has no table, or its creation has not begun. Rejects with a Trouble. */
   drop(topic: TopicView, isDryRun: boolean): Promise<StoredTable | undefined>;
-  /** For a table that has stopped with one of `RESUMABLE_CODES`. Rejects with a Trouble. */
+  /** Resumes a table that has stopped with one of `RESUMABLE_CODES`. Rejects with a Trouble. */
   resume(topic: TopicView): Promise<void>;
   describeEndpoint(): CatalogEndpoint | null;
 }

@@ -33,17 +33,17 @@ export interface BuiltInCatalogOptions {
   readonly logger: Logger;
 }
 
-/** A new table's folder that is noted as unfinished. */
+/** The folder of a new table, which is recorded as unfinished in `dropped-tables.ts`. */
 interface Reservation {
   readonly uuid: string;
-  /** By the monotonic clock. */
+  /** When the folder was recorded, by the monotonic clock. */
   readonly notedMs: number;
 }
 
-/** Far below the day after which an unfinished folder is emptied. */
+/** How long a reservation may be reused. This is far less than the day after which an unfinished folder is emptied. */
 export const RESERVED_MS = 3_600_000;
 const MAX_RESERVATIONS = 10_000;
-/** Each further one needs another change of the same table. */
+/** The maximum number of attempts of one operation. An attempt is repeated only after another change of the same table. */
 const MAX_ATTEMPTS = 8;
 
 export class BuiltInCatalog implements Catalog {
@@ -51,7 +51,9 @@ export class BuiltInCatalog implements Catalog {
   readonly maintains = false;
   readonly #options: BuiltInCatalogOptions;
   readonly #files: MetadataFiles;
-  /** By name, after a failed write. Otherwise each attempt during an outage of the store would add a note. */
+  /**
+   * The reservations kept after a failed write, by table name. Otherwise each attempt during a store outage would record another folder.
+   */
   readonly #reservations = new BoundedMap<string, Reservation>(MAX_RESERVATIONS);
 
   constructor(options: BuiltInCatalogOptions) {
@@ -59,7 +61,7 @@ export class BuiltInCatalog implements Catalog {
     this.#files = new MetadataFiles(options);
   }
 
-  /** It may be an earlier version than another broker has. Its commit then conflicts. */
+  /** Loads a table. The version may be older than the one that another broker has. A commit based on it then conflicts. */
   async load(name: string): Promise<LoadedTable | undefined> {
     const { metadata } = this.#options;
     if (this.#getLive(name) === undefined) await readToEnd(metadata);
@@ -69,7 +71,7 @@ export class BuiltInCatalog implements Catalog {
       try {
         return toLoaded(name, await this.#read(pointer));
       } catch (error) {
-        // The file of an old pointer may be swept.
+        // The metadata file of an outdated pointer may have been deleted by the sweep.
         if (keepTrouble(error).code !== "table-file-missing" || attempt === MAX_ATTEMPTS) throw error;
         await readToEnd(metadata);
         if (this.#getLive(name)?.metadataFile === pointer.metadataFile) throw error;
@@ -115,12 +117,14 @@ export class BuiltInCatalog implements Catalog {
     return pointer === undefined || !this.#isLive(pointer) || toMetadataLocation(pointer) !== metadataLocation;
   }
 
-  /** The JSON of the pointer's metadata file. It has been checked, so it may become a part of other JSON. Rejects with a Trouble. */
+  /**
+   * Returns the JSON of the pointer's metadata file. It has been checked, so it may become a part of other JSON. Rejects with a Trouble.
+   */
   async readMetadataText(pointer: TablePointer): Promise<string> {
     return (await this.#read(pointer)).text;
   }
 
-  /** The `config` of the REST API for a reader who may read that table. Rejects with a Trouble. */
+  /** Returns the `config` of the REST API for a reader who may read that table. Rejects with a Trouble. */
   async vendAccess(location: string, principal: string): Promise<StorageAccess> {
     const { home, readerAccess } = this.#options;
     const folder = home.findFolder(location);
@@ -128,7 +132,9 @@ export class BuiltInCatalog implements Catalog {
     return readerAccess.vend(folder, principal);
   }
 
-  /** False: there is no such table. Its files stay for a day. Rejects with a Trouble, and the table may then be dropped or not. */
+  /**
+   * Drops a table, or returns false if there is none. Its files stay for a day. After a rejection with a Trouble, the outcome is unknown.
+   */
   async drop(name: string): Promise<boolean> {
     const { metadata } = this.#options;
     if (TABLE_POINTERS.getText(metadata.image, name) === undefined) await readToEnd(metadata);
@@ -151,7 +157,7 @@ export class BuiltInCatalog implements Catalog {
     if (pointer !== undefined && !this.#isLive(pointer)) await this.#drop(name, "the deletion of its topic");
   }
 
-  /** A pointer that cannot be read is removed too. Its folder is not known, and stays. */
+  /** Removes a table's pointer, even an unreadable one. The folder of an unreadable pointer is unknown, so it is not deleted. */
   async #drop(name: string, cause: string): Promise<void> {
     const { metadata, logger } = this.#options;
     const folder = TABLE_POINTERS.get(metadata.image, name);
@@ -168,7 +174,7 @@ export class BuiltInCatalog implements Catalog {
     }
   }
 
-  /** The caller has the reservation alone. */
+  /** Reserves a folder for a new table. No other caller gets the same reservation. */
   async #reserve(name: string): Promise<Reservation> {
     const { home, clock, random } = this.#options;
     const held = this.#reservations.get(name);

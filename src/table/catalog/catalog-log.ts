@@ -8,15 +8,15 @@ export type CatalogLog = Pick<ClusterMetadata, "image" | "readOn" | "alterConfig
 const CHANGE_DEADLINE_MS = 30_000;
 
 /**
- * False: the entry is no longer as in the image at the call, and nothing was changed. Either way, the image then has the outcome. After a
- * rejection the change may have happened or may still happen.
+ * Changes one entry by compare-and-swap. Returns false, and changes nothing, if the entry no longer matches the image at the time of the
+ * call. In both cases the image then shows the outcome. After a rejection the change may have happened or may still happen.
  */
 export async function swapEntry<Value>(log: CatalogLog, table: MetadataMap<string, Value>, key: string, value: Value | undefined) {
   const [outcome] = await log.alterConfigs([table.change(log.image, key, [[key, value]])], CHANGE_DEADLINE_MS);
   return outcome === "done";
 }
 
-/** Afterwards the image has all that was certain at the call. */
+/** Reads the metadata log to its end. Afterwards the image has every change that was committed before the call. */
 export async function readToEnd(log: CatalogLog): Promise<void> {
   if ((await log.readOn()) !== false) return;
   throw unavailable("the metadata log cannot be read, so it is not known whether the table exists");

@@ -16,21 +16,21 @@ export interface LoadedTable {
 }
 
 export interface Catalog {
-  /** It differs between catalogs, and has no secret: "built-in", or the URI with warehouse and namespace. */
+  /** Identifies the catalog without any secret. It is "built-in", or the URI with warehouse and namespace. */
   readonly identity: string;
-  /** It merges and deletes files itself. */
+  /** Whether the catalog merges and deletes files itself. */
   readonly maintains: boolean;
-  /** Undefined: there is certainly no such table. */
+  /** Returns undefined only if the table certainly does not exist. */
   load(name: string): Promise<LoadedTable | undefined>;
   /** The catalog may renumber the fields. */
   create(name: string, topicId: string, table: NewTable): Promise<LoadedTable | "exists">;
-  /** "conflict": the table is gone, or its UUID, main snapshot or schema is no longer that of `base`. Nothing was changed. */
+  /** Returns "conflict" if the table is gone, or its UUID, main snapshot or schema is no longer that of `base`. Nothing was changed. */
   commit(base: LoadedTable, updates: readonly TableUpdate[]): Promise<LoadedTable | "conflict">;
-  /** True: it is known without a request that the table was changed or dropped. */
+  /** Returns true if the table is known, without a request, to have been changed or dropped. */
   isStale(table: LoadedTable): boolean;
 }
 
-/** In the form with hyphens. */
+/** Creates a random UUID in the hyphenated form. */
 export function makeTableUuid(random: Random): string {
   const digits = Buffer.from(randomUuidBytes(random)).toString("hex");
   return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");

@@ -9,15 +9,15 @@ import { OwnResourceType } from "../../metadata/own-resources.ts";
 
 /** Stored as JSON. */
 export interface DroppedTable {
-  /** "dropped", or "unfinished" during its creation. */
+  /** The cause is "dropped", or "unfinished" while the table is being created. */
   readonly cause: string;
-  /** By `latestWallMs`. */
+  /** When the folder was recorded, by `latestWallMs`. */
   readonly notedAtMs: number;
   /** As in `TablePointer`. */
   readonly home?: string | undefined;
 }
 
-/** Queries that have begun can end, and an operator can still copy the files. */
+/** How long the files of a dropped table are kept. Running queries can finish, and an operator can still copy the files. */
 export const DROPPED_KEPT_MS = 24 * 3_600_000;
 
 function parseNote(text: string): DroppedTable | undefined {
@@ -26,7 +26,7 @@ function parseNote(text: string): DroppedTable | undefined {
   return { cause: value.cause, notedAtMs: value.notedAtMs, ...(value.home === undefined ? {} : { home: String(value.home) }) };
 }
 
-/** By location. */
+/** The records of the dropped tables, by location. */
 export const DROPPED_TABLES = new MetadataMap<string, DroppedTable>({
   type: OwnResourceType.DROPPED_TABLE,
   resource: (location) => location,

@@ -38,12 +38,12 @@ export const EMPTY_EVERY_MS = 60_000;
 export class FolderSweep {
   readonly #options: FolderSweepOptions;
   readonly #tasks: PeriodicTasks;
-  /** By location: the monotonic time of the first pass that met the note. */
+  /** Maps a location to the monotonic time of the first pass that saw its record. */
   #firstSeen = new Map<string, { readonly notedAtMs: number; readonly seenMs: number }>();
-  /** False: no topic was deleted since a pass that has found no table to drop. */
+  /** This is false if no topic was deleted since a pass found no table to drop. */
   #mayHaveOrphans = true;
 
-  /** The work is scheduled within this call. */
+  /** The constructor schedules the periodic cleanup. */
   constructor(options: FolderSweepOptions) {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
@@ -81,7 +81,7 @@ export class FolderSweep {
   async #dropOrphans(): Promise<void> {
     const { metadata, catalog } = this.#options;
     const names = listOrphanedTables(metadata.image);
-    // Each broker looks again until they are gone, because it may become the controller.
+    // Every broker keeps polling until the orphaned tables are gone, because it may become the controller.
     this.#mayHaveOrphans = names.length > 0;
     if (this.#isInCharge) await Promise.all(names.map((name) => catalog.dropOrphan(name).catch(ignoreTrouble)));
   }
@@ -107,11 +107,11 @@ export class FolderSweep {
     }
   }
 
-  /** True: the note is no longer needed. */
+  /** Empties the folder of a dropped table. Returns true if its record is no longer needed. */
   async #clear(location: string, note: DroppedTable, signal: AbortSignal): Promise<boolean> {
     const { metadata, home, clock, logger } = this.#options;
     const { image } = metadata;
-    // By the text, so that a pointer which this release cannot read protects its folder too.
+    // The raw text is searched, so that a pointer which this release cannot parse protects its folder too.
     const folder = location.slice(location.lastIndexOf("/") + 1);
     if (TABLE_POINTERS.resources(image).some((name) => TABLE_POINTERS.getText(image, name)?.includes(folder) === true)) return true;
     const foreign = home.findTrouble({ location, home: note.home });
@@ -125,7 +125,7 @@ export class FolderSweep {
     const count = result.deletedCount;
     if (result.trouble === undefined && note.cause === "dropped")
       logger.info("table.folder-emptied", "the files of a dropped Iceberg table were deleted", { location, count });
-    // The pace of `deletePaced` holds between folders too.
+    // The rate limit of `deletePaced` also applies between folders.
     await clock.sleep(Math.min(1, count / MAX_KEYS_PER_REQUEST) * 1_000, signal);
     return result.trouble === undefined;
   }
@@ -136,7 +136,7 @@ export class FolderSweep {
       let after: string | undefined;
       do {
         const page: ListPage = await stores.useOwn((store) => store.list(`${folder}/`, after, { signal }), signal);
-        // Other programs may have left names that are no keys.
+        // Other programs may have left files whose names are not valid keys.
         const keys = page.objects.map(({ key }) => key).filter((key) => key.startsWith(`${folder}/`) && isKey(key));
         if (keys.length > 0) yield keys;
         after = page.next;

@@ -17,12 +17,12 @@ export interface MetadataFile {
 
 type FilePointer = Pick<TablePointer, "location" | "metadataFile">;
 
-/** Counts their text. Parsed, they need about twice as much again. */
+/** The cache size, counted in the text of the files. The parsed metadata needs about twice as much on top. */
 const CACHE_BYTES = 16 * 1024 ** 2;
 
 export const toMetadataLocation = ({ location, metadataFile }: FilePointer): string => `${location}/${metadataFile}`;
 
-/** The version rises with each commit, also with one that adds no snapshot. `sequenceNumber` is that of the version before it. */
+/** The version rises with each commit, also with one that adds no snapshot. `sequenceNumber` belongs to the previous version. */
 export function nameMetadata(metadata: TableMetadata, sequenceNumber: number, random: Random): string {
   const { location, "table-uuid": uuid, "metadata-log": log } = metadata;
   const version = Math.max(0, ...log.map((entry) => (findMetadataVersion(location, entry["metadata-file"]) ?? sequenceNumber) + 1));
@@ -32,9 +32,9 @@ export function nameMetadata(metadata: TableMetadata, sequenceNumber: number, ra
 export class MetadataFiles {
   readonly #openFiles: OpenTableFiles;
   readonly #random: Random;
-  /** By the table's location. */
+  /** The newest metadata file of each table, by the table's location. */
   readonly #cache = new LruCache<MetadataFile>(CACHE_BYTES);
-  /** By the file's URI. */
+  /** The reads in flight, by the file's URI. */
   readonly #reads = new Map<string, Promise<MetadataFile>>();
 
   constructor({ openFiles, random }: { readonly openFiles: OpenTableFiles; readonly random: Random }) {
@@ -49,7 +49,7 @@ export class MetadataFiles {
     return this.#reads.getOrInsertComputed(path, () => this.#fetch(pointer).finally(() => this.#reads.delete(path)));
   }
 
-  /** `sequenceNumber` is that of the version before it. */
+  /** Writes a new metadata file. `sequenceNumber` belongs to the previous version. */
   async write(metadata: TableMetadata, sequenceNumber: number): Promise<MetadataFile> {
     const { location } = metadata;
     const path = nameMetadata(metadata, sequenceNumber, this.#random);

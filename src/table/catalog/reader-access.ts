@@ -6,9 +6,9 @@ import type { StorageAccess, VendedCredentials, VendRequest } from "../../object
 
 export interface ReaderAccessOptions {
   readonly clock: Clock;
-  /** That of `table.store`. */
+  /** The storage settings of `table.store`. */
   readonly access: StorageAccess;
-  /** Undefined: readers bring their own credentials. */
+  /** If this is undefined, readers use their own credentials. */
   readonly vend: ((request: Omit<VendRequest, "role">) => Promise<VendedCredentials>) | undefined;
 }
 
@@ -16,20 +16,20 @@ export interface ReaderAccessOptions {
 interface Held {
   readonly access: Promise<StorageAccess>;
   renewAtMs: number;
-  /** Until then it may be handed out if the renewal fails. */
+  /** Until this time, the credentials may still be handed out if their renewal fails. */
   usableUntilMs: number;
 }
 
 const MAX_VENDED = 2_000;
-/** Iceberg's Java library asks for new credentials five minutes before their end. */
+/** How long before their expiry credentials are renewed. Iceberg's Java library asks for new ones five minutes before the expiry. */
 export const RENEW_BEFORE_MS = 600_000;
 const USABLE_BEFORE_MS = 60_000;
-/** So that readers cannot flood the vendor with requests that fail. */
+/** The backoff after a failed request for credentials, so that readers cannot flood the vendor with failing requests. */
 export const RETRY_AFTER_MS = 5_000;
 
 export class ReaderAccess {
   readonly #options: ReaderAccessOptions;
-  /** Each principal has its own, so that the vendor's audit log names who has read. */
+  /** The cached credentials. Each principal has its own, so that the vendor's audit log shows who has read. */
   readonly #held = new BoundedMap<string, Held>(MAX_VENDED);
 
   constructor(options: ReaderAccessOptions) {

@@ -18,7 +18,7 @@ export interface HomedFolder {
 const TABLE_FOLDER = /^\w+-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 export class TableHome {
-  /** What a new table records. */
+  /** The cluster location that is recorded with a new table. */
   readonly home: string | undefined;
   readonly #start: string;
   readonly #isDirectory: boolean;
@@ -26,7 +26,7 @@ export class TableHome {
   constructor(objectStore: StorePlace, tableStore: StorePlace) {
     this.#start = `${tableStore.uri}/`;
     this.#isDirectory = tableStore.keptIn === "directory";
-    // The name of a server that both share may change, and may differ between brokers.
+    // The server's name is left out if both stores share it, because it may change, and may differ between brokers.
     if (objectStore.server !== tableStore.server) this.home = `${objectStore.uri} at ${objectStore.server ?? "its default endpoint"}`;
     else this.home = this.#start.startsWith(`${objectStore.uri}/`) ? undefined : objectStore.uri;
   }
@@ -35,13 +35,13 @@ export class TableHome {
     return this.#start + toFolderName(name, uuid);
   }
 
-  /** The folder of keys in `table.store`. Undefined: it is no table's folder there. */
+  /** Returns the location's key prefix in `table.store`, or undefined if the location is not a table's folder there. */
   findFolder(location: string): string | undefined {
     const folder = location.slice(this.#start.length);
     return location.startsWith(this.#start) && TABLE_FOLDER.test(folder) ? folder : undefined;
   }
 
-  /** Undefined: it is this cluster's own. */
+  /** Returns why the folder does not belong to this cluster, or undefined if it does. */
   findTrouble({ location, home }: HomedFolder): Trouble | undefined {
     const rebuild =
       "run `weir table drop`. That leaves those files alone, and builds a new table from the records that the topic still has.";

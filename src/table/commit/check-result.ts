@@ -3,7 +3,7 @@ import { parseFileName } from "../files/file-names.ts";
 import type { ConvertJob, JobResult, MergeJob, TableJob } from "../jobs/table-job.ts";
 import { getFilePartition } from "./draft.ts";
 
-/** The end of a sentence about the job. */
+/** Returns what is wrong with the result, as the end of a sentence about the job. */
 export function findResultError(job: TableJob, result: JobResult): string | undefined {
   const { location, sequenceNumber } = job.table;
   for (const { path, partition } of result.added) {

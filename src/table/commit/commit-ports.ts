@@ -33,24 +33,27 @@ export interface CommitPorts {
   readonly tableSweepMs?: number | undefined;
 }
 
-/** For a change of the metadata log. */
+/** The timeout for a change of the metadata log. */
 export const METADATA_DEADLINE_MS = 30_000;
 export const NEVER = Number.POSITIVE_INFINITY;
 const RETRY: Backoff = { firstPauseMs: 500, maxPauseMs: 15_000, shares: [0.5, 1] };
 const STOP_PAUSE_MS = 60_000;
 
-/** A trouble that is not retryable stops the table. It is still tried now and then, because an operator may have removed the cause. */
+/**
+ * Returns the retry backoff. A trouble that is not retryable stops the table. It is still tried now and then, because an operator may have
+ * removed the cause.
+ */
 export function drawRetryMs(isRetryable: boolean, failures: number, random: Random): number {
   return isRetryable ? drawPauseMs(RETRY, failures, random) : STOP_PAUSE_MS;
 }
 
-/** By partition. Empty if the topic is gone. */
+/** Returns the topic's partitions in order, or an empty array if the topic is gone. */
 export function readPartitions(image: CommitImage, topicId: string): readonly PartitionView[] {
   const length = image.getTopicById(topicId)?.partitionCount ?? 0;
   return Array.from({ length }, (_, partition) => image.getPartition(topicId, partition)!);
 }
 
-/** The owner of the topic's lowest online partition. Brokers may disagree about it for a while, because two committers are safe. */
+/** Returns the owner of the topic's lowest online partition. Brokers may disagree about it for a while, because two committers are safe. */
 export function findCommitter(image: CommitImage, topicId: string): number | undefined {
   for (let partition = 0; ; partition++) {
     const ownerNodeId = image.getPartition(topicId, partition)?.ownerNodeId;
@@ -58,7 +61,7 @@ export function findCommitter(image: CommitImage, topicId: string): number | und
   }
 }
 
-/** The first of `timesMs` after `nowMs`. What was due earlier has been done, or waits for an event. */
+/** Returns the first of `timesMs` after `nowMs`. What was due earlier has been done, or waits for an event. */
 export function findNextMs(timesMs: Iterable<number>, nowMs: number): number {
   let nextMs = NEVER;
   for (const timeMs of timesMs) if (timeMs > nowMs && timeMs < nextMs) nextMs = timeMs;

@@ -15,7 +15,7 @@ import type { EndedJob } from "./draft.ts";
 const GRACE_MS = 5_000;
 /** A job that ends at least this long after its round began belongs to a backlog, or to a slow leader. */
 const PROMPT_MS = 15_000;
-/** Until dropped results are converted again. */
+/** The delay until the records of dropped results are converted again. */
 const REPEAT_MS = 1_000;
 
 export class CommitTimer {
@@ -57,7 +57,7 @@ export class CommitTimer {
     this.#isRoundOpen = true;
   }
 
-  /** No job runs, and no result waits. */
+  /** Call it when no job is running and no result is waiting. */
   endRound(): void {
     this.#isRoundOpen = false;
   }
@@ -74,7 +74,7 @@ export class CommitTimer {
     this.#deadlineMs[job.kind] = Math.min(this.#deadlineMs[job.kind], deadlineMs);
   }
 
-  /** For a draft that has results. `isWorking`: more of them are to come. */
+  /** Returns whether a draft that has results must be committed now. `isWorking` says that more results are expected. */
   isDue(kind: TableJob["kind"], isWorking: boolean): boolean {
     return (!isWorking && (kind === "merge" || this.#isRoundOpen)) || this.#clock.monotonicMs() >= this.#deadlineMs[kind];
   }
@@ -85,12 +85,12 @@ export class CommitTimer {
     if (kind === "convert") this.#commitMs = this.#clock.monotonicMs();
   }
 
-  /** What is left of the draft is due at once. */
+  /** After a failed commit, what is left of the draft is due at once. */
   failCommit(kind: TableJob["kind"]): void {
     this.#deadlineMs[kind] = -NEVER;
   }
 
-  /** The draft is empty. */
+  /** Removes the deadline of a draft that is now empty. */
   clear(kind: TableJob["kind"]): void {
     this.#deadlineMs[kind] = NEVER;
   }

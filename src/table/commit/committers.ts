@@ -21,7 +21,10 @@ import { STATUS_DEADLINE_MS, TableListing } from "./table-listing.ts";
 import { declareTableMetrics } from "./table-metrics.ts";
 
 const MAX_FORGET_TRIES = 5;
-/** The controller removes the bindings of deleted topics. It may have no tables loaded, so the other brokers do it later. */
+/**
+ * The delay before the bindings of deleted topics are removed. The controller does it first. It may have no tables loaded, so the other
+ * brokers do it later.
+ */
 const CLEANUP_PAUSE_MS = { controller: 1_000, other: 60_000 };
 const MAX_CLEANUPS_AT_ONCE = 500;
 
@@ -31,10 +34,10 @@ export interface CommittersOptions extends CommitPorts {
   readonly metrics: Metrics;
 }
 
-/** A topic whose table is on. */
+/** A topic whose table is enabled. */
 interface Entry {
   readonly name: string;
-  /** Undefined: this broker has never been its committer. */
+  /** This is undefined if this broker has never been the table's committer. */
   counts?: TableCounts;
   committer?: TableCommitter | undefined;
 }
@@ -44,11 +47,11 @@ export class Committers {
   readonly #permits: SharedLimits;
   readonly #listing: TableListing;
   readonly #tasks: PeriodicTasks;
-  /** By topic id. */
+  /** The topics with an enabled table, by topic id. */
   readonly #entries = new Map<string, Entry>();
-  /** They commit their last drafts. */
+  /** The committers that have lost their role, and are committing their last drafts. */
   #retired: TableCommitter[] = [];
-  /** Undefined before `start`. */
+  /** The last metadata image that was processed. It is undefined before `start`. */
   #seen: CommitImage | undefined;
   #isDraining = false;
 
@@ -92,7 +95,7 @@ export class Committers {
     for (const committer of this.#retired) committer.close();
   }
 
-  /** Lists those among `topics` that have a table, also if it is off. */
+  /** Lists the tables of `topics`, including disabled ones. */
   list(topics: readonly TopicView[], hasDetail: boolean): Promise<TableFields[]> {
     return this.#listing.list(topics, hasDetail);
   }
@@ -110,7 +113,10 @@ export class Committers {
     });
   }
 
-  /** After a drop. If the table is on, its committer then begins with the present settings. Rejects with a Trouble. */
+  /**
+   * Removes the topic's binding after a drop. If the table is enabled, its committer then starts with the current settings. Rejects with a
+   * Trouble.
+   */
   async forget(topicId: string): Promise<void> {
     for (let tries = 0; tries < MAX_FORGET_TRIES; tries++) {
       const { image } = this.#options.metadata;
@@ -119,7 +125,10 @@ export class Committers {
     throw new Trouble({ code: "table-busy", message: "the table is being created at the same time", remedy: "try again", retryable: true });
   }
 
-  /** Lets the table pass what has stopped it among the records that its topic has now (`jobs/table-stops.ts`). Rejects with a Trouble. */
+  /**
+   * Resumes a stopped table. No stop among the records that its topic has now applies any more (`jobs/table-stops.ts`). Rejects with a
+   * Trouble.
+   */
   async resume(topicId: string): Promise<void> {
     const { image } = this.#options.metadata;
     const binding = TABLE_BINDINGS.get(image, topicId);
@@ -182,7 +191,7 @@ export class Committers {
     entry.committer = undefined;
   }
 
-  /** The ids of topics that have a binding, and cannot be undeleted. */
+  /** Returns the ids of topics that have a binding, and cannot be undeleted. */
   #listOrphans(): readonly string[] {
     const { image } = this.#options.metadata;
     const orphans = TABLE_BINDINGS.resources(image).filter((topicId) => image.getTopicOrHidden(topicId) === undefined);
@@ -200,7 +209,7 @@ export class Committers {
   }
 }
 
-/** A partition goes offline and online with its broker, and that is no change of its topic. */
+/** Summarizes the brokers' states. A partition goes offline and online with its broker, which does not count as a change of its topic. */
 function describeBrokers(image: CommitImage): string {
   return image
     .brokers()

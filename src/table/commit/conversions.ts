@@ -16,14 +16,17 @@ import { type OpenTable, toJobFiles } from "./open-table.ts";
 import { isPeerTrouble, type RunningJobs } from "./running-jobs.ts";
 import { BACKLOG_BYTES, JOB_BYTES, splitIntoJobs } from "./split-jobs.ts";
 
-/** A partition whose job has not reached its end is asked again after this time, or when the end has moved. Usually a transaction is open. */
+/**
+ * The backoff for a partition whose job did not reach its end offset, usually because of an open transaction. The partition is retried
+ * earlier if its end offset moves.
+ */
 const STALL: Backoff = { firstPauseMs: 1_000, maxPauseMs: 10_000 };
 /** The pause of a partition of an upsert table, as a multiple of the duration of its last scan. */
 const REST_FACTOR = 10;
 
 interface Pause {
   readonly untilMs: number;
-  /** For a partition that could not advance: its end when the job began, and how often in a row that has happened. */
+  /** For a partition that could not advance, these are its end offset when the job began and the number of consecutive stalls. */
   readonly stalledEnd?: number;
   readonly stalls?: number;
 }
@@ -37,14 +40,14 @@ interface Retry {
 interface Failure {
   readonly nodeId: number;
   readonly trouble: Trouble;
-  /** Where the job began. */
+  /** The offset at which the job began. */
   readonly from: number;
   /** The table was loaded after the failure, and was not past `from`. */
   readonly isConfirmed: boolean;
 }
 
 export interface ConversionEvents {
-  /** With a Trouble, the job counts as failed. */
+  /** If this returns a Trouble, the job counts as failed. */
   onResult(ended: EndedJob): Trouble | undefined;
   onFailure(trouble: Trouble): void;
 }
@@ -54,7 +57,7 @@ export class Conversions {
   readonly #topicId: string;
   readonly #running: RunningJobs;
   readonly #events: ConversionEvents;
-  /** By owner, in the order in which they began to wait. The owner of an offline partition is -1. */
+  /** The queue of waiting partitions for each leader, oldest first. The leader of an offline partition is -1. */
   #waiting = new Map<number, Set<number>>();
   readonly #busy = new Set<number>();
   readonly #pauses = new Map<number, Pause>();
@@ -73,7 +76,7 @@ export class Conversions {
     return this.#waiting.size > 0;
   }
 
-  /** Only the partitions that have failed get jobs then. */
+  /** Whether a non-retryable failure has stopped the table. Only the failed partitions get jobs then. */
   get isStopped(): boolean {
     return this.#failed.values().some(({ trouble }) => !trouble.retryable);
   }
@@ -113,8 +116,8 @@ export class Conversions {
   }
 
   /**
-   * Wants all partitions with new offsets if a round is due, and otherwise those with a backlog. `resumeMs`: the first end of a pause that has
-   * kept a partition out of the round.
+   * Queues all partitions with new offsets if a round is due, and otherwise those with a backlog. `resumeMs` is the earliest end of a pause
+   * that has kept a partition out of the round.
    */
   want(table: OpenTable, isRoundDue: boolean): { hasWanted: boolean; resumeMs: number } {
     const views = readPartitions(this.#ports.metadata.image, this.#topicId);
@@ -136,7 +139,7 @@ export class Conversions {
     return { hasWanted: wanted.length > 0, resumeMs };
   }
 
-  /** Starts as many jobs as the owners have room for. `isHeld`: the partition's files are being merged. */
+  /** Starts as many jobs as the leaders have capacity for. `isHeld` says whether a partition's files are being merged. */
   start(table: OpenTable, isHeld: (partition: number) => boolean): void {
     const { isStopped } = this;
     for (const [nodeId, waiting] of this.#waiting) {
@@ -184,7 +187,7 @@ export class Conversions {
     return [...groups.values()].filter((group) => sumBytes(group) >= BACKLOG_BYTES).flat();
   }
 
-  /** By the first and the last range, because a partition may have many thousands. */
+  /** Estimates the unconverted bytes from only the first and the last range, because a partition may have many thousands of ranges. */
   #estimateBytes(table: OpenTable, partition: number): number {
     const { logStartOffset = 0, committedEndOffset = 0, gaps } = this.#getView(partition) ?? {};
     const from = Math.max(table.drafts.convert.getOffset(partition) ?? 0, logStartOffset);
@@ -233,12 +236,12 @@ export class Conversions {
     });
   }
 
-  /** `views`: of the job's partitions, when it began. */
+  /** Updates the partitions' states from a job's result. `views` has the job's partitions as they were when it began. */
   #follow(nodeId: number, job: ConvertJob, result: JobResult, views: Map<number, PartitionView>): void {
     const nowMs = this.#ports.clock.monotonicMs();
     const wantsSchema = result.wantedSchema !== undefined;
     const hasWorked = wantsSchema || hasAdvanced(result);
-    // Those that the job has not reached come first in the next one.
+    // The partitions that the job did not reach come first in the next job.
     const isReached = ({ from, to }: PartitionProgress) => Number(to !== from);
     for (const { partition, from, to, hasMore } of result.partitions.toSorted((left, right) => isReached(left) - isReached(right))) {
       const { committedEndOffset, ownerNodeId } = views.get(partition)!;
@@ -296,14 +299,20 @@ function describeKeys({ version, drafts, binding }: OpenTable, partition: number
   };
 }
 
-/** A job without an offset and a mark takes log compaction as it finds it. An append table that was there before it is owed every record. */
+/**
+ * Returns where a partition's next job begins. A job without an offset and a mark accepts whatever log compaction has already removed. But
+ * an append table that existed before the compaction should get every record.
+ */
 function findStart(table: OpenTable, partition: number): PartitionStart {
   const start = table.drafts.convert.getStart(partition);
   const isOwed = table.isAppend && start.from === undefined && partition >= table.binding.uncompactedFrom;
   return isOwed ? { ...start, mark: [0, 0] } : start;
 }
 
-/** A job without an offset begins at the log start, and reports no gap. There is one if the partition was whole when the table began. */
+/**
+ * Adds the gaps that a job without an offset cannot report, because it begins at the log start offset. There is a gap if the partition
+ * still had all its records when the table was created.
+ */
 function addFirstGaps(result: JobResult, views: ReadonlyMap<number, PartitionView>, wholeFrom: number): JobResult {
   const gaps = result.partitions.flatMap(({ partition, from, to }) => {
     const start = Math.min(views.get(partition)!.logStartOffset, to);

@@ -20,13 +20,13 @@ import type { KeyHistory } from "../rows/key-history.ts";
 /** The `_kafka_partition` of files. Undefined for all files of an append table. */
 export type FilePartition = number | undefined;
 
-/** What does not fit by A1 to A4. */
+/** Why a result was dropped under the rules A1 to A4. */
 export type DropCause = "offsets" | "files" | "floor" | "keys";
 
 export interface EndedJob {
   readonly job: TableJob;
   readonly result: JobResult;
-  /** By the monotonic clock. */
+  /** When the job started, by the monotonic clock. */
   readonly startedMs: number;
 }
 
@@ -44,7 +44,7 @@ export class Draft {
   readonly #files = new Map<FilePartition, readonly JobFile[]>();
   #keys: KeyHistory | undefined;
 
-  /** `files`: the open files of `version`. */
+  /** `files` are the open files of `version`. */
   constructor(version: TableVersion, files: ReadonlyMap<FilePartition, readonly JobFile[]>) {
     this.#version = version;
     this.#committedFiles = files;
@@ -115,25 +115,25 @@ export class Draft {
     };
   }
 
-  /** A1 */
+  /** Checks rule A1. */
   #continuesOffsets({ job, result }: EndedJob): boolean {
     if (job.table.uuid !== this.#version.uuid || job.table.topicId !== this.#version.origin?.topicId) return false;
     return result.partitions.every(({ partition, from }) => from === this.getOffset(partition));
   }
 
-  /** A2 */
+  /** Checks rule A2. */
   #fitsFiles({ job, result }: EndedJob): boolean {
     const live = new Set(this.listFiles(getFilePartition(job)).map(({ path }) => path));
     if (!result.removed.every((path) => live.has(path))) return false;
     return job.table.mode === "append" || (job.files.length === live.size && job.files.every(({ path }) => live.has(path)));
   }
 
-  /** A4 */
+  /** Checks rule A4. */
   #fitsKeys({ job, result }: EndedJob): boolean {
     return job.kind === "merge" || result.keys === undefined || [job.keys, result.keys].some((keys) => Bun.deepEquals(keys, this.keys));
   }
 
-  /** A3 */
+  /** Checks rule A3. */
   #isAboveFloor({ result }: EndedJob): boolean {
     const { location, floor } = this.#version;
     return result.added.every(({ path }) => (parseFileName(location, path)?.sequenceNumber ?? -1) >= floor);

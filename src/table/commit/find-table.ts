@@ -18,7 +18,7 @@ export type WantedTable = Pick<TopicTable, "name" | "mode">;
 
 export type FoundTable =
   | { readonly version: TableVersion; readonly binding: TableBinding }
-  /** `version`: the topic's own table, if it has one. */
+  /** `version` is the topic's own table, if it has one. */
   | { readonly version: TableVersion | undefined; readonly blocker: Trouble };
 
 /** Rejects with a Trouble. After `signal` has aborted it changes nothing, because the settings may be different by then. */
@@ -32,7 +32,7 @@ export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: W
     const former = await tables.load(bound.name);
     if (isTableOf(ports, topicId, former) && former?.origin?.home === home) return { version: former, blocker: stops.changedName(bound) };
   }
-  // The tenant may be newer than the setting.
+  // The tenant may have been created after the table name was set.
   const foreign = bound?.name === wanted.name ? undefined : findForeignTableName(metadata.image, topic.name, wanted.name);
   if (foreign !== undefined) return { version: undefined, blocker: nonRetryable("table-name-taken", foreign.cause, foreign.remedy) };
 
@@ -58,7 +58,10 @@ export async function findTable(ports: CommitPorts, topic: NamedTopic, wanted: W
   return mode === wanted.mode ? { version, binding } : { version, blocker: stops.changedMode(mode) };
 }
 
-/** For any broker, also while the table is off. The result names the topic. Undefined: it has no table. Rejects with a Trouble. */
+/**
+ * Loads a topic's table on any broker, even while the table is disabled. The result names the topic. Returns undefined if the topic has no
+ * table. Rejects with a Trouble.
+ */
 export async function loadOwnTable(ports: CommitPorts, topicId: string): Promise<TableVersion | undefined> {
   const { tables, metadata, home } = ports;
   const bound = TABLE_BINDINGS.get(metadata.image, topicId);
@@ -80,12 +83,17 @@ async function adoptIfInherited(ports: CommitPorts, topicId: string, version: Ta
   return adopted;
 }
 
-/** Also true if the table still names the topic that an undeletion or a resync has replaced by this one. */
+/**
+ * Whether the table belongs to the topic. It also does if it still names the topic that an undeletion or a resync has replaced by this one.
+ */
 export function isTableOf(ports: CommitPorts, topicId: string, version: TableVersion | undefined): boolean {
   return version !== undefined && (version.origin?.topicId === topicId || findInheritedEnds(ports, topicId, version) !== undefined);
 }
 
-/** By partition: up to where the topic's log is that of the topic which the table names. Undefined: the table was not passed on. */
+/**
+ * Returns, for each partition, the offset up to which this topic's log equals the log of the topic that the table names. Returns undefined
+ * if this topic has not inherited the table.
+ */
 function findInheritedEnds({ metadata: { image } }: CommitPorts, topicId: string, version: TableVersion): readonly number[] | undefined {
   const { resynced } = TABLE_BINDINGS.get(image, topicId) ?? {};
   if (resynced !== undefined && resynced.topicId === version.origin?.topicId) return resynced.endOffsets;
@@ -100,7 +108,7 @@ function findInheritedEnds({ metadata: { image } }: CommitPorts, topicId: string
   return sources[at]!.endOffsets.map((_, partition) => Math.min(...later.map(({ endOffsets }) => endOffsets[partition]!)));
 }
 
-/** The stop of a table that `Tables.markAhead` has marked. */
+/** Creates the error that stops a table which `Tables.markAhead` has marked. */
 export function toAheadStop(ports: CommitPorts, topic: NamedTopic, wanted: WantedTable, finding: string): Trouble {
   return new Stops(ports, topic, wanted).ahead(finding);
 }
@@ -113,7 +121,7 @@ class Binder {
   readonly #ports: CommitPorts;
   readonly #topicId: string;
   readonly #signal: AbortSignal;
-  /** What the decisions so far rest on. */
+  /** The binding on which the decisions so far are based. */
   #bound: TableBinding | undefined;
 
   constructor(ports: CommitPorts, topicId: string, bound: TableBinding | undefined, signal: AbortSignal) {
@@ -123,7 +131,10 @@ class Binder {
     this.#signal = signal;
   }
 
-  /** `isNew`: the table is about to be created. It owes nothing that the topic has deleted by now. */
+  /**
+   * Binds the table to the topic. `isNew` says that the table is about to be created. Records that the topic has already deleted then do
+   * not count as gaps.
+   */
   async bind({ name, mode }: WantedTable, isNew: boolean): Promise<TableBinding> {
     const { metadata, tables, clock } = this.#ports;
     const bound = this.#bound;
@@ -161,7 +172,7 @@ class Binder {
   }
 }
 
-/** False: the binding is no longer as in `image`. Rejects with a Trouble. */
+/** Returns false if the binding has changed since `image`. Rejects with a Trouble. */
 export async function writeBinding(
   { metadata }: Pick<CommitPorts, "metadata">,
   image: CommitImage,
@@ -172,18 +183,18 @@ export async function writeBinding(
   return outcome === "done";
 }
 
-/** Leaves room for a suffix within the limit of names. */
+/** The maximum length of a name before its suffix. It leaves room for the suffix within the limit for names. */
 const MAX_STEM_LENGTH = 190;
 const MAX_PROPERTY_LENGTH = 600;
 
-/** Other programs can write a table's properties. */
+/** Escapes and truncates a table property, because other programs can write it. */
 const toLine = (property: string): string => escapeControls(property.slice(0, MAX_PROPERTY_LENGTH));
 
 class Stops {
   readonly #ports: CommitPorts;
   readonly #topic: string;
   readonly #wanted: WantedTable;
-  /** With the namespace. */
+  /** The table's name with its namespace. */
   readonly #table: string;
 
   constructor(ports: CommitPorts, topic: NamedTopic, wanted: WantedTable) {

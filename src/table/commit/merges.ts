@@ -22,13 +22,13 @@ import { isPeerTrouble, type RunningJobs } from "./running-jobs.ts";
 const RETRY: Backoff = { firstPauseMs: 2_000, maxPauseMs: 300_000, shares: [0.5, 1] };
 /** After this number of consecutive failures, the files of a merge are left alone until the next review. */
 const MAX_FAILURES = 3;
-/** A broker that could not be reached gets no merge for this time. */
+/** How long an unreachable broker gets no merge. */
 const ABSENCE_MS = 30_000;
 /** The most intervals for which a merge waits while conversions follow each other without a break. */
 const MAX_WAIT_INTERVALS = 10;
 
 export interface MergeEvents {
-  /** False: the result was dropped. */
+  /** Returns false if the result was dropped. */
   onResult(ended: EndedJob): boolean;
   onFailure(trouble: Trouble): void;
 }
@@ -42,7 +42,7 @@ export class Merges {
   readonly #jobs = new Set<MergeJob>();
   /** Partitions that get no conversion, so that their merge can begin. */
   readonly #reserved = new Set<FilePartition>();
-  /** The counts hold as long as the partition has these files of deletes. */
+  /** The cached counts of deleted rows. They are valid as long as the partition has these delete files. */
   readonly #deadRows = new Map<FilePartition, { readonly deletes: string; readonly counts: DeadCounts }>();
   readonly #shunnedPaths = new Set<string>();
   readonly #absentUntilMs = new Map<number, number>();
@@ -80,14 +80,14 @@ export class Merges {
     }
   }
 
-  /** Takes a job of either kind. */
+  /** Records the counts of deleted rows from a finished conversion or merge. */
   noteDeadRows({ job, result }: EndedJob): void {
     if (job.table.mode === "append" || (job.kind === "convert" && result.deadRows === undefined)) return;
     const files = [...job.files.filter(({ path }) => !result.removed.includes(path)), ...result.added];
     this.#deadRows.set(getFilePartition(job), { deletes: nameDeletes(files), counts: result.deadRows ?? {} });
   }
 
-  /** `isConverting`: the partition has a running job. */
+  /** Starts the merges that are due. `isConverting` says whether a partition has a running conversion. */
   start(table: OpenTable, settings: TopicTable, isConverting: (partition: number) => boolean): void {
     const nowMs = this.#ports.clock.monotonicMs();
     this.#reserved.clear();
@@ -107,18 +107,18 @@ export class Merges {
       this.#unplanned.delete(partition);
       if (merged === undefined) continue;
       this.#startJob(table, nodeId, partition, merged);
-      // This loop meets it again, because an append table can have several merges at once.
+      // This loop visits the partition again, because an append table can have several merges at once.
       this.mark(partition);
       free = this.#listFreeBrokers(nowMs);
     }
   }
 
-  /** While no merge may begin, no conversion makes room for one. A stopped table would otherwise never be tried again. */
+  /** Call it while no merge may begin, so that no conversion waits for one. A stopped table would otherwise never be retried. */
   releaseReserved(): void {
     this.#reserved.clear();
   }
 
-  /** The partition may need a merge. */
+  /** Notes that the partition may need a merge. */
   mark(partition: FilePartition): void {
     this.#unplanned.getOrInsert(partition, this.#ports.clock.monotonicMs());
   }
@@ -140,7 +140,7 @@ export class Merges {
     }
     const fewest = Math.min(...free.map((nodeId) => this.#running.countAt(nodeId)));
     const best = free.filter((nodeId) => this.#running.countAt(nodeId) === fewest);
-    // Each table begins its turns at its own committer.
+    // Each table starts its round robin at a position given by its own committer.
     return best[(this.#ports.nodeId + this.#turn) % best.length];
   }
 

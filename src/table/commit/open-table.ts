@@ -1,4 +1,6 @@
-/** One version of an Iceberg table, with its replaceable files and two pending commits. Merges need their own, which is a `replace`. */
+/**
+ * One version of an Iceberg table, with its replaceable files and two pending commits. Merges need a separate commit, which is a `replace`.
+ */
 
 import type { TableBinding } from "../../metadata/maps/table-bindings.ts";
 import type { OpenFile, TableVersion } from "../iceberg/tables.ts";
@@ -31,7 +33,7 @@ export class OpenTable {
   }
 }
 
-/** Without what a job does not need, because the files are sent to another broker. */
+/** Leaves out the fields that a job does not need, because the list is sent to another broker. */
 export function toJobFiles(files: readonly JobFile[]): readonly JobFile[] {
   return files.map(({ path, content, rowCount, sizeBytes }) => ({ path, content, rowCount, sizeBytes }));
 }

@@ -20,20 +20,20 @@ const DEAD_AGE_MS = 7 * 86_400_000;
 
 export interface MergeRules {
   readonly location: string;
-  /** The current one. */
+  /** The id of the table's current schema. */
   readonly schemaId: number;
-  /** -1: none. */
+  /** The table's retention, or -1 if it has none. */
   readonly retentionMs: number;
-  /** Wall time. If it or the time of a file is wrong, a merge only comes early or late. */
+  /** The current wall time. If it or the time of a file is wrong, a merge only comes early or late. */
   readonly nowMs: number;
 }
 
-/** By URI. */
+/** The number of deleted rows in each file, by URI. */
 export type DeadCounts = Readonly<Record<string, number>>;
 
 /**
- * `files`: oldest first. `deadRows` is undefined if they are not known. Returns the files to merge, none if the dead rows must be counted
- * first, or undefined if there is nothing to do.
+ * `files` is sorted oldest first. `deadRows` is undefined if they are not known. Returns the files to merge, none if the dead rows must be
+ * counted first, or undefined if there is nothing to do.
  */
 export function planMerge(
   files: readonly OpenFile[],
@@ -58,7 +58,7 @@ export function planMerge(
   return deadRows === undefined && mayBeWasteful ? [] : undefined;
 }
 
-/** The files of rows that may be merged with each other. Those of other programs are in no group. */
+/** Groups the data files that may be merged with each other. Files of other programs are in no group. */
 function groupFiles(files: readonly OpenFile[], rules: MergeRules) {
   const groups = new Map<string, { readonly isOldSchema: boolean; readonly files: OpenFile[] }>();
   for (const file of files) {
@@ -76,7 +76,10 @@ function findWindow({ newestRowMs }: OpenFile, { retentionMs, nowMs }: MergeRule
   return newestRowMs > nowMs + retentionMs ? Number.POSITIVE_INFINITY : Math.floor((newestRowMs * WINDOWS_PER_RETENTION) / retentionMs);
 }
 
-/** A longer tier, as after many partitions or an outage, is merged in fewer jobs. */
+/**
+ * Returns a tier that has enough files for a merge. A tier with more files, as with many partitions or after an outage, is merged in fewer
+ * jobs.
+ */
 function findFullTier(small: readonly OpenFile[]): readonly OpenFile[] | undefined {
   const tiers = Map.groupBy(small, ({ sizeBytes }) => TIER_LIMITS.findIndex((limit) => sizeBytes < limit));
   return tiers.values().find(({ length }) => length >= FILES_PER_MERGE);
@@ -94,7 +97,7 @@ function findLeftovers(small: readonly OpenFile[], { nowMs, retentionMs }: Merge
   return [];
 }
 
-/** At least the first file. */
+/** Takes files up to the target size, and always at least the first one. */
 function takeUpToTarget(files: readonly OpenFile[], getBytes: (file: OpenFile) => number): readonly OpenFile[] {
   let totalBytes = 0;
   const count = files.findIndex((file, index) => {

@@ -18,9 +18,9 @@ export interface RequestState {
   readonly version: "current" | "unchecked" | "stale";
   /** Why the last series has failed. A conflict counts as a failure, and is no trouble. */
   readonly trouble: Trouble | undefined;
-  /** In a row. */
+  /** The number of consecutive failures. */
   readonly failures: number;
-  /** By the monotonic clock: no series begins before it. */
+  /** The monotonic time before which no series of requests begins. */
   readonly retryAtMs: number;
   /** A commit whose outcome is not known yet. */
   readonly unsettled: TableChange | undefined;
@@ -28,7 +28,7 @@ export interface RequestState {
 
 export type RequestEvent =
   | { readonly type: "catalog-changed" | "found-current" | "found-stale" }
-  /** The settings have changed, or the role is lost. Neither waits for the end of a pause. */
+  /** The settings have changed, or the broker is no longer the committer. Both events skip the retry backoff. */
   | { readonly type: "reexamined" | "retired" }
   | { readonly type: "requests-begun" | "load-begun" | "load-ended" | "commit-settled" }
   | { readonly type: "commit-unanswered"; readonly change: TableChange }
@@ -85,7 +85,7 @@ function endRequests(state: RequestState, { outcome, nowMs, pauseMs }: Extract<R
   return { ...state, phase: "idle", version: "stale", trouble, failures: state.failures + 1, retryAtMs: nowMs + (isAtOnce ? 0 : pauseMs) };
 }
 
-/** A job builds on the version, so none begins while that may be replaced. */
+/** A job is based on the current version, so no job starts while that version may be replaced. */
 export function mayStartJobs({ phase, version, trouble }: RequestState): boolean {
   return phase !== "loading" && version !== "stale" && trouble === undefined;
 }

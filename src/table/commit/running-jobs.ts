@@ -56,7 +56,7 @@ export class RunningJobs {
     assert(this.countFree(nodeId, job.kind) > 0, "a broker gets no more jobs of a table than its share", nodeId);
     this.#running.add(running);
     const run = () => this.#run(nodeId, job, controller.signal);
-    // The merge of an upsert table must not wait in line, because its partition is not converted meanwhile.
+    // The merge of an upsert table must not wait in the queue, because its partition is not converted meanwhile.
     const work =
       job.kind === "merge" && job.table.mode === "append" ? withPermit(this.#permits.getMerges(nodeId), controller.signal, run) : run();
     work
@@ -69,7 +69,10 @@ export class RunningJobs {
       .catch(onBug);
   }
 
-  /** A lost machine sends no reset, so only the metadata log may tell that a job will not be answered. */
+  /**
+   * Aborts the jobs on brokers that have stopped. A lost machine sends no TCP reset, so only the metadata log may show that no response
+   * will come.
+   */
   endLost(): void {
     for (const { nodeId, brokerEpoch, controller } of this.#running) {
       const broker = this.#ports.metadata.image.getBroker(nodeId);
@@ -95,7 +98,7 @@ export class RunningJobs {
   }
 }
 
-/** The trouble lies with the connection to a broker, and says nothing about a table. */
+/** Whether the error concerns the connection to a broker, and so says nothing about a table. */
 export function isPeerTrouble({ code, retryable }: Trouble): boolean {
   return retryable && code.startsWith("peer-");
 }

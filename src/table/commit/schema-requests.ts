@@ -6,12 +6,12 @@ import type { TableVersion } from "../iceberg/tables.ts";
 import { hasAdvanced } from "./check-result.ts";
 import type { EndedJob } from "./draft.ts";
 
-/** One record needs one new schema, unless the registry changes meanwhile. */
+/** The maximum number of schema changes without progress. One record needs one new schema, unless the registry changes meanwhile. */
 const MAX_FRUITLESS = 4;
 
 export class SchemaRequests {
   #request: EndedJob | undefined;
-  /** By partition: the schemas that were committed for it since it has advanced. */
+  /** For each partition, the number of schemas that were committed for it since it last advanced. */
   readonly #fruitless = new Map<number, number>();
 
   /** A request that derives from an earlier schema is ignored. Its job is repeated with the current one. */
@@ -36,7 +36,7 @@ export class SchemaRequests {
     return this.#request !== undefined && derivesFrom(this.#request, version) ? this.#request.result.wantedSchema : undefined;
   }
 
-  /** The catalog has taken the schema of `find`. */
+  /** Notes that the catalog has accepted the schema that `find` returned. */
   noteGranted(): void {
     for (const partition of this.#request === undefined ? [] : listAskers(this.#request))
       this.#fruitless.set(partition, (this.#fruitless.get(partition) ?? 0) + 1);

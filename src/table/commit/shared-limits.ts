@@ -2,7 +2,7 @@
 import { Semaphore } from "../../objectstore/semaphore.ts";
 import type { TableJob } from "../jobs/table-job.ts";
 
-/** Loads and commits. */
+/** The maximum number of concurrent loads and commits. */
 const CATALOG_CALLS = 16;
 const SWEEPS = 2;
 
@@ -13,7 +13,7 @@ export class SharedLimits {
   readonly jobsPerTable: Readonly<Record<TableJob["kind"], number>>;
   readonly #merges = new Map<number, Semaphore>();
 
-  /** `workers`: of this broker. The others are taken to have as many. */
+  /** `workers` is this broker's number of workers. The other brokers are assumed to have as many. */
   constructor(workers: number) {
     this.jobsPerTable = { convert: workers + 1, merge: Math.ceil(workers / 2) };
   }

@@ -1,5 +1,5 @@
 /**
- * Commits the records of one topic to its Iceberg table. Each event leads to `step`, which looks for new offsets, starts jobs, and begins
+ * Commits the records of one topic to its Iceberg table. Each event leads to `step`, which checks for new offsets, starts jobs, and begins
  * the requests to the catalog that are due. Those run one after the other, while jobs go on. `request-state.ts` says when the table must be
  * loaded again.
  */
@@ -21,15 +21,15 @@ import { TableLag } from "./table-lag.ts";
 import { JOB_KINDS, TableRun } from "./table-run.ts";
 import { TableSweeper } from "./table-sweeper.ts";
 
-/** A look at all partitions is not repeated sooner, however often the topic changes. */
+/** The minimum interval between two scans of all partitions, however often the topic changes. */
 const SCAN_PAUSE_MS = 250;
-/** It takes about 2 µs for each partition, so this keeps it below 1 % of the event loop. */
+/** The scan interval for each partition. A scan takes about 2 µs for each partition, so it stays below 1 % of the event loop's time. */
 const SCAN_PAUSE_MS_PER_PARTITION = 0.3;
-/** A load is not repeated sooner, however often the version is called stale. */
+/** The minimum interval between two loads, however often the version is marked stale. */
 const FRESH_MS = 250;
 /** A committer that has lost its role abandons its draft after this number of failures. */
 const MAX_LAST_FAILURES = 3;
-/** A commit that leaves more lag than an interval and this is logged. */
+/** A commit is logged if the remaining lag exceeds the commit interval by more than this time. */
 const LONG_BACKLOG_MS = 30_000;
 
 const ENDED = new Trouble({ code: "table-committer-ended", message: "this broker no longer commits the table", retryable: true });
@@ -39,10 +39,10 @@ export interface CommitterState {
   readonly settings: TopicTable;
   readonly version: TableVersion | undefined;
   readonly trouble: Trouble | undefined;
-  /** Undefined without a version. */
+  /** The lag is undefined while no version is loaded. */
   readonly lag: { readonly offsets: number; readonly ms: number } | undefined;
   readonly lastError: string | undefined;
-  /** Since the committer began. */
+  /** The time since the committer started. */
   readonly ageMs: number;
 }
 
@@ -57,7 +57,7 @@ export class TableCommitter {
   readonly #life = new AbortController();
   #settings: TopicTable;
   #run: TableRun | undefined;
-  /** The last one that was loaded, also of a stopped table. */
+  /** The last version that was loaded. It is kept even if the table is stopped. */
   #version: TableVersion | undefined;
   #lag: TableLag;
   #measured: { readonly offsets: number; readonly sinceMs: number | undefined } | undefined;
@@ -105,7 +105,7 @@ export class TableCommitter {
     };
   }
 
-  /** Offsets, partitions or owners may have changed. */
+  /** Notes that offsets, partitions or owners may have changed. */
   noteTopicChange(): void {
     const { partitionCount = 0 } = this.#ports.metadata.image.getTopicById(this.topic.topicId) ?? {};
     const dueMs = this.#scannedMs + Math.max(SCAN_PAUSE_MS, partitionCount * SCAN_PAUSE_MS_PER_PARTITION);
@@ -119,7 +119,7 @@ export class TableCommitter {
     this.noteTopicChange();
   }
 
-  /** The built-in catalog has changed some table. */
+  /** Notes that the built-in catalog has changed some table. */
   noteCatalogChange(): void {
     if (this.#version === undefined || !this.#ports.tables.isStale(this.#version)) return;
     this.#advance({ type: "catalog-changed" });
@@ -138,7 +138,7 @@ export class TableCommitter {
     this.#wakeAfter(0);
   }
 
-  /** Gives the running jobs up, commits the drafts, and closes. Nobody waits for that. */
+  /** Abandons the running jobs, commits the drafts, and closes. The caller does not wait for that. */
   retire(): void {
     this.#role.abort(ENDED);
     this.#run?.jobs.abandonAll(ENDED);
@@ -189,7 +189,7 @@ export class TableCommitter {
     this.#wakeAfter(findNextMs(timesMs, nowMs) - nowMs);
   }
 
-  /** The next round, unless the last scan has seen it due. Dropped results bring it forward. */
+  /** Returns the time of the next round, unless it was already due at the last scan. Dropped results bring it forward. */
   #findRoundMs(): number {
     const roundMs = this.#run?.timer.nextRoundMs ?? NEVER;
     return roundMs > this.#scannedMs ? roundMs : NEVER;
@@ -214,7 +214,7 @@ export class TableCommitter {
     return this.#lag.findSinceMs(getOffset, completeAtMs ?? binding?.boundAtMs);
   }
 
-  /** An idle table is not loaded only because its credentials end. */
+  /** An idle table is not reloaded merely because its credentials expire. */
   #checkStaleness(): void {
     const isUsed = this.#requests.version === "unchecked" || this.#run?.hasWork === true;
     const isStale = isUsed && this.#version !== undefined && this.#ports.tables.isStale(this.#version);
@@ -293,7 +293,7 @@ export class TableCommitter {
     this.#advance({ type: "commit-settled" });
   }
 
-  /** `committed`: the results that `version` is known to have. */
+  /** `committed` are the results that `version` is known to contain. */
   async #open(version: TableVersion, binding: TableBinding, committed?: readonly EndedJob[]): Promise<void> {
     const { tables, clock } = this.#ports;
     this.#version = version;

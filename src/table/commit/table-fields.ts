@@ -9,7 +9,7 @@ import type { NamedTopic } from "./find-table.ts";
 import type { CommitterState } from "./table-committer.ts";
 import { countLag } from "./table-lag.ts";
 
-/** A table is behind if its lag is more than two intervals and this. */
+/** A table counts as behind if its lag exceeds two commit intervals by more than this time. */
 const SLACK_MS = 60_000;
 const REPEATED_KEYS = "The table was resumed after its keys had changed. A key may have two rows, and a deleted row may have stayed.";
 

@@ -7,7 +7,7 @@ import type { CommitPorts } from "./commit-ports.ts";
 import type { DropCause } from "./draft.ts";
 
 const PROGRESS_PAUSE_MS = 60_000;
-/** The limit for one commit. `weir table describe` shows more. */
+/** The maximum number of gaps that are logged for one commit. `weir table describe` shows more. */
 const MAX_GAP_LINES = 10;
 
 /** The counters of what this broker has committed. */
@@ -24,7 +24,7 @@ export class TableJournal {
   readonly #ports: Pick<CommitPorts, "logger" | "clock">;
   readonly #topic: string;
   readonly #counts: TableCounts;
-  /** What the last line about the state has said. */
+  /** The table's state as it was last logged. */
   #reported: string | undefined;
   #progressMs = Number.NEGATIVE_INFINITY;
 
@@ -81,7 +81,7 @@ export class TableJournal {
     logger.info("table.catching-up", `the Iceberg table of topic ${this.#topic} is catching up`, fields);
   }
 
-  /** `work`: "a merge" or "the hourly sweep". */
+  /** `work` names the failed task, such as "a merge" or "the hourly sweep". */
   noteUpkeepFailure(work: string, { code, message, remedy }: Trouble): void {
     const topic = this.#topic;
     this.#counts.upkeepFailures++;

@@ -2,8 +2,8 @@
  * The lag of an Iceberg table: how many uploaded offsets it lacks, and since when. A committer notes when it first sees an offset, so no
  * clock of a producer counts.
  *
- * It has not seen the offsets arrive that it inherits. They have waited since their timestamps, but not since before the time up to which the
- * table is known to be complete. A time in the future is wrong, and is ignored.
+ * A new committer has not seen the existing offsets arrive. Their lag counts from their timestamps, but at most from the time up to which
+ * the table is known to be complete. A time in the future is wrong, and is ignored.
  */
 import { countRecords } from "../../base/collections/offset-gaps.ts";
 import type { PartitionView } from "../../metadata/cluster-metadata.ts";
@@ -13,9 +13,9 @@ import { type CommitPorts, NEVER, readPartitions } from "./commit-ports.ts";
 const MAX_ARRIVALS = 32;
 
 interface Arrival {
-  /** By the monotonic clock. */
+  /** When the offsets were first seen, by the monotonic clock. */
   readonly atMs: number;
-  /** The ends of the partitions that have grown. */
+  /** The end offsets of the partitions that have grown. */
   readonly ends: Map<number, number>;
   readonly isInherited: boolean;
 }
@@ -34,7 +34,7 @@ export class TableLag {
     this.#topicId = topicId;
   }
 
-  /** Looks for new offsets. */
+  /** Checks the metadata image for new offsets. */
   observe(): void {
     const before = this.#views;
     this.#views = readPartitions(this.#ports.metadata.image, this.#topicId);
@@ -46,7 +46,7 @@ export class TableLag {
     if (this.#arrivals.length > MAX_ARRIVALS) this.#joinClosest();
   }
 
-  /** The table has these offsets for good. */
+  /** Forgets the arrivals whose offsets are committed to the table. */
   forgetBelow(getOffset: GetOffset): void {
     const first = this.#findFirstMissing(getOffset);
     this.#arrivals = first === undefined ? [] : this.#arrivals.slice(this.#arrivals.indexOf(first));
@@ -56,7 +56,7 @@ export class TableLag {
     return countLag(this.#views ?? [], getOffset);
   }
 
-  /** By the monotonic clock: since when the oldest missing offset has waited. `completeAtMs` is a wall time. */
+  /** Returns the monotonic time since which the oldest missing offset has waited. `completeAtMs` is a wall time. */
   findSinceMs(getOffset: GetOffset, completeAtMs: number | undefined): number | undefined {
     const first = this.#findFirstMissing(getOffset);
     if (!first?.isInherited) return first?.atMs;
@@ -79,7 +79,7 @@ export class TableLag {
     return this.#arrivals.find(({ ends }) => ends.entries().some(([partition, end]) => end > (getOffset(partition) ?? 0)));
   }
 
-  /** The later one counts as having arrived with the earlier one. The pair is chosen that makes the lag grow by the smallest share. */
+  /** Joins two neighbouring arrivals under the earlier one's time. It chooses the pair that increases the lag by the smallest fraction. */
   #joinClosest(): void {
     const arrivals = this.#arrivals;
     const nowMs = this.#ports.clock.monotonicMs();

@@ -14,10 +14,10 @@ import type { StatusRequest } from "./status-call.ts";
 import { toFields } from "./table-fields.ts";
 
 export const STATUS_DEADLINE_MS = 3_000;
-/** The limit for one call. The detail has a line for each partition and column. */
+/** The maximum number of tables in one status request. A detailed status has a line for each partition and column. */
 const TABLES_PER_CALL = { plain: 500, detailed: 10 };
 const LOADS_AT_ONCE = 4;
-/** The console asks every few seconds. */
+/** How long a loaded table is cached. The console polls every few seconds. */
 const LOAD_KEPT_MS = 60_000;
 const MAX_LOADS_KEPT = 1_000;
 
@@ -35,7 +35,7 @@ const waits = (code: string, message: string): Trouble => new Trouble({ code, me
 export class TableListing {
   readonly #ports: CommitPorts;
   readonly #ask: AskCommitter;
-  /** By topic id. */
+  /** The cached loads of disabled tables, by topic id. */
   readonly #loads = new BoundedMap<string, Load>(MAX_LOADS_KEPT);
 
   constructor(ports: CommitPorts, ask: AskCommitter) {
@@ -43,7 +43,7 @@ export class TableListing {
     this.#ask = ask;
   }
 
-  /** In the order of `topics`, without those that have no table. */
+  /** Lists the tables in the order of `topics`. Topics without a table are left out. */
   async list(topics: readonly TopicView[], hasDetail: boolean): Promise<TableFields[]> {
     const { metadata, clock } = this.#ports;
     const { on = [], off = [] } = Object.groupBy(topics, (topic) => (readTopicTable(topic) === undefined ? "off" : "on"));

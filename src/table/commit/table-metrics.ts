@@ -8,12 +8,12 @@ const MAX_SERIES = 5_000;
 export interface MeasuredTable {
   readonly topic: string;
   readonly counts: TableCounts;
-  /** Undefined: this broker does not commit it at present. */
+  /** This is undefined if this broker is not the table's committer at present. */
   readonly state: CommitterState | undefined;
 }
 
 const hasStopped = ({ trouble }: CommitterState): boolean => trouble?.retryable === false;
-/** An alert must not stay silent because the table cannot even be loaded. */
+/** Without a known lag, the committer's age is reported, so that an alert also fires for a table that cannot even be loaded. */
 const getLagMs = ({ lag, ageMs }: CommitterState): number => lag?.ms ?? ageMs;
 
 export function declareTableMetrics(metrics: Metrics, listTables: () => readonly MeasuredTable[]): void {

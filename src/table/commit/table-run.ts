@@ -24,7 +24,10 @@ import type { TableJournal } from "./table-journal.ts";
 export const JOB_KINDS = ["convert", "merge"] as const;
 /** A draft with this number of results is committed at once. With twice as many, no job begins. */
 const FULL_DRAFT = 250;
-/** A snapshot's time is taken before it replaces the former one, and a commit may wait before it expires snapshots. */
+/**
+ * The extra history that is kept for running jobs. A snapshot's time is taken before it replaces the former one, and a commit may wait
+ * before it expires snapshots.
+ */
 const HISTORY_MARGIN_MS = 60_000;
 
 export interface RunOwner {
@@ -47,7 +50,7 @@ export class TableRun {
   #table: OpenTable;
   /** The message of the newest error row. */
   lastError: string | undefined;
-  /** An owner has found the table ahead of its log. That must be stored, because the log grows. */
+  /** This is set when a leader has found the table ahead of its log. The finding must be stored, because the log keeps growing. */
   aheadOfLog: string | undefined;
 
   constructor(owner: RunOwner, table: OpenTable) {
@@ -91,7 +94,7 @@ export class TableRun {
     return neededMs > MIN_KEPT_MS ? { ...settings, historyMs: Math.max(settings.historyMs, Math.ceil(neededMs)) } : settings;
   }
 
-  /** Moves the drafts to a later version of the same table. `committed`: the results that this version is known to have. */
+  /** Moves the drafts to a later version of the same table. `committed` are the results that this version is known to have. */
   moveTo(next: OpenTable, committed: readonly EndedJob[] = []): void {
     const before = this.#table;
     assert(next.version.uuid === before.version.uuid, "a run stays with its table");
@@ -105,7 +108,7 @@ export class TableRun {
     this.#merges.review(next, before);
   }
 
-  /** The results must never be committed. Their jobs are repeated. */
+  /** Discards results that must never be committed. Their jobs are repeated. */
   discard(results: readonly EndedJob[]): void {
     const { version, binding, files } = this.#table;
     this.moveTo(new OpenTable(version, binding, [...files.values()].flat()), results);
@@ -116,7 +119,7 @@ export class TableRun {
     this.#merges.review(this.#table);
   }
 
-  /** Lets the partitions wait that are due. Returns when to look again, if no offset arrives before. */
+  /** Queues the partitions that are due. Returns the time of the next scan, unless a new offset arrives earlier. */
   scan(): number {
     const { timer } = this;
     const isRoundDue = this.#owner.ports.clock.monotonicMs() >= timer.nextRoundMs;
@@ -169,7 +172,7 @@ export class TableRun {
     return false;
   }
 
-  /** The result was dropped. */
+  /** Schedules the work of a dropped result again. */
   #repeat({ job, result }: EndedJob): void {
     const draft = this.#table.drafts.convert;
     if (job.kind === "merge") this.#merges.mark(job.partition);

@@ -9,14 +9,17 @@ import type { CommitPorts } from "./commit-ports.ts";
 import { type SharedLimits, withPermit } from "./shared-limits.ts";
 
 const HOUR_MS = 3_600_000;
-/** Both are shares of the hour. If the time has passed so recently, the former committer may have been interrupted. */
+/**
+ * Both constants are fractions of the hour. If the scheduled time passed less than `CATCH_UP` ago, the former committer may have been
+ * interrupted.
+ */
 const CATCH_UP = 1 / 60;
 const RETRY = 1 / 6;
-/** Until a table that is not open is tried again. */
+/** The retry delay for a table that is not open. */
 const OPEN_WAIT_MS = 5_000;
 
 export interface SweptTable {
-  /** Undefined: the table is not open, or it is stopped. */
+  /** Returns undefined if the table is not open or is stopped. */
   getVersion(): TableVersion | undefined;
   getLifetimes(): Lifetimes;
   onEnd(trouble: Trouble | undefined): void;
@@ -31,7 +34,7 @@ export class TableSweeper {
   readonly #phaseMs: number;
   #timer: TimerHandle | undefined;
 
-  /** It ends with `signal`, whose reason is a Trouble. */
+  /** The sweeper stops when `signal` aborts. The signal's reason is a Trouble. */
   constructor(ports: CommitPorts, permits: SharedLimits, topicId: string, table: SweptTable, signal: AbortSignal) {
     this.#ports = ports;
     this.#permits = permits;
@@ -64,7 +67,7 @@ export class TableSweeper {
     this.#schedule(trouble?.retryable ? Math.min(RETRY * periodMs, nextMs) : nextMs);
   }
 
-  /** The version of an idle table may be an hour old. */
+  /** The table is loaded first, because the version of an idle table may be an hour old. */
   async #maintain({ name, uuid }: TableVersion): Promise<undefined> {
     const { tables, home } = this.#ports;
     const version = await tables.load(name);

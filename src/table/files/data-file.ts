@@ -3,7 +3,7 @@
 export interface ColumnStats {
   readonly fieldId: number;
   readonly sizeBytes?: number | undefined;
-  /** With the nulls. */
+  /** The number of values, including nulls. */
   readonly valueCount?: number | undefined;
   readonly nullCount?: number | undefined;
   readonly nanCount?: number | undefined;
@@ -23,11 +23,11 @@ export interface FileStats {
 export interface DataFile extends FileStats {
   readonly path: string;
   readonly content: "rows" | "deletes";
-  /** Its `_kafka_partition`. Undefined in an append table, which has no partition spec. */
+  /** The file's `_kafka_partition`. It is undefined in an append table, which has no partition spec. */
   readonly partition?: number | undefined;
 }
 
-/** Jobs and merges end at this size. */
+/** The file size at which conversions and merges end. */
 export const TARGET_FILE_BYTES = 64 * 1024 ** 2;
 /** A file of at least this size is never merged with others. */
 export const FULL_FILE_BYTES = TARGET_FILE_BYTES / 2;

@@ -32,11 +32,14 @@ export interface TableFolderId {
 export interface OwnFileName {
   readonly sequenceNumber: number;
   readonly tag: string | undefined;
-  /** Only of a file with rows. */
+  /** Only a data file has a schema id. */
   readonly schemaId: number | undefined;
 }
 
-/** Weir's files in the folder begin with this, except those of `makeMetadataName`. With a sequence number, it sorts just before that number's files. */
+/**
+ * Returns the prefix of Weir's files in the folder, except those of `makeMetadataName`. With a sequence number, the prefix sorts just
+ * before that number's files.
+ */
 export function getNamePrefix(location: string, folder: TableFolder, sequenceNumber?: number): string {
   return `${location}/${folder}/weir-${sequenceNumber?.toString().padStart(SEQUENCE_DIGITS, "0") ?? ""}`;
 }
@@ -63,7 +66,7 @@ export function makeMetadataName({ location, uuid }: TableFolderId, version: num
   return `${location}/metadata/${first}-${getTableTag(uuid)}-${middle}-${last}.metadata.json`;
 }
 
-/** Undefined: the name is from an earlier release. */
+/** Returns undefined if the name is from an earlier release. */
 export function findMetadataVersion(location: string, path: string): number | undefined {
   const version = METADATA_NAME.exec(path.slice(location.length))?.[1];
   return version === undefined ? undefined : Number(version);
@@ -72,7 +75,7 @@ export function findMetadataVersion(location: string, path: string): number | un
 export const getRowsEnding = (schemaId: number): string => `-s${schemaId}.parquet`;
 export const DELETES_ENDING = "-deletes.parquet";
 
-/** Undefined: another program has written the file. */
+/** Returns undefined if another program has written the file. */
 export function parseFileName(location: string, path: string): OwnFileName | undefined {
   if (!path.startsWith(location)) return undefined;
   const name = path.slice(location.length);

@@ -22,10 +22,10 @@ export interface FolderFilesOptions {
   readonly use: <Result>(request: (store: ObjectStore) => Promise<Result>, options: LimiterOptions) => Promise<Result>;
 }
 
-/** A call with all its retries has this time, and a second more for each 512 KiB. */
+/** The base timeout of a call with all its retries. One second is added for each 512 KiB. */
 const DEADLINE_MS = 60_000;
 const SLOWEST_BYTES_PER_MS = 524.288;
-/** Nothing says how long a manifest list is, and another engine may have written it. */
+/** The maximum size of a manifest list. Its size is not recorded anywhere, and another engine may have written it. */
 const MAX_LIST_BYTES = 64 * 1024 ** 2;
 
 export class FolderFiles implements TableFiles {
@@ -65,7 +65,7 @@ export class FolderFiles implements TableFiles {
     };
     const bytes = await this.#use(read, { isData: isData(path), signal });
     if (bytes !== undefined) return bytes;
-    // An expiry may have removed it, and then a newer version of the table does not need it.
+    // Snapshot expiry may have removed the file. A newer version of the table then does not need it.
     throw new Trouble({
       code: "table-file-missing",
       message: `the file ${path} of a table is missing`,
@@ -112,7 +112,7 @@ export class FolderFiles implements TableFiles {
 
 const isData = (path: string): boolean => path.endsWith(".parquet");
 
-/** A commit waits for the files that are no data. */
+/** Metadata files have a higher priority than data files, because a commit waits for them. */
 function toCallOptions(path: string, sizeBytes: number, signal: AbortSignal | undefined): StoreCallOptions {
   const priority = isData(path) ? "background" : "metadata";
   return { priority, deadlineMs: DEADLINE_MS + Math.ceil(sizeBytes / SLOWEST_BYTES_PER_MS), ...(signal === undefined ? {} : { signal }) };

@@ -8,12 +8,12 @@ import { CallTimeout } from "../../base/waits/call-timeout.ts";
 import { Semaphore } from "../../objectstore/semaphore.ts";
 
 export const MAX_REQUESTS = 8;
-/** The rest is left for commits, and for readers of the catalog. */
+/** The maximum number of concurrent requests for data files. The rest is left for commits, and for readers of the catalog. */
 export const MAX_DATA_REQUESTS = 5;
 export const MAX_WAIT_MS = 120_000;
 
 export interface LimiterOptions {
-  /** It moves a Parquet file. */
+  /** Whether the request transfers a Parquet file. */
   readonly isData?: boolean;
   readonly signal?: AbortSignal | undefined;
 }

@@ -9,7 +9,9 @@ export type { StorageAccess };
 export interface TablePlace {
   /** The URI of the table's folder, without a slash at its end. */
   readonly location: string;
-  /** As an outside catalog supplies it. It is secret. Empty: the broker's own credentials apply. */
+  /**
+   * The storage credentials as an external catalog supplies them. They are secret. If this is empty, the broker's own credentials apply.
+   */
   readonly access: StorageAccess;
 }
 
@@ -21,9 +23,9 @@ export interface ListedFile {
 export interface TableFiles {
   /** Names are never used twice, so a write may be repeated. */
   write(path: string, bytes: Uint8Array, signal?: AbortSignal): Promise<void>;
-  /** The whole file, or its bytes [start, end). A file that is not there is the Trouble "table-file-missing". */
+  /** Reads the whole file, or its bytes [start, end). A file that is not there is the Trouble "table-file-missing". */
   read(path: string, range?: { start: number; end: number }, signal?: AbortSignal): Promise<Uint8Array>;
-  /** Pages of the files whose URI begins with `prefix` and sorts after `after`, in byte order. */
+  /** Lists pages of the files whose URI begins with `prefix` and sorts after `after`, in byte order. */
   list(prefix: string, after?: string): AsyncIterable<readonly ListedFile[]>;
   delete(paths: readonly string[]): Promise<void>;
 }

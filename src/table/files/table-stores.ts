@@ -29,14 +29,14 @@ interface OpenStore {
   isDropped: boolean;
 }
 
-/** An outside catalog may give each table its own credentials, and new ones at each load. */
+/** The maximum number of open stores. An external catalog may give each table its own credentials, and new ones at each load. */
 export const MAX_OPEN_STORES = 128;
-/** Leaves room for the names of files. */
+/** The maximum length of a table's folder. It leaves room for the file names. */
 const MAX_FOLDER_LENGTH = 300;
 
 export class TableStores {
   readonly #options: TableStoresOptions;
-  /** It is never replaced, because a store in memory would lose its files. */
+  /** The store of `table.store`. It is never replaced, because an in-memory store would lose its files. */
   readonly #own: OpenStore = { opening: undefined, users: 0, isDropped: false };
   readonly #others = new LruCache<OpenStore>(MAX_OPEN_STORES, { onDropped: drop });
 
@@ -62,7 +62,7 @@ export class TableStores {
     });
   };
 
-  /** The folder of keys in `table.store` that has this location. Undefined: it is elsewhere. */
+  /** Returns the location's key prefix in `table.store`, or undefined if the location is elsewhere. */
   findFolder(location: string): string | undefined {
     const start = `${this.#options.store.uri}/`;
     const folder = location.slice(start.length);
@@ -74,7 +74,7 @@ export class TableStores {
     return this.#use({ place: this.#options.store, folder: "", login: "" }, request, { signal });
   }
 
-  /** Requests that have begun go on. */
+  /** Closes the stores. Requests in flight continue. */
   close(): void {
     drop(this.#own);
     this.#others.clear();

@@ -4,14 +4,16 @@
  */
 import type { HoldMark } from "../../metadata/maps/table-holds.ts";
 
-/** A mark covers at most this part of `table.hold.ms`. So a record waits for at least seven eighths of that time. */
+/**
+ * The number of marks in one `table.hold.ms`. A mark covers at most an eighth of that time, so a record is held for at least seven eighths.
+ */
 const MARKS_PER_HOLD = 8;
 
 export interface HoldTimes {
   readonly holdMs: number;
   /** New marks have this time. */
   readonly latestMs: number;
-  /** Marks are judged by this time. */
+  /** The age of a mark is measured against this time. */
   readonly earliestMs: number;
 }
 
@@ -34,7 +36,7 @@ export function updateMarks(before: readonly HoldMark[], tableOffset: number, wa
 
 const hasLapsed = ([, sinceMs]: HoldMark, { holdMs, earliestMs }: HoldTimes): boolean => earliestMs - sinceMs >= holdMs;
 
-/** The records below it have waited long enough. */
+/** Returns the offset below which the records have been held long enough. */
 export function findLapsedEnd(marks: readonly HoldMark[], times: HoldTimes): number {
   return marks.findLast((mark) => hasLapsed(mark, times))?.[0] ?? 0;
 }

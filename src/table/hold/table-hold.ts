@@ -27,15 +27,15 @@ export interface TableHoldOptions extends TableOffsetsOptions {
 
 interface Held {
   readonly marks: readonly HoldMark[];
-  /** What the metadata log had. If that changes, another owner may have written it. */
+  /** The stored marks as last read from the metadata log. If they change, another leader may have written them. */
   readonly storedText: string | undefined;
-  /** The hold has let records go up to here. */
+  /** The offset up to which the hold has expired. */
   readonly lapsedEnd: number;
 }
 
 const LONG_WAIT_MS = 600_000;
 const NOTE_WITHIN_MS = 30_000;
-/** What is forgotten is read from the metadata log again, or is young. */
+/** The maximum number of holds in memory. An evicted one is read from the metadata log again, or was only recent. */
 const MAX_HELD = 100_000;
 
 export function declareHoldMetrics(metrics: Metrics): Readonly<Record<Removal, { readonly waits: Counter; readonly lapses: Counter }>> {
@@ -88,7 +88,7 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
     return Math.max(offset, lapsedEnd);
   }
 
-  /** A table that was dropped and begins again gets the whole time. */
+  /** A table that was dropped and created again gets the full hold time. */
   #recall(key: HoldKey): Held {
     const { image } = this.#options.metadata;
     const storedText = TABLE_HOLDS.getText(image, key);
@@ -101,7 +101,7 @@ export class TableHold implements Pick<RecordHold, "findLimit"> {
     return { marks: marks.filter(([, sinceMs]) => sinceMs >= beganMs), storedText, lapsedEnd: held?.lapsedEnd ?? 0 };
   }
 
-  /** After a failure, the next question writes again. */
+  /** Stores the marks. A failed write is repeated at the next check of the hold. */
   async #store(key: HoldKey, marks: readonly HoldMark[]): Promise<void> {
     const { metadata } = this.#options;
     if (this.#storing.has(key.join()) || metadata.image.getTopicById(key[0]) === undefined) return;

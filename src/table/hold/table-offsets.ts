@@ -18,7 +18,7 @@ export interface TableOffsetsOptions {
 }
 
 export interface TableOffset {
-  /** 0 if the table has none, or if it is not known. */
+  /** The table's offset. It is 0 if the table has none, or if it is not known. */
   readonly offset: number;
   /** Why the table could not be loaded. */
   readonly problem: string | undefined;
@@ -32,20 +32,20 @@ interface Load {
   readonly problem?: string;
 }
 
-/** Commits need requests too. */
+/** The maximum number of concurrent loads. It leaves requests for commits. */
 const LOADS_AT_ONCE = 4;
 const NEVER = new AbortController().signal;
-/** A load that takes longer goes on, and serves the next question. */
+/** How long a caller waits for a load. A slower load continues, and serves the next caller. */
 const WAIT_MS = 5_000;
-/** The partitions of a topic share one load. */
+/** The minimum interval between loads of a table, so that the partitions of a topic share one load. */
 const RELOAD_AFTER_MS = 1_000;
-/** Somebody else may drop a table of an outside catalog. */
+/** How long loaded offsets are trusted. Somebody else may drop a table of an external catalog. */
 const TRUST_MS = 600_000;
 
 export class TableOffsets {
   readonly #options: TableOffsetsOptions;
   readonly #permits = new Semaphore(LOADS_AT_ONCE);
-  /** By topic id, the oldest first. */
+  /** The finished loads by topic id, oldest first. */
   readonly #loads = new Map<string, Load>();
   readonly #loading = new Map<string, Promise<void>>();
 

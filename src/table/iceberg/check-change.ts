@@ -7,13 +7,13 @@ import type { TableChange } from "./tables.ts";
 import { refusedChange } from "./troubles.ts";
 
 const MAX_FIELD_ID = 2 ** 31 - 1;
-/** The limit for all bounds of a file, in base64. */
+/** The maximum total length of a file's column bounds, in base64. */
 const MAX_BOUNDS_LENGTH = 2 * 1024 ** 2;
 const MAX_COLUMNS_AND_GROUPS = 10_000;
 
 const isPartition = (value: unknown): boolean => isCount(value) && value < MAX_PARTITIONS;
 
-/** An entry with other stats could not be read again. */
+/** Whether the file's statistics are valid. A manifest entry with invalid ones could not be read back. */
 function hasSoundStats({ rowCount, sizeBytes, splitOffsets, columns }: DataFile): boolean {
   const counts = columns.flatMap((column) => [column.sizeBytes, column.valueCount, column.nullCount, column.nanCount]);
   return (
@@ -34,7 +34,7 @@ export function checkAddedFile({ location, progress, metadata, isPartitioned }: 
   if (!hasSoundStats(file)) throw refusedChange(`${file.path} has impossible stats`);
 }
 
-/** Without the single files. */
+/** Checks the change as a whole, and not its individual files. */
 export function checkChange(
   { progress }: TableState,
   { offsets = new Map(), added, removed, gaps = [], errorRows = 0 }: TableChange,

@@ -20,7 +20,7 @@ const MAX_DEPTH = 100;
 
 export const findColumn = (schema: TableSchema, name: string): Field | undefined => schema.fields.find((field) => field.name === name);
 
-/** The result is spelled as Weir spells it. */
+/** Checks a column type, and returns it in Weir's spelling. */
 function checkType(type: unknown, path: string, ids: Set<unknown>, depth: number): ColumnType {
   const check = (id: unknown, name: unknown, isRequired: unknown, inner: unknown): ColumnType => {
     if (!isCount(id) || ids.has(id) || typeof name !== "string" || depth > MAX_DEPTH)
@@ -59,7 +59,7 @@ function isAlike(a: ColumnType, b: ColumnType): boolean {
   return a.type === b.type && left.length === right.length && left.every(isSameField);
 }
 
-/** The result is the current schema. */
+/** Checks the table's current schema, and returns it. */
 export function checkSchema(metadata: TableMetadata): TableSchema {
   const current = metadata.schemas.find((each) => each["schema-id"] === metadata["current-schema-id"])!;
   const schema = checkType({ ...current, type: "struct" }, "", new Set(), 0) as TableSchema;
@@ -73,7 +73,7 @@ export function checkSchema(metadata: TableMetadata): TableSchema {
   return schema;
 }
 
-/** The result is the current spec. */
+/** Checks the table's current partition spec, and returns it. */
 export function checkSpec(metadata: TableMetadata, mode: TableMode, schema: TableSchema): PartitionSpec {
   const spec = metadata["partition-specs"].find((each) => each["spec-id"] === metadata["default-spec-id"])!;
   const [field, ...others] = spec.fields;
@@ -88,7 +88,7 @@ export function checkFormat(metadata: TableMetadata): void {
   if (version !== 2) throw changedOutside(`the table has Iceberg's format ${version}, and Weir writes only format 2`);
 }
 
-/** The offsets stay when a table is rolled back, so the rows in between would be lost without a trace. */
+/** Detects a rollback. The stored offsets survive a rollback, so the rows in between would be lost without a trace. */
 export function checkSnapshots(history: History, mode: TableMode): void {
   const { metadata, progress, ancestors } = history;
   const [oldest, head, { last }] = [ancestors[0], ancestors.at(-1), progress];

@@ -16,15 +16,18 @@ import type { Snapshot, TableMetadata } from "./table-metadata.ts";
 import { type KeptSnapshot, MAX_KEPT, type Progress } from "./table-properties.ts";
 
 export const MAX_SNAPSHOTS = 1_000;
-/** Where the catalog expires snapshots itself. S3 Tables keeps 120 hours, which are 7,200 commits at the default interval. */
+/**
+ * The maximum number of snapshots if the catalog expires them itself. S3 Tables keeps 120 hours, which are 7,200 commits at the default
+ * interval.
+ */
 export const MAX_MAINTAINED_SNAPSHOTS = 10_000;
-/** The limit for one commit in such a catalog, where each is an update of its own. */
+/** The maximum number of snapshots that one commit expires in such a catalog, where each expiry is a separate update. */
 const MAX_MAINTAINED_EXPIRIES = 100;
 /** The files of a replaced snapshot stay at least this long. A job that is older may be rejected. */
 export const MIN_KEPT_MS = 5 * 60_000;
-/** One snapshot is kept for each such part of the history. */
+/** The number of parts into which the history is divided. One snapshot is kept for each part. */
 const KEPT_PARTS = 8;
-/** In a summary: the latest possible time of the commit, where a suspect clock has made the snapshot's timestamp another one. */
+/** The summary key for the latest possible time of the commit. It is set if a suspect clock has given the snapshot another timestamp. */
 export const LATEST_MS_KEY = "weir.latest-ms";
 
 export interface History extends TableFolderId {
@@ -36,11 +39,11 @@ export interface History extends TableFolderId {
 
 export interface Expiry extends Pick<Progress, "floor" | "kept"> {
   readonly expired: readonly bigint[];
-  /** The sweep will then probably find a file with rows or deletes. */
+  /** Whether the sweep will probably find a data file or a delete file to remove after this expiry. */
   readonly freesFiles: boolean;
 }
 
-/** The main snapshot and those before it, oldest first, as far as none is missing. */
+/** Returns the main snapshot and its ancestors, oldest first, back to the first missing one. */
 export function listAncestors(metadata: TableMetadata): Snapshot[] {
   const byId = new Map<bigint | undefined, Snapshot>(metadata.snapshots.map((snapshot) => [snapshot["snapshot-id"], snapshot]));
   const ancestors: Snapshot[] = [];
@@ -55,7 +58,10 @@ const getCommitMs = (snapshot: Snapshot): number => findStat(snapshot, LATEST_MS
 
 export const keepAll = ({ floor, kept }: Progress): Expiry => ({ expired: [], floor, kept, freesFiles: false });
 
-/** For a catalog that deletes files itself, so the floor stays. Its history would otherwise outgrow what Weir reads in one response. */
+/**
+ * Plans the expiry for a catalog that deletes files itself, so the floor stays. Its history would otherwise outgrow what Weir reads in one
+ * response.
+ */
 export function planMaintainedExpiry({ metadata, progress, ancestors }: History, historyMs: number, earliestMs: number): Expiry {
   const named = new Set(Object.values(metadata.refs).map((ref) => ref["snapshot-id"]));
   const expired: bigint[] = [];
@@ -67,12 +73,13 @@ export function planMaintainedExpiry({ metadata, progress, ancestors }: History,
   return { ...keepAll(progress), expired };
 }
 
-/** For a commit that adds a snapshot to `history`. The true time is between the two that are given. */
+/** Plans the expiry for a commit that adds a snapshot to `history`. The true time is between `earliestMs` and `latestMs`. */
 export function planExpiry(history: History, historyMs: number, earliestMs: number, latestMs: number, minKeptMs = MIN_KEPT_MS): Expiry {
   const { metadata, progress, ancestors } = history;
   const named = new Set(Object.values(metadata.refs).map((ref) => ref["snapshot-id"]));
   const onMain = new Set(ancestors);
-  // These were tagged when their neighbours expired, or another engine has expired a later one. Its own snapshots are left to it.
+  // These snapshots were tagged when their neighbours expired, or another engine has expired a later one. Snapshots of other engines are
+  // left to them.
   const isUnreferenced = (each: Snapshot) =>
     !onMain.has(each) && !named.has(each["snapshot-id"]) && isOwnList(history, each["manifest-list"]);
   const areUnreferencedOld = ancestors[0] !== undefined && earliestMs - getCommitMs(ancestors[0]) >= historyMs;

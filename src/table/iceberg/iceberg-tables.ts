@@ -37,7 +37,7 @@ export interface IcebergTablesOptions {
 const LIST_CACHE_BYTES = 32 * 1024 ** 2;
 const DIGEST_CACHE_BYTES = 96 * 1024 ** 2;
 const MAX_REMEMBERED_SWEEPS = 100_000;
-/** The limit for one call of `maintain`, with those that conflict. */
+/** The maximum number of commits in one call of `maintain`, including those that conflict. */
 const MAX_MAINTENANCE_COMMITS = 8;
 /** The limit for the manifests that retention rewrites in one commit. */
 const MAX_RETENTION_BYTES = 8 * 1024 ** 2;
@@ -48,9 +48,12 @@ export class IcebergTables implements Tables {
   readonly #options: IcebergTablesOptions;
   readonly #caches: ManifestCaches = { lists: new LruCache(LIST_CACHE_BYTES), digests: new LruCache(DIGEST_CACHE_BYTES) };
   readonly #openFiles = new WeakMap<TableVersion, readonly OpenFile[]>();
-  /** By UUID: what the last complete sweep saw. */
+  /** What the last complete sweep saw, by table UUID. */
   readonly #sweeps = new BoundedMap<string, { readonly mark: string; readonly cursor: number }>(MAX_REMEMBERED_SWEEPS);
-  /** By UUID: maintenance that commits. Other commits wait for it, or it would lose against each one at a short interval. */
+  /**
+   * The maintenance commits in progress, by table UUID. Other commits wait for them. With a short commit interval, maintenance would
+   * otherwise lose every conflict.
+   */
   readonly #maintaining = new Map<string, Promise<unknown>>();
 
   constructor(options: IcebergTablesOptions) {
@@ -191,7 +194,7 @@ export class IcebergTables implements Tables {
     return next === "conflict" ? version : toVersion(next);
   }
 
-  /** The result is the newest version that it has seen. Undefined: the table is gone. */
+  /** Commits the maintenance changes. Returns the newest version that it has seen, or undefined if the table is gone. */
   async #commitMaintenance(version: TableVersion, lifetimes: Lifetimes, signal: AbortSignal): Promise<TableVersion | undefined> {
     const { uuid, name } = version;
     const gate = Promise.withResolvers<void>();

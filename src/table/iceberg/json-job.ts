@@ -9,17 +9,17 @@ interface Piece {
   readonly items: readonly unknown[];
 }
 
-/** The event loop parses a shorter text in about a millisecond. */
+/** The size from which a response is parsed in the background. The event loop parses a shorter text in about a millisecond. */
 const JOB_FROM_BYTES = 64 * 1024;
-/** A snapshot has about 600 bytes. */
+/** The number of array items in one piece. A snapshot has about 600 bytes. */
 const PIECE_ITEMS = 100;
-/** The long arrays are members of the response's `metadata`. */
+/** The maximum depth at which arrays are split. The long arrays are members of the response's `metadata`. */
 const MAX_DEPTH = 2;
 
 class JsonJob implements JobSteps {
   readonly #pieces: Piece[] = [];
 
-  /** The value with its long arrays empty, and the number of their pieces. */
+  /** Returns the value with its long arrays empty, and the number of their pieces. */
   parse(bytes: Uint8Array): { readonly value: unknown; readonly pieceCount: number } {
     const value = parseLongJson(new TextDecoder().decode(bytes));
     this.#takeArrays(value, []);
@@ -55,7 +55,7 @@ export async function parseLongAnswer(bytes: Uint8Array, jobs: Pick<Jobs, "start
     }
     return value;
   } catch (error) {
-    // It is nested too deeply to be sent.
+    // The value is nested too deeply to be sent between threads.
     if ((error as Error).name === "RangeError") return undefined;
     throw error;
   } finally {

@@ -53,7 +53,7 @@ function getTexts(object: JsonObject, key: string): Record<string, string> {
   return isTexts ? (value as Record<string, string>) : refuse(key, "a map of strings");
 }
 
-/** A table has up to 1,000, so it makes only one copy of each. */
+/** A table has up to 1,000 snapshots, so this makes only one copy of each. */
 function toSnapshot(object: JsonObject): Snapshot {
   const snapshot: Record<string, unknown> = { ...object };
   snapshot["snapshot-id"] = getId(object, "snapshot-id");

@@ -11,7 +11,7 @@ export function listChildren(type: ColumnType): readonly Field[] {
   ];
 }
 
-/** At any depth. */
+/** Lists the fields at all depths. */
 export function listFields(type: ColumnType): Field[] {
   return listChildren(type).flatMap((field) => [field, ...listFields(field.type)]);
 }

@@ -2,7 +2,7 @@
 import { Content, countLiveFiles, countLiveRows, type Manifest, type ManifestFile } from "./manifests/manifest-format.ts";
 import type { Snapshot } from "./table-metadata.ts";
 
-/** Undefined: the engine that wrote the snapshot has left it out. */
+/** Returns undefined if the engine that wrote the snapshot has left the statistic out. */
 export function findStat(snapshot: Snapshot | undefined, key: string): number | undefined {
   const text = snapshot?.summary[key];
   return text !== undefined && /^\d+$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : undefined;
@@ -38,11 +38,11 @@ export class FileTally {
 
 export interface SummaryParts {
   readonly parent: Snapshot | undefined;
-  /** The table's content stays as it is. */
+  /** Whether the commit leaves the table's content unchanged. */
   readonly isReplace: boolean;
   readonly added: FileTally;
   readonly removed: FileTally;
-  /** All of the new snapshot. */
+  /** All manifests of the new snapshot. */
   readonly manifests: readonly Manifest[];
 }
 

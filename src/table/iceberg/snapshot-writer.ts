@@ -34,7 +34,7 @@ export interface TableWork {
   readonly signal: AbortSignal | undefined;
 }
 
-/** The files of these manifests are removed if their newest row is before that time. */
+/** The files of these manifests are removed if their newest row is before `beforeMs`. */
 export interface Retention {
   readonly manifests: readonly Manifest[];
   readonly beforeMs: number;
@@ -89,7 +89,7 @@ export class SnapshotWriter {
     return this.#listUpdates(this.#describe(path, summary), change, expiry);
   }
 
-  /** The next commit then needs no read. */
+  /** Updates the caches after the commit, so that the next commit needs no read. */
   noteCommitted(): void {
     const { reader, state } = this.#work;
     if (state.head !== undefined) reader.forget(state.head["manifest-list"]);
@@ -113,7 +113,7 @@ export class SnapshotWriter {
   async #pickRewritten(manifests: readonly Manifest[], change: TableChange, retention: Retention | undefined): Promise<void> {
     const { state, reader } = this.#work;
     for (const manifest of retention?.manifests ?? []) this.#rewritten.add(manifest);
-    // Reading it shows equality deletes that the summary has not declared.
+    // Reading the manifest detects equality deletes that the summary has not declared.
     for (const manifest of manifests) {
       if (manifest.content === Content.deletes && findLabel(state, manifest.manifest_path) === undefined) await reader.readDigest(manifest);
     }
@@ -142,7 +142,7 @@ export class SnapshotWriter {
     await forEachAtOnce(built, WRITES_AT_ONCE, ({ path, bytes }) => files.write(path, bytes, signal));
   }
 
-  /** Timestamps must not fall. So a clock that may be ahead is not believed, because it would fix all later ones. */
+  /** Snapshot timestamps must not decrease. So a clock that may be ahead is not trusted, because it would push up all later timestamps. */
   #describe(manifestList: string, summary: Snapshot["summary"]): Snapshot {
     const { state, clock } = this.#work;
     const { id, parentId, sequenceNumber } = this.#ids;

@@ -24,9 +24,9 @@ import { findStat } from "./snapshot-summary.ts";
 import type { TableWork } from "./snapshot-writer.ts";
 import { damaged } from "./troubles.ts";
 
-/** The names of one round. A table with fewer files is small. */
+/** The number of file names in one round. A table with fewer files counts as small. */
 export const ROUND_FILES = 10_000;
-/** The limit for all snapshots together. */
+/** The maximum number of manifests in all snapshots together. */
 const MAX_MANIFESTS = 500_000;
 
 interface OwnFile {
@@ -36,7 +36,7 @@ interface OwnFile {
 
 export interface SweepResult {
   readonly deletedFiles: number;
-  /** For the next sweep. */
+  /** The position at which the next sweep continues. */
   readonly cursor: number;
 }
 
@@ -45,7 +45,7 @@ export class Sweep {
   readonly #floor: number;
   /** The base names of the metadata that is in use. */
   readonly #used = new Set<string>();
-  /** Those with live files, by URI. */
+  /** The manifests with live files, by URI. */
   readonly #manifests = new Map<string, Manifest>();
   /** The `removed` manifests of the expired snapshots above the floor. */
   readonly #removals: string[] = [];
@@ -58,7 +58,7 @@ export class Sweep {
     this.#floor = work.state.progress.floor;
   }
 
-  /** `cursor` is the sequence number at which the search among the older files goes on. Undefined: it is not known. */
+  /** `cursor` is the sequence number at which the search among the older files continues, or undefined if that is unknown. */
   async run(cursor: number | undefined): Promise<SweepResult> {
     await this.#readLists();
     await this.#findRemovals();
@@ -104,7 +104,7 @@ export class Sweep {
     }
   }
 
-  /** The result is the next cursor. */
+  /** Collects the candidate files of a large table, and returns the next cursor. */
   async #collectChanges(cursor: number | undefined): Promise<number> {
     const { state, random } = this.#work;
     let from = this.#floor;
@@ -119,7 +119,7 @@ export class Sweep {
     return this.#collectListed(cursor ?? Math.floor(random.nextFloat() * from), from, ROUND_FILES);
   }
 
-  /** It ends after about `limit` files. The result is where to go on, and 0 if it has reached `to`. */
+  /** Collects about `limit` files at most. Returns the sequence number at which to continue, or 0 if it has reached `to`. */
   async #collectListed(from: number, to: number, limit: number): Promise<number> {
     let [count, last] = [0, from];
     for await (const page of this.#list("data", from, to)) {
@@ -139,7 +139,7 @@ export class Sweep {
     try {
       await reader.readEntries(manifestPath, (entry) => paths.push(entry.data_file.file_path));
     } catch (error) {
-      // It has no live file, so it protects none. Without it, its files are found later.
+      // A `removed` manifest has no live file, so it protects none. If it is unreadable, its files are found later.
       if (["table-file-missing", "table-metadata-damaged"].includes(keepTrouble(error).code)) return;
       throw error;
     }
@@ -194,7 +194,7 @@ export class Sweep {
     this.#deletedFiles += doomed.length;
   }
 
-  /** Weir's files with a sequence number in [from, to). */
+  /** Lists Weir's files with a sequence number in [from, to). */
   async *#list(folder: TableFolder, from: number, to: number): AsyncIterable<OwnFile[]> {
     const { location } = this.#work.state;
     if (from < to) yield* this.#listBelow(to, getNamePrefix(location, folder), getNamePrefix(location, folder, from));

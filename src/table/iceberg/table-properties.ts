@@ -31,7 +31,7 @@ type Properties = Readonly<Record<string, string>>;
 
 export interface KeptSnapshot {
   readonly sequenceNumber: number;
-  /** It also stands for the expired snapshots after it that were replaced until then. */
+  /** When the snapshot was replaced. The entry also covers the later expired snapshots that were replaced until then. */
   readonly replacedMs: number;
   readonly manifestList: string;
 }
@@ -39,7 +39,7 @@ export interface KeptSnapshot {
 export interface OwnSnapshot {
   readonly id: bigint;
   readonly sequenceNumber: number;
-  /** Undefined: an operator has removed the property. */
+  /** This is undefined if an operator has removed the property. */
   readonly rows: number | undefined;
 }
 
@@ -54,7 +54,7 @@ export interface Progress {
   readonly keys?: KeyHistory | undefined;
   readonly floor: number;
   readonly kept: readonly KeptSnapshot[];
-  /** Undefined before Weir's first snapshot. */
+  /** This is undefined before Weir's first snapshot. */
   readonly last: OwnSnapshot | undefined;
 }
 
@@ -79,7 +79,7 @@ const DIGIT_ZERO = 0x30;
 
 export const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
 
-/** For times, which may have a fraction or come from a wrong clock. What is written must be readable. */
+/** Converts a time, which may have a fraction or come from a wrong clock, to a count that can be parsed again. */
 const toCount = (value: number): number => (isCount(Math.floor(value)) ? Math.floor(value) : 0);
 
 function refuse(key: string): never {
@@ -90,7 +90,7 @@ function parseCount(key: string, text: string | undefined): number {
   return text !== undefined && /^\d+$/.test(text) && isCount(Number(text)) ? Number(text) : refuse(key);
 }
 
-/** It runs at each commit, for all partitions. */
+/** This runs at each commit, for all partitions. */
 function parseOffsets(text: string | undefined): Map<number, number> {
   if (text === undefined || /[^\d,]/.test(text)) refuse("weir.offsets");
   const offsets = new Map<number, number>();
@@ -110,7 +110,7 @@ function printOffsets(offsets: ReadonlyMap<number, number>): string {
   return parts.join(",");
 }
 
-/** Lists of two counts and a third value. */
+/** Parses a list of triples, each with two counts and a third value. */
 function parseTriples<Third>(properties: Properties, key: string, limit: number, isThird: (value: unknown) => value is Third) {
   const value = tryParseJson(properties[key] ?? "");
   const isTriple = (item: unknown): item is [number, number, Third] =>
@@ -122,7 +122,7 @@ function toGap([partition, from, to, atMs]: readonly [number, number, number, ..
   return { partition, from, to, ...(isCount(atMs) && { atMs }) };
 }
 
-/** Undefined: Weir has not created the table. */
+/** Returns undefined if Weir has not created the table. */
 export function parseOrigin(properties: Properties): TableOrigin | undefined {
   const topicId = properties[TOPIC_PROPERTY];
   if (topicId === undefined) return undefined;
@@ -177,7 +177,7 @@ export function printProgress({
   last,
 }: Progress & { last: OwnSnapshot }): Properties {
   return {
-    // It is never empty, so that no catalog takes it for a removal.
+    // The value is never empty, so that no catalog mistakes it for a removal.
     "weir.offsets": printOffsets(offsets) || ",",
     ...(committedAtMs === undefined ? {} : { "weir.committed-ms": String(committedAtMs) }),
     ...(completeAtMs === undefined ? {} : { "weir.complete-ms": String(toCount(completeAtMs)) }),

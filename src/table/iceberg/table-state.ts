@@ -84,7 +84,7 @@ export function getState(version: TableVersion): TableState {
   return state;
 }
 
-/** Those of the main snapshot that have live files. */
+/** Returns the manifests of the main snapshot that have live files. */
 export async function readManifests({ head, spec }: TableState, reader: ManifestReader): Promise<readonly Manifest[]> {
   const manifests = head === undefined ? [] : await reader.readLiveManifests(head["manifest-list"]);
   if (manifests.every((manifest) => manifest.partition_spec_id === spec["spec-id"])) return manifests;

@@ -21,7 +21,7 @@ export type CompactionMark = readonly [endOffset: number, atMs: number];
 export interface TableOrigin {
   readonly topicId: string;
   readonly mode: TableMode;
-  /** In an outside catalog: where the cluster is that writes the table. A copy of that cluster has the same topic ids. */
+  /** In an external catalog, the location of the cluster that writes the table. A copy of that cluster has the same topic ids. */
   readonly home?: string | undefined;
 }
 
@@ -29,7 +29,7 @@ export interface TableOrigin {
 export interface TableVersion extends TablePlace {
   readonly name: string;
   readonly uuid: string;
-  /** Undefined: Weir has not created this table. Its schema then has no fields. */
+  /** This is undefined if Weir has not created the table. Its schema then has no fields. */
   readonly origin: TableOrigin | undefined;
   /** What `markAhead` has stored. */
   readonly aheadOfLog?: string | undefined;
@@ -37,13 +37,13 @@ export interface TableVersion extends TablePlace {
   readonly sequenceNumber: number;
   /** Files whose name has a lower sequence number may be swept, unless a snapshot has them. */
   readonly floor: number;
-  /** By partition: the table has everything below this offset. A partition that is missing has never been converted. */
+  /** For each partition, the offset below which the table has all records. A missing partition has never been converted. */
   readonly offsets: ReadonlyMap<number, number>;
-  /** The newest ones. */
+  /** The most recent gaps. */
   readonly gaps: readonly OffsetGap[];
   /** When offsets were last committed. */
   readonly committedAtMs: number | undefined;
-  /** As the last change has said that had them. */
+  /** These three values come from the last commit that set them. */
   readonly marks?: ReadonlyMap<number, CompactionMark> | undefined;
   readonly completeAtMs?: number | undefined;
   readonly keys?: KeyHistory | undefined;
@@ -53,12 +53,12 @@ export interface TableVersion extends TablePlace {
   readonly totals: Readonly<Record<"rows" | "deletedRows" | "files" | "bytes" | "errorRows", number>>;
 }
 
-/** All of it happens in one snapshot. Without `offsets` it is a `replace`, which must not change the table's content. */
+/** A change that is committed as one snapshot. Without `offsets` it is a `replace`, which must not change the table's content. */
 export interface TableChange {
   /** The partitions that advance. */
   readonly offsets?: ReadonlyMap<number, number> | undefined;
   readonly added: readonly DataFile[];
-  /** URIs from `listOpenFiles`. */
+  /** The URIs of the removed files, from `listOpenFiles`. */
   readonly removed: readonly string[];
   readonly gaps?: readonly OffsetGap[] | undefined;
   readonly errorRows?: number | undefined;
@@ -75,7 +75,7 @@ export type Lifetimes = Pick<TopicTable, "historyMs" | "isHistorySet" | "retenti
 /** A file that a job may replace. */
 export type OpenFile = Pick<DataFile, "path" | "content" | "partition" | "rowCount" | "sizeBytes"> & {
   readonly addedAtMs: number;
-  /** Its highest `_kafka_timestamp`, by which the retention judges it. */
+  /** The file's highest `_kafka_timestamp`, from which retention counts. */
   readonly newestRowMs?: number | undefined;
 };
 
@@ -83,25 +83,28 @@ export interface Tables {
   /** As in `Catalog`. */
   readonly identity: string;
   readonly maintains: boolean;
-  /** It reads no manifest. */
+  /** Loads a table without reading a manifest. */
   load(name: string): Promise<TableVersion | undefined>;
   create(name: string, origin: TableOrigin, schema: TableSchema): Promise<TableVersion | "exists">;
-  /** True: it is known without a request that `version` must be loaded again, also because its credentials end soon. */
+  /** Returns true if it is known without a request that `version` must be reloaded, for example because its credentials expire soon. */
   isStale(version: TableVersion): boolean;
-  /** Oldest first. Of an append table, Weir's files below FULL_FILE_BYTES. Of the others, all files. A repeated call makes no request. */
+  /**
+   * Lists the replaceable files, oldest first. In an append table these are Weir's files below FULL_FILE_BYTES, and in other tables all
+   * files. A repeated call makes no request.
+   */
   listOpenFiles(version: TableVersion): Promise<readonly OpenFile[]>;
   /** `schema` was derived from the version's. The ids of its new fields are provisional. */
   evolve(version: TableVersion, schema: TableSchema): Promise<TableVersion | "conflict">;
   /**
-   * Gives the table to a topic that has the log of its former topic up to `endOffsets`. An offset beyond them falls back. The table has no
-   * row there: only the log start can pass records that are not uploaded, and a resync has checked the log.
+   * Transfers the table to a topic whose log equals that of its former topic up to `endOffsets`. A table offset beyond them is lowered. The
+   * table has no row there, because only the log start offset can pass records that are not uploaded, and a resync has checked the log.
    */
   adopt(version: TableVersion, topicId: string, endOffsets: readonly number[]): Promise<TableVersion | "conflict">;
-  /** Stores for good that the table has offsets which its log lacked. `finding` says which. */
+  /** Stores permanently that the table has offsets which its log lacked. `finding` says which. */
   markAhead(version: TableVersion, finding: string): Promise<TableVersion | "conflict">;
   /**
-   * It also expires snapshots and joins manifests. It rejects with the retryable Trouble "table-change-refused" if an added file is below the
-   * floor, a removed one is not open, an offset falls, or a `replace` changes the number of an append table's rows.
+   * Commits a change, and also expires snapshots and joins manifests. It rejects with the retryable Trouble "table-change-refused" if an
+   * added file is below the floor, a removed one is not open, an offset falls, or a `replace` changes the number of an append table's rows.
    */
   commit(version: TableVersion, change: TableChange, lifetimes: Lifetimes): Promise<TableVersion | "conflict">;
   /**

@@ -6,7 +6,7 @@ const REBUILD = "run `weir table drop TOPIC` to rebuild the table from the topic
 
 const toLine = (text: string): string => escapeControls(text.slice(0, MAX_MESSAGE_LENGTH));
 
-/** `what`: "the manifest URI", for example. */
+/** `what` names the damaged thing, such as "the manifest URI". */
 export function damaged(what: string, problem: string): Trouble {
   const message = toLine(`${what} cannot be read: ${problem}`);
   return nonRetryable("table-metadata-damaged", message, `restore the file, or ${REBUILD}`);

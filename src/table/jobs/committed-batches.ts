@@ -23,7 +23,7 @@ export interface CommittedBatches {
   readonly bytes: Uint8Array;
   /** Three numbers for each batch: its first offset, the offset after it, and its count of records. */
   readonly spans: readonly number[];
-  /** The slice's next offset, or where the damage begins. */
+  /** The slice's next offset, or the offset at which the damage begins. */
   readonly to: number;
   readonly damage: string | undefined;
   /** Offsets that the source of a link has deleted before they were copied. */
@@ -40,7 +40,7 @@ export async function copySlice(slice: RecordsSlice, target: Uint8Array, turns: 
   }
 }
 
-/** `bytes` has the batches of offsets [from, to). Those that stay are moved to its start. */
+/** `bytes` has the batches of offsets [from, to). The batches that are kept are moved to its start. */
 export async function keepCommitted(
   bytes: Uint8Array,
   { from, to, aborted }: { readonly from: number; readonly to: number; readonly aborted: readonly AbortedTransaction[] },

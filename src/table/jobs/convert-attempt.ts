@@ -19,7 +19,7 @@ import type { FindSchema } from "./table-schemas.ts";
 import { reviewKeys } from "./table-stops.ts";
 
 export const JOB_MS = 30_000;
-/** While another table waits for the worker. */
+/** The time limit of a job while another table waits for the worker. */
 export const SHORT_JOB_MS = 5_000;
 const ROW_GROUP_BYTES = 32 * 1024 ** 2;
 
@@ -29,11 +29,11 @@ const NOTHING_CONVERTED: Converted = { added: [], removed: [], errorRows: 0 };
 
 export class ConvertAttempt {
   readonly task: ConvertTask;
-  /** By partition: the end of what the worker was given. */
+  /** For each partition, the end offset of the records that were sent to the worker. */
   readonly sentEnds = new Map<number, number>();
-  /** What the worker is converting. */
+  /** The chunk that the worker is converting. */
   chunk: Chunk | undefined;
-  /** The records of the chunks before that one. */
+  /** The number of records in the earlier chunks. */
   recordCount = 0;
   readonly #job: ConvertJob;
   readonly #context: JobContext;
@@ -44,7 +44,7 @@ export class ConvertAttempt {
   #inputBytes = 0;
   #request: { readonly wantedSchema: TableSchema; readonly wantedBy: number } | undefined;
 
-  /** With `ends`, only those partitions are read, and only so far. */
+  /** If `ends` is given, only those partitions are read, and only up to those offsets. */
   constructor(job: ConvertJob, context: JobContext, topic: TopicView, findSchema: FindSchema, ends?: ReadonlyMap<number, number>) {
     const { clock, history, limits } = context;
     const { mode, schema } = job.table;
@@ -166,7 +166,7 @@ export class ConvertAttempt {
     this.recordCount += recordCount;
     this.#inputBytes += to === chunk.to ? bytes.length : Math.round((bytes.length * (to - from)) / (chunk.to - from));
     this.#pass(chunk, to);
-    // It keeps its turn, so the next job shows whether the schema has helped.
+    // The partition comes first again, so the next job shows whether the schema has helped.
     if (wantedSchema !== undefined && to === from) this.#context.history.lastPartition = reader.partition - 1;
   }
 

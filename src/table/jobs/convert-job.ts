@@ -1,4 +1,7 @@
-/** Converts records for an Iceberg table. If the worker exceeds a limit, it finds the cause, and retries as far as it had come. */
+/**
+ * Converts records for an Iceberg table. If the worker exceeds a limit, it finds the cause, and retries up to the offsets that it had
+ * reached.
+ */
 import { readTableMode } from "../../config/tables/topic-table.ts";
 import { WorkerExhausted } from "../worker/worker-process.ts";
 import { ConvertAttempt } from "./convert-attempt.ts";
@@ -11,7 +14,7 @@ const MAX_ATTEMPTS = 4;
 export async function runConvertJob(job: ConvertJob, context: JobContext): Promise<JobResult> {
   const { clock, history, logger, metadata, meters, schemas } = context;
   const { topicId } = job.table;
-  // The settings that have turned the table on may also choose its schemas.
+  // The settings that have enabled the table may also choose its schemas.
   if (readTableMode(metadata.image.getTopicById(topicId)?.configs ?? new Map()) === undefined) await metadata.readOn();
   const topic = metadata.image.getTopicById(topicId);
   if (topic === undefined) return { partitions: [], added: [], removed: [], gaps: [], errorRows: 0 };

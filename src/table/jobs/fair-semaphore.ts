@@ -1,10 +1,13 @@
-/** A semaphore for Iceberg tables. A free permit goes to the waiting table that has fewest, and among equals to the oldest turn. */
+/**
+ * A semaphore for Iceberg tables. A free permit goes to the waiting table that holds the fewest. Ties go to the table that is first in the
+ * queue.
+ */
 import { abortableWait } from "../../base/waits/abortable-wait.ts";
 
 export class FairSemaphore {
   readonly #places: number;
   readonly #placesOfOne: number;
-  /** By table, the oldest turn first. No set is empty. */
+  /** The waiters of each table, with the tables in queue order. No set is empty. */
   readonly #waiting = new Map<string, Set<() => void>>();
   readonly #held = new Map<string, number>();
   #heldCount = 0;
@@ -18,12 +21,12 @@ export class FairSemaphore {
     return this.#waiting.values().reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** Another table waits, and would get the place that this one gives up. */
+  /** Whether another table is waiting, and would get the permit that this one releases. */
   isWanted(table: string): boolean {
     return this.#waiting.keys().some((other) => other !== table && this.#countHeld(other) < this.#countHeld(table));
   }
 
-  /** Holds a place until `work` has settled. While it waits, it rejects with `signal.reason`. */
+  /** Holds a permit until `work` has settled. If `signal` aborts during the wait, it rejects with `signal.reason`. */
   async pass<Result>(table: string, signal: AbortSignal, work: () => Promise<Result>): Promise<Result> {
     await abortableWait(signal, (resolve) => {
       const enter = (): void => resolve();
@@ -63,7 +66,7 @@ export class FairSemaphore {
     return this.#held.get(table) ?? 0;
   }
 
-  /** The table goes to the end of the line. */
+  /** Changes the table's permit count, and moves the table to the end of the queue. */
   #count(table: string, change: number): void {
     const line = this.#waiting.get(table);
     if (this.#waiting.delete(table)) this.#waiting.set(table, line!);

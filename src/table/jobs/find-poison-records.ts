@@ -13,7 +13,7 @@ import { expectThat } from "./job-files.ts";
 import type { Chunk } from "./partition-reader.ts";
 import type { FindSchema } from "./table-schemas.ts";
 
-/** The limit for one search. What it has found is remembered, and the next search goes on from there. */
+/** The maximum number of worker processes in one search. The findings are remembered, and the next search continues from there. */
 const MAX_PROCESSES = 32;
 const SEARCH_MS = 60_000;
 
@@ -26,11 +26,11 @@ export interface Search {
 
 export interface Finding {
   readonly isAnyGuilty: boolean;
-  /** One new worker can probably convert the chunk up to here. */
+  /** The offset up to which one new worker can probably convert the chunk. */
   readonly safeEnd: number;
 }
 
-/** What one process was doing at its end. */
+/** What a worker process was doing when it ended. */
 interface Trace {
   firstOffset?: number;
   step?: Step;
@@ -45,7 +45,7 @@ export async function findPoisonRecords(search: Search, context: JobContext): Pr
   const { partition, endOffset } = chunk.reader;
   const endMs = clock.monotonicMs() + SEARCH_MS;
   let isAnyGuilty = false;
-  /** Where a process has ended, unless that record is guilty. */
+  /** The offset at which a process has ended, unless that record is a poison record. */
   let safeEnd = chunk.to;
   let from = chunk.from;
   for (let count = 0; ; count++) {
@@ -63,7 +63,7 @@ export async function findPoisonRecords(search: Search, context: JobContext): Pr
       safeEnd = Math.min(safeEnd, from);
       continue;
     }
-    // Not even an error row can be made of it.
+    // Not even an error row can be made of this record.
     if (exclusions?.records.some(([offset]) => offset === from)) break;
     const problem = `${schema === undefined ? "Decoding the record" : "Preparing the record's schema"} ${end.excess}.`;
     const fields = { topic, partition, offset: from, stack: end.bugStack };

@@ -10,7 +10,7 @@ export type JobCall =
 export type JobReply =
   | { readonly kind: "running" }
   | { readonly kind: "done"; readonly result: JobResult }
-  /** The failure of a peer call would lose the remedy. */
+  /** A failure is a normal reply, because a failed peer call would lose the remedy. */
   | { readonly kind: "failed"; readonly code: string; readonly message: string; readonly retryable: boolean; readonly remedy?: string };
 
 export const TABLE_JOB = peerCall<JobCall, JobReply>("table-job");

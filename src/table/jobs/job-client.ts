@@ -7,12 +7,12 @@ import { type JobCall, type JobReply, TABLE_JOB } from "./job-call.ts";
 import { ANSWER_WITHIN_MS } from "./job-server.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
 
-/** A peer serves 256 calls at once, and transactions need most of them. */
+/** The maximum number of concurrent job calls to one peer. A peer serves 256 calls at once, and transactions need most of them. */
 export const MAX_OPEN_CALLS = 16;
-/** So a backlog leaves calls for other tables. */
+/** The maximum number of those calls for one table, so that a backlog leaves calls for other tables. */
 const MAX_CALLS_OF_TABLE = 12;
 const CALL_WITHIN_MS = ANSWER_WITHIN_MS + 10_000;
-/** A job with more files goes alone, because a connection ends when 32 MiB wait in it. */
+/** Jobs with more files than this run one at a time, because a connection is closed when 32 MiB are queued in it. */
 const MANY_FILES = 2_000;
 
 export interface JobClientParts {
@@ -22,7 +22,7 @@ export interface JobClientParts {
 
 export class JobClient {
   readonly #parts: JobClientParts;
-  /** By node id. */
+  /** The semaphores of each peer, by node id. */
   readonly #lanes = new Map<number, { readonly calls: FairSemaphore; readonly large: FairSemaphore }>();
 
   constructor(parts: JobClientParts) {

@@ -19,7 +19,7 @@ export interface JobContext extends ReaderParts {
   readonly history: TableHistory;
   /** Its reason is a Trouble. */
   readonly signal: AbortSignal;
-  /** Another table waits for this job's worker. */
+  /** Whether another table is waiting for this job's worker. */
   isWorkerWanted(): boolean;
   openFiles(): Promise<TableFiles>;
   onBug(error: unknown): void;

@@ -24,7 +24,7 @@ export function expectThat(isTrue: boolean, otherwise: string): void {
 }
 
 export class JobFiles {
-  /** The path of the new file with rows. */
+  /** The path of the new data file. */
   readonly path: string;
   readonly #context: JobContext;
   readonly #table: JobTable;
@@ -48,7 +48,7 @@ export class JobFiles {
     return this.#use((store) => Promise.all(ranges.map((range) => this.#read(store, range))));
   };
 
-  /** Checks the outcome, and uploads its files. `merged` are indexes of files that go. */
+  /** Checks the outcome, and uploads its files. `merged` are indexes of files that are removed. */
   async settle(
     worker: WorkerProcess,
     { rows, deletes = NO_DELETES, deadCounts }: Outcome,
@@ -102,7 +102,7 @@ export class JobFiles {
     throw fileDamaged(`${path} is shorter than its ${sizeBytes} bytes`);
   }
 
-  /** The worker answers one order at a time, and the store takes the files side by side. */
+  /** The worker handles one request at a time, so the files are fetched one by one. They are uploaded in parallel. */
   async #upload(worker: WorkerProcess, written: readonly (readonly [PieceOrder["file"], FileStats])[]): Promise<DataFile[]> {
     const { limits, signal } = this.#context;
     const sizeBytes = written.reduce((sum, [, stats]) => sum + stats.sizeBytes, 0);

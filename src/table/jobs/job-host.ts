@@ -15,7 +15,7 @@ import { TableHistory } from "./table-history.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
 import { TableSchemas, type TableSchemasParts } from "./table-schemas.ts";
 
-/** With the scan, the search for costly records and the upload, on a busy machine. */
+/** The timeout of a job. It covers the scan, the search for costly records and the upload, on a busy machine. */
 const MAX_JOB_MS = 15 * 60_000;
 const MAX_HISTORIES = 1_000;
 const BUFFERS = { retainedBytes: 4 * 1024 ** 2, idleMs: 2_000 };

@@ -6,9 +6,11 @@ import type { JobCall, JobReply } from "./job-call.ts";
 import type { JobResult, TableJob } from "./table-job.ts";
 
 export const ANSWER_WITHIN_MS = 5_000;
-/** After a call, the next one is due within this time. */
+/** The time after a call within which the caller must poll again. */
 export const LEASE_MS = ANSWER_WITHIN_MS + 10_000;
-/** A caller has 16. Those of its previous process stay until their leases end. */
+/**
+ * The maximum number of jobs of one peer. A caller runs at most 16, but the jobs of its previous process stay until their leases expire.
+ */
 const MAX_JOBS_OF_PEER = 64;
 
 interface ServedJob {

@@ -26,8 +26,8 @@ const TURN_BYTES = 16 * 1024 ** 2;
  */
 const STREAMS_IN_TURN = 8;
 /**
- * Blocks that are read ahead are decompressed side by side, which takes the cores from requests for milliseconds. So a reader begins that
- * only when its reads have waited longer than this, as they do for a remote store.
+ * Blocks that are read ahead are decompressed in parallel, which takes CPU time away from client requests for milliseconds. So a reader
+ * starts to read ahead only when its reads have waited longer than this, as they do for a remote store.
  */
 const TOLERATED_WAIT = { firstMs: 25, msPerByte: 8 / 1024 ** 2 };
 /**
@@ -55,7 +55,7 @@ export interface Chunk extends CommittedBatches {
 
 export class PartitionReader {
   readonly partition: number;
-  /** No read begins there or later. */
+  /** No read begins at or after this offset. */
   readonly limitOffset: number;
   /** Why the reader has ended early. If it is not retryable, the table must stop. */
   failure: Trouble | undefined;
@@ -66,16 +66,16 @@ export class PartitionReader {
   #log: PartitionLog | undefined;
   #mark: CompactionMark | undefined;
   #deleted: OffsetGap | undefined;
-  /** Some of these records may be left. */
+  /** The range that log compaction has passed. Some of its records may still exist. */
   #compacted: OffsetGap | undefined;
-  /** Those that were read. The job may convert less. */
+  /** The gaps of uncopied offsets that the reader has seen. The job may not convert that far. */
   readonly #uncopied: OffsetGap[] = [];
   #isOwned = true;
   #isEnded = false;
   #hasConverted = false;
-  /** Once it is negative, it stays so. */
+  /** The remaining tolerated wait before read-ahead begins. Once it is negative, it stays negative. */
   #waitLeftMs = TOLERATED_WAIT.firstMs;
-  /** The job has converted everything below it. */
+  /** The offset below which the job has converted everything. */
   #to: number;
   #readOffset: number;
   #endOffset: number;
@@ -110,7 +110,7 @@ export class PartitionReader {
     return this.#hasConverted || this.#deleted !== undefined;
   }
 
-  /** Undefined: the partition is not this broker's, and nothing of it was converted. */
+  /** This is undefined if this broker does not lead the partition, and nothing of it was converted. */
   get progress(): PartitionProgress | undefined {
     if (!this.#isOwned && !this.hasAdvanced) return undefined;
     const { partition, from } = this.#start;
@@ -118,7 +118,7 @@ export class PartitionReader {
     return { partition, from, to: this.#to, hasMore: this.#to < this.#endOffset, ...(mark && { mark }) };
   }
 
-  /** They are committed together with `progress`. */
+  /** The gaps that are committed together with `progress`. */
   get gaps(): readonly OffsetGap[] {
     if (this.progress === undefined) return [];
     const passed = this.#uncopied.filter(({ to }) => to <= this.#to);
@@ -138,8 +138,8 @@ export class PartitionReader {
   }
 
   /**
-   * One turn, after which another partition is read. Storage learns where the turn ends, so it reads no blocks ahead that would wait in the
-   * cache. It rejects only for a bug.
+   * Reads this partition's share of the round robin among partitions. Storage is told where the share ends, so it reads no blocks ahead
+   * that would wait in the cache. It rejects only for a bug.
    */
   async *readTurn(isAlone: boolean, signal: AbortSignal): AsyncGenerator<Chunk> {
     let turnEnd = Number.POSITIVE_INFINITY;
@@ -153,7 +153,7 @@ export class PartitionReader {
     }
   }
 
-  /** Undefined: the reader or its turn has ended. */
+  /** Returns undefined if the reader or its share of the round robin has ended. */
   async #read(turnEnd: number, signal: AbortSignal): Promise<Chunk | undefined> {
     try {
       signal.throwIfAborted();
@@ -244,7 +244,7 @@ export class PartitionReader {
       this.#checkCompaction();
       if (to <= from && endOffset < this.#endOffset) return undefined;
       if (to <= from) {
-        // The end lies inside the next batch.
+        // The end offset lies inside the next batch.
         this.#endOffset = from;
         return void this.#end();
       }
@@ -315,7 +315,7 @@ export class PartitionReader {
   }
 }
 
-/** A table waits for its log and its store, whatever is wrong with them. */
+/** Makes an error retryable. A table waits for its log and its store, whatever is wrong with them. */
 export function toRetryable(trouble: Trouble): Trouble {
   const { code, message, remedy } = trouble;
   return trouble.retryable ? trouble : new Trouble({ code, message, ...(remedy !== undefined && { remedy }), retryable: true });

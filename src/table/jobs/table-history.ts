@@ -24,13 +24,13 @@ export interface PoisonRecord {
 }
 
 interface PartitionHistory {
-  /** The newest last. */
+  /** The poison records, with the newest last. */
   poisonRecords: PoisonRecord[];
   stretches: (Exclusions["stretches"][number] & { readonly length: number })[];
 }
 
 export class TableHistory {
-  /** The next job begins behind this partition, so that all get their turn. */
+  /** The next job begins after this partition, so that the partitions are read in round-robin order. */
   lastPartition = -1;
   readonly #partitions = new BoundedMap<number, PartitionHistory>(MAX_PARTITIONS);
   #scale = 1;
@@ -42,7 +42,10 @@ export class TableHistory {
     return this.#scale;
   }
 
-  /** A worker was exhausted, and no record alone is the cause. The first time, its earlier jobs may be. */
+  /**
+   * Reduces the sizes after a worker was exhausted without a single record being the cause. The first time changes no size, because the
+   * worker's earlier jobs may be the cause.
+   */
   shrink(nowMs: number): void {
     this.#scale = nowMs < this.#shrunkUntilMs ? Math.max(MIN_SCALE, this.#scale / SHRINKING) : 1;
     this.#shrunkUntilMs = nowMs + SHRUNK_MS;

@@ -11,7 +11,7 @@ export type { CompactionMark };
 export interface JobTable extends TablePlace, Pick<TableOrigin, "topicId" | "mode"> {
   readonly uuid: string;
   readonly schema: TableSchema;
-  /** For the names of new files. */
+  /** The sequence number for the names of new files. */
   readonly sequenceNumber: number;
 }
 
@@ -19,13 +19,13 @@ export type JobFile = Pick<DataFile, "path" | "content" | "rowCount" | "sizeByte
 
 export interface PartitionStart {
   readonly partition: number;
-  /** Undefined: the table has no offset yet, so the job begins at the log start, and that is no gap. */
+  /** This is undefined if the table has no offset yet. The job then begins at the log start offset, which is not a gap. */
   readonly from: number | undefined;
-  /** It is committed with the offset, and a job gets that of the previous result. */
+  /** The mark is committed with the offset. A job gets the mark of the previous result. */
   readonly mark?: CompactionMark | undefined;
 }
 
-/** For the owner of the partitions. Except in an append table, it has one partition. */
+/** A conversion, which runs on the leader of the partitions. Except in an append table, it has one partition. */
 export interface ConvertJob {
   readonly kind: "convert";
   readonly table: JobTable;
@@ -34,15 +34,15 @@ export interface ConvertJob {
   readonly files: readonly JobFile[];
   /** These three are absent in an append table. */
   readonly keys?: KeyHistory | undefined;
-  /** No partition has a row. */
+  /** Whether the table has no row in any partition. */
   readonly isEmpty?: boolean | undefined;
-  /** The topic when `weir table resume` last ran. What had happened by then does not stop the table. */
+  /** The topic's state when `weir table resume` last ran. What had happened by then does not stop the table. */
   readonly accepted?: { readonly partitionCount: number; readonly endOffset: number } | undefined;
 }
 
 /**
- * For any broker. The live rows of `merged` become one file, and its name has their schema id. `files` is as in a conversion. With nothing to
- * merge, the job only counts dead rows.
+ * A merge, which can run on any broker. The live rows of `merged` become one file, and its name has their schema id. `files` is as in a
+ * conversion. With nothing to merge, the job only counts dead rows.
  */
 export interface MergeJob {
   readonly kind: "merge";
@@ -58,29 +58,32 @@ export type TableJob = ConvertJob | MergeJob;
 export interface PartitionProgress extends PartitionStart {
   /** The next job begins here. */
   readonly to: number;
-  /** The job has ended at one of its limits, and more could be converted at once. */
+  /** Whether the job has ended at one of its limits, so that more could be converted at once. */
   readonly hasMore: boolean;
 }
 
 export interface JobResult {
-  /** Without the partitions that the broker does not own. */
+  /** The progress of each partition. Partitions that the broker does not lead are left out. */
   readonly partitions: readonly PartitionProgress[];
-  /** They are uploaded. */
+  /** The new files, which are already uploaded. */
   readonly added: readonly DataFile[];
   /** Merged files, earlier files of deletes, and files whose rows are all dead. */
   readonly removed: readonly string[];
   readonly gaps: readonly OffsetGap[];
   readonly errorRows: number;
   readonly lastError?: string | undefined;
-  /** Values that are null, because their columns cannot hold them. */
+  /** The number of values that became null, because their columns cannot hold them. */
   readonly unfitValues?: number | undefined;
-  /** It replaces the job's. Absent: that one stays. */
+  /** The key history that replaces the job's. If it is absent, the job's stays. */
   readonly keys?: KeyHistory | undefined;
   /** The job has stopped before a record that needs this schema. The broker has checked that it evolves from the job's. */
   readonly wantedSchema?: TableSchema | undefined;
   /** The partition of that record. */
   readonly wantedBy?: number | undefined;
-  /** By URI, for all files of the partition that have some after this job. Absent in an append table, and if the job has met no record. */
+  /**
+   * The number of deleted rows by URI, for all files of the partition that have any after this job. It is absent in an append table, and if
+   * the job has read no record.
+   */
   readonly deadRows?: Readonly<Record<string, number>> | undefined;
   /** How long the search for replaced rows took. */
   readonly scanMs?: number | undefined;

@@ -23,13 +23,13 @@ import { encodeJson, type SchemaQuestion } from "../worker/messages.ts";
 
 const MAX_CACHED_BYTES = 16 * 1024 ** 2;
 const ENTRY_BYTES = 300;
-/** Another registry that writes `_schemas` deletes schemas without a note in the metadata log. */
+/** How long a cached schema is trusted. Another registry that writes `_schemas` deletes schemas without a note in the metadata log. */
 const TRUSTED_MS = 60_000;
 const CONDEMNED_MS = 3_600_000;
-/** A source may have no `_schemas`, and a stopped copy may never go on. */
+/** How long a table waits for a link to copy `_schemas`. A source may have no `_schemas`, and a stopped copy may never continue. */
 const COPY_WAIT_MS = 15 * 60_000;
 const NO_SCHEMA = new Uint8Array(0);
-/** The stored schema cannot be put together, and will not be later. */
+/** These error codes mean that the stored schema cannot be assembled, now or later. */
 const UNUSABLE: readonly unknown[] = [RegistryErrorCodes.INVALID_SCHEMA, RegistryErrorCodes.SCHEMA_TOO_LARGE, RegistryErrorCodes.TOO_LARGE];
 
 export interface TableSchemasParts {
@@ -54,7 +54,7 @@ function readError(body: Uint8Array): { readonly code?: unknown; readonly messag
 
 export class TableSchemas {
   readonly #parts: TableSchemasParts;
-  /** Only what ids stand for. The latest version and a rejection may change at any time. */
+  /** The cache has only schemas that were found by id. The latest version and a rejection may change at any time. */
   readonly #cache = new LruCache<{ readonly found: Uint8Array; readonly askedMs: number }>(MAX_CACHED_BYTES);
   readonly #condemned: RecentRefusals;
 
@@ -63,7 +63,7 @@ export class TableSchemas {
     this.#condemned = new RecentRefusals(parts.clock, CONDEMNED_MS);
   }
 
-  /** For one job. */
+  /** Creates the schema lookup for one job. */
   open(topic: TopicView): FindSchema {
     let isThere: Promise<boolean> | undefined;
     return async (question) => {
@@ -78,7 +78,7 @@ export class TableSchemas {
     };
   }
 
-  /** This answer is replaced by the rejection for an hour. */
+  /** Makes lookups return `refusal` instead of this schema for an hour. */
   condemn(found: Uint8Array, refusal: string): void {
     this.#condemned.add(hash(found), refusal);
   }
@@ -98,8 +98,8 @@ export class TableSchemas {
   }
 
   /**
-   * For an unknown id. While a link copies `_schemas`, the registry itself waits for the source. This makes the table wait before that copy
-   * begins, and when it has stopped.
+   * This is called for an unknown schema id. While a link copies `_schemas`, the registry itself waits for the source. This makes the table
+   * wait before that copy begins, and when it has stopped.
    */
   #checkCopy(topic: TopicView): void {
     const { clock, config, metadata } = this.#parts;
@@ -116,7 +116,10 @@ export class TableSchemas {
     throw unavailable(`a schema id is not known, and its link does not copy ${SCHEMAS_TOPIC} at present`);
   }
 
-  /** Undefined: the topic's settings choose no schema. If it cannot be found, the table waits, so that a typing error costs no rows. */
+  /**
+   * Returns the schema that the topic's settings choose, or undefined if they choose none. If it cannot be found, the table waits, so that
+   * a typing error costs no rows.
+   */
   async #findChosen(topic: TopicView, part: RecordPart, hasRegistry: boolean): Promise<Uint8Array | undefined> {
     const choice = readSchemaChoice(topic.configs, part);
     if (choice === undefined) return undefined;
@@ -147,7 +150,7 @@ export class TableSchemas {
     return refuse(refusal!);
   }
 
-  /** A string says that no subject of this topic name has the schema. */
+  /** A string result says that no subject of this topic name has the schema. */
   async #findUnder(name: string, topic: TopicView, { part, id }: SchemaQuestion): Promise<Uint8Array | string> {
     const { clock, config, metadata, registry } = this.#parts;
     const strategy = getTopicValue(topic.configs, `confluent.${part}.subject.name.strategy`, config);

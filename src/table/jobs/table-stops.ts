@@ -31,7 +31,7 @@ export function lostChanges(topic: TopicView, what: string): Trouble {
   return new TableStop("table-changes-lost", message, `${resume(topic)}, or ${rebuild(topic)}`);
 }
 
-/** The topic's records would give a new table the same rows. */
+/** Creates a stop that a rebuild alone cannot fix, because the topic's records would give a new table the same rows. */
 function staleRows(topic: TopicView, code: ResumableCode, message: string): Trouble {
   const reload = `delete the topic's records, run ${drop(topic)} ${OUTSIDE}, and send all rows again, as a snapshot of Debezium does`;
   return new TableStop(code, message, `${resume(topic)}. For exact rows, ${reload}`);

@@ -1,17 +1,17 @@
 /**
- * From the statistics of row groups to the bounds of a file, in Iceberg's binary form of a single value (appendix D of its specification).
- * Readers skip files by these bounds. So a bound may be wider than the values, or absent, but never narrower.
+ * Converts the statistics of row groups to the bounds of a file, in Iceberg's binary form of a single value (appendix D of its
+ * specification). Readers skip files by these bounds. So a bound may be wider than the values, or absent, but never narrower.
  */
 import type { ParquetColumn } from "../../native/parquet-addon.ts";
 
-/** In code points for a string, and in bytes for a binary value. */
+/** The maximum length of a bound, in code points for a string and in bytes for a binary value. */
 export const BOUND_LENGTH = 16;
 
 const [FIRST_SURROGATE, LAST_SURROGATE, LAST_CODE_POINT] = [0xd800, 0xdfff, 0x10ffff];
 
 export interface Bounds {
   readonly lower: Buffer;
-  /** Undefined: no value of the allowed length is great enough. */
+  /** This is undefined if no value of the allowed length is great enough. */
   readonly upper: Buffer | undefined;
 }
 
@@ -37,7 +37,7 @@ export function joinBounds(column: ParquetColumn, ranges: readonly PlainRange[],
   return { lower: readNumber(column, min) === 0 ? zero(0x80) : min, upper: readNumber(column, max) === 0 ? zero(0) : max };
 }
 
-/** Undefined: the values sort as unsigned bytes. */
+/** Returns undefined if the values sort as unsigned bytes. */
 function readNumber({ physical }: ParquetColumn, plain: Buffer): number | bigint | undefined {
   switch (physical) {
     case "INT32":
@@ -55,7 +55,7 @@ function readNumber({ physical }: ParquetColumn, plain: Buffer): number | bigint
   }
 }
 
-/** Big-endian two's complement, in as few bytes as possible. */
+/** Encodes a decimal as big-endian two's complement, in as few bytes as possible. */
 function toDecimal({ physical }: ParquetColumn, plain: Buffer): Buffer {
   const bytes = physical === "FIXED_LEN_BYTE_ARRAY" ? plain : Buffer.from(plain).reverse();
   let start = 0;

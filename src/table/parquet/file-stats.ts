@@ -3,7 +3,7 @@ import type { Footer, ParquetColumn } from "../../native/parquet-addon.ts";
 import type { ColumnStats, DataFile, FileStats } from "../files/data-file.ts";
 import { BOUND_LENGTH, joinBounds, type PlainRange } from "./bounds.ts";
 
-/** Manifests grow with each column that they describe. Iceberg's own writers have the same limit. */
+/** The maximum number of columns with statistics, because manifests grow with each one. Iceberg's own writers have the same limit. */
 const MAX_DESCRIBED_COLUMNS = 100;
 const ALWAYS_DESCRIBED = new Set(["_kafka_partition", "_kafka_offset", "_kafka_timestamp"]);
 const WITHOUT_BOUNDS = new Set(["_kafka_value", "_kafka_error"]);
@@ -16,7 +16,7 @@ export function describeFile(footer: Footer, sizeBytes: number, content: DataFil
   // Counts and bounds inside lists and maps say nothing about rows.
   const flat = [...footer.listColumns().entries()].filter(([, column]) => column.maxRepetition === 0);
   const described = flat.filter(([, column], rank) => rank < MAX_DESCRIBED_COLUMNS || ALWAYS_DESCRIBED.has(column.path[0]!));
-  // If the bounds of its paths are equal, Java applies a file of deletes only to that path. So they are never cut.
+  // If the lower and upper path bounds of a delete file are equal, Java applies it only to that path. So these bounds are never truncated.
   const boundLength = content === "deletes" ? Number.POSITIVE_INFINITY : BOUND_LENGTH;
   return {
     rowCount: sum(rowCounts),

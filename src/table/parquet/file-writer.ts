@@ -9,7 +9,7 @@ import { getFooterBytes, TRAILER_BYTES } from "./opened-file.ts";
 import type { FileWriter, WrittenFile } from "./parquet-files.ts";
 import { listSchemaNodes } from "./parquet-schema.ts";
 
-/** The footer's bounds are the source of the manifest's, and a code point has up to 4 bytes. */
+/** The maximum size of a bound in the footer. The footer's bounds are the source of the manifest's, and a code point has up to 4 bytes. */
 export const FOOTER_BOUND_BYTES = 4 * BOUND_LENGTH;
 
 export class NewFile {

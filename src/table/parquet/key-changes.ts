@@ -8,7 +8,7 @@ import { concatPositions } from "./positions.ts";
 const FIRST_CAPACITY = 1024;
 /** Below this length, a loop is faster than a view and a copy. */
 const SHORT_KEY_BYTES = 48;
-/** A quarter full at most, so that most searches for other keys end at a free slot. */
+/** The hash set's cells for each key. It is at most a quarter full, so that most searches for other keys end at a free slot. */
 const CELLS_PER_KEY = 4;
 
 export class NotedKeys implements KeyChanges {

@@ -10,7 +10,7 @@ import type { DeadRows, ReadableFile, WrittenFile } from "./parquet-files.ts";
 import { isRising } from "./positions.ts";
 
 export const GROUP_RAW_BYTES = 32 * 1024 ** 2;
-/** The addon keeps the metadata of each part, about 500 bytes for a chunk. */
+/** The memory overhead of a column chunk. The addon keeps the metadata of each part, about 500 bytes for a chunk. */
 const CHUNK_OVERHEAD_BYTES = 512;
 const VALUE_BYTES = { BOOLEAN: 1, INT32: 4, INT64: 8, INT96: 12, FLOAT: 4, DOUBLE: 8, BYTE_ARRAY: 4, FIXED_LEN_BYTE_ARRAY: 16 } as const;
 

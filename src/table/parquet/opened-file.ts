@@ -15,10 +15,10 @@ import type { ReadableFile } from "./parquet-files.ts";
 
 const MAGIC = "PAR1";
 export const TRAILER_BYTES = 8;
-/** The first read. It brings most footers, and small files as a whole. */
+/** The size of the first read from the file's end. It covers most footers, and small files as a whole. */
 const TAIL_BYTES = 256 * 1024;
 const MAX_FOOTER_BYTES = 32 * 1024 ** 2;
-/** Positions have 32 bits. */
+/** The maximum number of rows in a file, because positions have 32 bits. */
 const MAX_ROWS = 2 ** 32 - 1;
 const MAX_PROBLEM_LENGTH = 300;
 
@@ -28,7 +28,7 @@ export interface StoredGroup {
   readonly rowCount: number;
 }
 
-/** With the trailer. `tail` is the end of a file. */
+/** Returns the size of the footer, including the trailer. `tail` is the end of a file. */
 export const getFooterBytes = (tail: Buffer): number => tail.readUInt32LE(tail.length - TRAILER_BYTES) + TRAILER_BYTES;
 
 export function damaged(what: string, problem: string): Trouble {
@@ -39,7 +39,7 @@ export function damaged(what: string, problem: string): Trouble {
   );
 }
 
-/** For calls of the addon, whose errors are then those of the file. */
+/** Calls the addon, and reports its errors as damage to the file. */
 export function decode<Value>(what: string, call: () => Value): Value {
   try {
     return call();
@@ -52,7 +52,7 @@ export class OpenedFile {
   readonly path: string;
   readonly footer: Footer;
   readonly columns: readonly ParquetColumn[];
-  /** Without the empty ones. */
+  /** The row groups, without the empty ones. */
   readonly groups: StoredGroup[] = [];
   readonly #file: ReadableFile;
   readonly #tail: Buffer;

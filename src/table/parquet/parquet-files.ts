@@ -24,7 +24,7 @@ export interface FileWriter {
   finish(): WrittenFile;
 }
 
-/** By the URI of a file: the positions of its dead rows, rising. */
+/** Maps the URI of a file to the positions of its deleted rows, in ascending order. */
 export type DeadRows = ReadonlyMap<string, Uint32Array>;
 
 /** The keys of one job, in the order of their records. */
@@ -33,18 +33,18 @@ export interface KeyChanges {
   readonly sizeBytes: number;
   /** `position` is the new row's in the job's file, or -1 for a deletion. */
   note(bytes: Uint8Array, start: number, end: number, position: number): void;
-  /** The rows of the job's file that a later record of the job has replaced, rising. */
+  /** Returns the rows of the job's file that a later record of the job has replaced, in ascending order. */
   listReplaced(): Uint32Array;
-  /** The rows of an earlier file whose `_kafka_key` was noted, rising. It reads only that column. */
+  /** Returns the rows of an earlier file whose `_kafka_key` was noted, in ascending order. It reads only that column. */
   findRows(file: ReadableFile, keyFieldId: number): Uint32Array;
 }
 
 export interface ParquetFiles {
   createWriter(schema: TableSchema): FileWriter;
   createKeyChanges(): KeyChanges;
-  /** The files have the same columns. Their rows keep their order. Undefined: no row is left. */
+  /** Merges files that have the same columns. Their rows keep their order. Returns undefined if no row is left. */
   merge(files: readonly ReadableFile[], dead: DeadRows): WrittenFile | undefined;
-  /** Iceberg's position deletes, also as other engines write them. */
+  /** Reads Iceberg's position deletes, including those that other engines write. */
   readDeletes(file: ReadableFile): DeadRows;
   writeDeletes(dead: DeadRows): WrittenFile;
 }

@@ -18,7 +18,7 @@ const LONE_OPERATIONS: ReadonlyMap<string | undefined, string> = new Map([
 ]);
 
 const UNAVAILABLE = Buffer.from("__debezium_unavailable_value");
-/** JSON has bytes in base64. */
+/** The placeholder is also searched in base64, which is how JSON encodes bytes. */
 const UNAVAILABLE_MARKS = [UNAVAILABLE, Buffer.from(UNAVAILABLE.toString("base64"))];
 const UNAVAILABLE_PROBLEM = `The source has left out a large value that has not changed, so its column has ${UNAVAILABLE}. In PostgreSQL, set REPLICA IDENTITY FULL on the table.`;
 
@@ -136,7 +136,7 @@ class Builder implements RowBuilder {
     return this.#endRow(record, key, isPartial || !value.hasRow, undefined);
   }
 
-  /** Only the records of Debezium are searched. Without their envelope, the name of their type shows them. */
+  /** Only the records of Debezium are searched. If the envelope was removed, they are recognized by their type name. */
   #lacksValue({ bytes, valueStart, valueEnd }: RecordView, value: Reading): boolean {
     if (this.#isDebezium ? value.operation !== "u" : !value.isDebeziumRow) return false;
     const content = Buffer.from(bytes.buffer, bytes.byteOffset + valueStart, valueEnd - valueStart);

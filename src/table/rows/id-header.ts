@@ -4,7 +4,7 @@ import type { RecordView } from "./row-builder.ts";
 
 const NAMES = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) };
 
-/** Its place in `headerBounds`, or -1. */
+/** Returns the header's index in `headerBounds`, or -1. */
 export function findIdHeader({ bytes, headerCount, headerBounds }: RecordView, part: RecordPart): number {
   const name = NAMES[part];
   for (let at = 4 * (headerCount - 1); at >= 0; at -= 4) {

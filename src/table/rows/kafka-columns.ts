@@ -6,12 +6,12 @@ export const KAFKA_PARTITION = "_kafka_partition";
 export const KAFKA_OFFSET = "_kafka_offset";
 export const KAFKA_TIMESTAMP = "_kafka_timestamp";
 export const KAFKA_KEY = "_kafka_key";
-/** The first key with a schema adds it. */
+/** This column is added for the first key that has a schema. */
 export const KAFKA_TYPED_KEY = "_kafka_typed_key";
 export const KAFKA_HEADERS = "_kafka_headers";
 export const KAFKA_VALUE = "_kafka_value";
 export const KAFKA_ERROR = "_kafka_error";
-/** The first value whose record or message has a name adds it. */
+/** This column is added for the first value whose record or message has a name. */
 export const KAFKA_VALUE_TYPE = "_kafka_value_type";
 /** Debezium's `op` and `source.ts_ms`. The first change event that has them adds them. */
 export const KAFKA_OPERATION = "_kafka_operation";

@@ -24,7 +24,7 @@ interface Wrapper {
 /** The keys that have one wrapper, and one id in their header or none. */
 interface Kind extends Wrapper {
   readonly headerId: SchemaId | undefined;
-  /** Undefined: their schema is not known. */
+  /** This is undefined if the schema of these keys is not known. */
   readonly form: KeyForm | undefined;
   others: readonly Wrapper[];
   /** How many forms there were when `others` was made. */
@@ -37,7 +37,7 @@ const PLAIN_JSON: KeyLayout = { name: "", layout: "json" };
 
 export class KeyForms {
   readonly added: NewKeyForm[] = [];
-  /** One of them may be another form of earlier keys. */
+  /** Whether one of the new forms may be another form of earlier keys. */
   hasChanged = false;
   readonly #forms: KeyForm[];
   readonly #findSchema: (id: SchemaId) => FoundSchema;
@@ -61,7 +61,7 @@ export class KeyForms {
     return kind.others.map(({ before, after }) => Buffer.concat([before, fields, after]));
   }
 
-  /** It narrows the cursor to the key's fields. */
+  /** Finds the kind of the record's key, and narrows the cursor to the key's fields. */
   #findKind(record: RecordView): Kind | undefined {
     const { bytes, keyStart, keyEnd, headerBounds } = record;
     const header = findIdHeader(record, "key");

@@ -5,7 +5,7 @@
 import { z } from "zod";
 
 export const MAX_KEY_FORMS = 16;
-/** The limit for `before` and `after` together. */
+/** The maximum size of `before` and `after` together. */
 export const MAX_WRAPPER_BYTES = 2_048;
 export const MAX_KEY_NAME_LENGTH = 200;
 
@@ -13,7 +13,7 @@ export const MAX_KEY_NAME_LENGTH = 200;
 export interface KeyForm {
   /** The name of its record. It may be empty. */
   readonly name: string;
-  /** A hash. Two forms with the same one write a key's fields with the same bytes. */
+  /** A hash of the layout. Two forms with the same hash write a key's fields with the same bytes. */
   readonly layout: string;
   /** The bytes around those fields, in base64: the schema's id, or the schema itself. */
   readonly before: string;
@@ -23,7 +23,7 @@ export interface KeyForm {
 export interface KeyHistory {
   /** The oldest first. */
   readonly forms: readonly KeyForm[];
-  /** The last growth of the topic that does not stop the table. */
+  /** The partition count after the last growth of the topic that does not stop the table. */
   readonly partitionCount?: number | undefined;
   /** An operator has let the table go on where keys may have changed their bytes or their partition. A key may then have two rows. */
   readonly mayRepeat?: boolean | undefined;

@@ -21,7 +21,7 @@ export function describeKeySchema(type: SchemaSource["type"] | "CONNECT", texts:
   return { name: name.slice(0, MAX_KEY_NAME_LENGTH), layout: hashLayout(JSON.stringify([type, reduced])) };
 }
 
-/** `key` is the one that has `value`. */
+/** `key` is the name of the JSON member whose value is `value`. */
 function reduceJson(value: unknown, key: string, depth: number): unknown {
   if (typeof value === "string") return (key === "type" || key === "connect.type") && INTEGER.test(value) ? "long" : value;
   if (depth >= MAX_DEPTH) return null;

@@ -22,7 +22,7 @@ export const CHANGE_FIELDS: FieldChoice = new Map([
 ]);
 export const NO_CHANGE_EVENT =
   'The value is not a change event of Debezium, because it has no "op". If ExtractNewRecordState has removed the envelope, use weir.table=upsert.';
-/** For a root that is no record. */
+/** The name of the only column if the schema's root is not a record. */
 const ONLY_COLUMN = "value";
 
 interface Shapes {
@@ -33,11 +33,11 @@ interface Shapes {
   readonly source: Shape | undefined;
 }
 
-/** For a schema that the topic's settings choose. */
+/** Checks records against a schema that the topic's settings choose. */
 export interface ChosenCheck {
-  /** It begins a sentence. */
+  /** The schema's name, worded to begin a sentence. */
   readonly name: string;
-  /** Its records can begin as a schema id does. */
+  /** Whether the schema is Avro, whose records can begin with the same bytes as a schema id. */
   readonly isAvro: boolean;
   /** Why the bytes do not fit the schema. It is slow. */
   findMisfit(bytes: Uint8Array): string | undefined;
@@ -45,13 +45,13 @@ export interface ChosenCheck {
 
 export class Reading {
   chosen: ChosenCheck | undefined;
-  /** Those of the record's schema. */
+  /** The fields of the record's schema. */
   readonly fields: TopFields;
   /** The `_kafka_*` columns that describe such a record. A table that has no room for them goes without. */
   readonly notes: TopFields;
-  /** Undefined: the table has the columns, and `read` may be called. */
+  /** The table schema that these records need. It is undefined if the table has the columns, and `read` may then be called. */
   readonly wanted: TableSchema | undefined;
-  /** It is named as Debezium names a row. */
+  /** Whether the schema has a name like those that Debezium gives to rows. */
   readonly isDebeziumRow: boolean;
   readonly #rows: TableRows;
   readonly #root: Shape;
@@ -60,10 +60,10 @@ export class Reading {
   readonly #operation: BytesColumn | undefined;
   readonly #source: Column | undefined;
   readonly #sourceMs: FixedColumn | undefined;
-  /** For the structs around the table's columns. They only show whether the last record had them. */
+  /** The buffers of the structs around the table's columns. They only show whether the last record had them. */
   readonly #outerStructs: Column[] = [];
 
-  /** A string says why the table cannot take such records. */
+  /** Returns a string with the reason if the table cannot take such records. */
   static create(root: Shape, role: Role, rows: TableRows): Reading | string {
     const find = (name: string) => (role === "change" ? findField(root, name) : undefined);
     const shapes = { root, row: role === "change" ? find("after") : root, operation: find("op"), source: find("source") };
@@ -106,12 +106,12 @@ export class Reading {
     this.#sourceMs = findSourceMs(source)?.column as FixedColumn | undefined;
   }
 
-  /** After `read`: the whole value is a null of its format. Connect's converters write some tombstones so. */
+  /** After `read`, whether the whole value is a null of its format. Connect's converters write some tombstones that way. */
   get isNull(): boolean {
     return !this.#root.column.has(this.#rows.count) && !this.#rows.state.isPartial;
   }
 
-  /** After `read`: the root or `after` is not null. */
+  /** After `read`, whether the root or `after` is not null. */
   get hasRow(): boolean {
     return this.#row?.column.has(this.#rows.count) === true;
   }
@@ -155,7 +155,7 @@ export class Reading {
     return undefined;
   }
 
-  /** After a `read` that is not taken back. */
+  /** Fills the `_kafka_*` columns in `notes`. Call it after a `read` that is not undone. */
   addNotes(): void {
     const { count } = this.#rows;
     for (const { name, column } of this.notes.shapes) {

@@ -23,19 +23,19 @@ import { CHANGE_FIELDS, NO_CHANGE_EVENT, Reading, type Role } from "./reading.ts
 import type { Choice, RecordView, RowOptions } from "./row-builder.ts";
 import type { TableRows } from "./table-rows.ts";
 
-/** A string says why the part cannot be decoded. Undefined: it has no schema. */
+/** A string says why the part cannot be decoded. Undefined means that it has no schema. */
 export type Found = Reading | string | undefined;
 /** With Protobuf, the record chooses among the messages of its schema. */
 type Prepared = Found | ((cursor: Cursor) => Found);
 
-/** In characters of schema texts. A parsed schema can be 70 times larger. */
+/** The size limit of the cache, in characters of schema text. A parsed schema can be 70 times larger. */
 const MAX_WEIGHT = 1024 ** 2;
-/** A larger schema counts as this large, so that a few of them can take turns. */
+/** A larger schema counts as this large, so that a few of them can alternate in the cache. */
 const MAX_SCHEMA_WEIGHT = MAX_WEIGHT / 8;
 const ENTRY_WEIGHT = 20;
 const FIELD_WEIGHT = 10;
 
-/** A change event without any schema. `after` stays JSON. */
+/** The schema that is assumed for a change event without one. `after` stays JSON. */
 const UNTYPED_CHANGE = JSON.stringify({
   type: "struct",
   fields: [
@@ -46,7 +46,7 @@ const UNTYPED_CHANGE = JSON.stringify({
 });
 
 export class Readings {
-  /** After `find`, it has the bytes to read. */
+  /** After `find`, the cursor covers the bytes to read. */
   readonly cursor = new Cursor();
   readonly #role: Role;
   readonly #part: RecordPart;
@@ -66,7 +66,7 @@ export class Readings {
     this.#rows = rows;
   }
 
-  /** For the part from `start` to `end` of the record. */
+  /** Finds the reader for the key or value that lies between `start` and `end` of the record. */
   find(record: RecordView, start: number, end: number): Found {
     if (this.#weight > MAX_WEIGHT) this.#forget();
     const { cursor } = this;
@@ -99,7 +99,7 @@ export class Readings {
     return prepared;
   }
 
-  /** For bytes that begin as an id does, by the rules of `schema/chosen-schema.ts`. Undefined: the id counts. */
+  /** Handles bytes that begin like a schema id, by the rules of `schema/chosen-schema.ts`. Returns undefined if the id applies. */
   #findDespiteId(id: SchemaId, bytes: Uint8Array): Found {
     const reading = this.#getPrepared(undefined);
     if (typeof reading !== "object" || !reading.chosen?.isAvro) return undefined;

@@ -26,7 +26,9 @@ export interface Choice {
   readonly message?: string;
 }
 
-/** With a rejection, a value becomes an error row, and a key stays untyped. Undefined: there is no schema, and the part stays raw. */
+/**
+ * With a rejection, a value becomes an error row, and a key stays untyped. Undefined means that there is no schema, and the part stays raw.
+ */
 export type FoundSchema = { readonly source: SchemaSource; readonly chosen?: Choice } | { readonly refusal: string } | undefined;
 
 export interface RowOptions {
@@ -51,7 +53,7 @@ export interface RowBuilder {
   /** An error row for a record that must not be decoded. */
   addError(record: RecordView, problem: string): "error-row" | "lone-error-row";
   readonly lastError: string | undefined;
-  /** Values of all rows that are null, because their columns cannot hold them. */
+  /** The number of values of all rows that are null, because their columns cannot hold them. */
   readonly unfitValues: number;
   /** The offset of the last change event that says that the source table was truncated. */
   readonly truncatedOffset: number | undefined;

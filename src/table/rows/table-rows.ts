@@ -10,10 +10,10 @@ import type { TableSchema } from "../../schema/columns/table-schema.ts";
 import { KAFKA_ERROR, KAFKA_HEADERS, KAFKA_KEY, KAFKA_OFFSET, KAFKA_PARTITION, KAFKA_TIMESTAMP, KAFKA_VALUE } from "./kafka-columns.ts";
 import type { RecordView } from "./row-builder.ts";
 
-/** The end of the year 9999. */
+/** The latest timestamp that a column takes, which is the end of the year 9999. */
 const MAX_TIMESTAMP_MS = 253_402_300_799_999;
 
-/** It is null outside the years 1970 to 9999. */
+/** Adds a timestamp, or leaves it null if it is outside the years 1970 to 9999. */
 export function addTimestamp(column: FixedColumn, position: number, timestampMs: number): void {
   if (timestampMs >= 0 && timestampMs <= MAX_TIMESTAMP_MS) column.addProduct(position, timestampMs, 1000, 0);
 }
@@ -22,9 +22,9 @@ export class TableRows {
   readonly schema: TableSchema;
   readonly state = new RowState();
   readonly table: StructColumn;
-  /** It is also the position of the row that is being built. */
+  /** The number of rows. It is also the position of the row that is being built. */
   count = 0;
-  /** It keeps its views while records come from the same bytes. */
+  /** The cursor keeps its views while records come from the same buffer. */
   readonly #cursor = new Cursor();
   readonly #partition: FixedColumn;
   readonly #offset: FixedColumn;

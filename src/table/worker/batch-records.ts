@@ -7,7 +7,7 @@ import { type BlockCodecs, decompress } from "../../protocol/compression.ts";
 import { BATCH_HEADER_BYTES, COMPRESSION_MASK, LOG_APPEND_TIME_BIT } from "../../protocol/record-batch.ts";
 import type { RecordView } from "../rows/row-builder.ts";
 
-/** Log compaction may add a delete horizon to each record. */
+/** The maximum decompressed size of a batch's records. Log compaction may add a delete horizon to each record. */
 const MAX_RECORDS_BYTES = 3 * MAX_DECOMPRESSED_BATCH_BYTES;
 
 /** Its methods throw DecodeError. */
@@ -52,7 +52,7 @@ export class BatchRecords {
     this.#left = batch.recordCount;
   }
 
-  /** False: the batch has no further record. */
+  /** Advances to the next record. Returns false if the batch has no more. */
   next(): boolean {
     if (this.#left === 0) {
       if (this.#at !== this.#end) throw new DecodeError("it has bytes after its last record");

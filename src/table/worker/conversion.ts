@@ -127,7 +127,7 @@ export class Conversion {
     this.#rowCount += 1;
     if (outcome !== "row") this.#errorRows += 1;
     if (this.#builder.sizeBytes < this.#task.rowGroupBytes) return undefined;
-    // In a probe, the record that ends a group answers for it. It may be the only one.
+    // In a probe, the cost of writing a row group counts against the record that ends it. That may be its only record.
     if (!this.#task.isProbe) this.#line.report({ at: "files" });
     this.#writeRowGroup();
     if (!this.#task.isProbe) this.#line.report({ at: "records" });
@@ -162,7 +162,7 @@ export class Conversion {
     const bytesBefore = this.#writer.sizeBytes;
     this.#writer.add(this.#builder.takeRowGroup());
     const { sizeBytes } = this.#writer;
-    // Another such group would leave the file further from its target.
+    // The file is full if another such row group would leave it further from its target size.
     this.#isFull ||= sizeBytes + (sizeBytes - bytesBefore) / 2 >= this.#task.fileBytes;
   }
 
@@ -181,7 +181,10 @@ function getLabel({ bytes, valueStart, valueEnd }: RecordView): string {
   return valueStart < 0 ? "" : String(readSchemaId(bytes, valueStart, valueEnd) ?? "");
 }
 
-/** One byte stays. It names the first message of Protobuf, and an empty value needs no schema. */
+/**
+ * Returns where to cut off a key or value after its schema id. One more byte is kept, because it names the first Protobuf message, and an
+ * empty value needs no schema.
+ */
 function findDataStart(bytes: Uint8Array, start: number, end: number): number {
   if (start < 0) return end;
   const id = readSchemaId(bytes, start, end);

@@ -37,7 +37,7 @@ export type WorkerKind = (typeof WORKER_KINDS)[number];
 /** The limit for one message of a worker. The parent parses it on its event loop. */
 export const MAX_WORKER_MESSAGE_BYTES = 2 * 1024 ** 2;
 export const MAX_PROBLEM_LENGTH = 1_000;
-/** The limit for one request. */
+/** The maximum number of ranges in one request. */
 export const MAX_RANGES = 16;
 export const MAX_RANGES_BYTES = 8 * 1024 ** 2;
 
@@ -56,7 +56,7 @@ export interface ConvertTask {
   /** The path of the new file, for its position deletes. */
   readonly path: string;
   readonly files: readonly JobFile[];
-  /** Those that an upsert table has. */
+  /** The key forms that an upsert table already has. */
   readonly keyForms?: readonly KeyForm[] | undefined;
   /** Each record is reported as a step, so that the parent knows which one ends the worker. */
   readonly isProbe: boolean;
@@ -65,7 +65,7 @@ export interface ConvertTask {
 /** Records that become error rows without being decoded. */
 export interface Exclusions {
   readonly records: readonly (readonly [offset: number, problem: string])[];
-  /** All in [from, to) with one of the labels, as in `Step`. */
+  /** All records in [from, to) that have one of the labels, which are as in `Step`. */
   readonly stretches: readonly { readonly from: number; readonly to: number; readonly labels: readonly string[] }[];
 }
 
@@ -80,7 +80,7 @@ export interface BatchesOrder {
 }
 
 export interface Progress {
-  /** Rows and deletions. */
+  /** The number of rows and deletions. */
   readonly recordCount: number;
   /** The records from this offset on were not taken. */
   readonly stopOffset?: number | undefined;
@@ -97,21 +97,21 @@ export interface MergeTask {
   readonly merged: readonly number[];
 }
 
-/** Together these files name each dead row once. The other earlier files of deletes go. */
+/** Together these files name each dead row once. The other earlier delete files are removed. */
 export interface Deletes<File> {
   /** Indexes of the task's files. */
   readonly kept: readonly number[];
   readonly added: readonly File[];
 }
 
-/** The limit for one job. Their descriptions must fit into one message. */
+/** The maximum number of delete files that one job writes. Their descriptions must fit into one message. */
 export const MAX_DELETE_FILES = 256;
 
 export interface Outcome {
   readonly rows?: FileStats | undefined;
   /** Absent in a conversion for an append table, and in a job that only counts. */
   readonly deletes?: Deletes<FileStats> | undefined;
-  /** For each of the task's files, and then for the new one. */
+  /** The number of deleted rows in each of the task's files, and then in the new file. */
   readonly deadCounts: readonly number[];
   readonly deletionCount: number;
   readonly errorRows: number;
@@ -120,12 +120,12 @@ export interface Outcome {
   /** As in `RowBuilder`. */
   readonly unfitValues?: number | undefined;
   readonly truncatedOffset?: number | undefined;
-  /** Those that the task did not have. */
+  /** The key forms that the task did not have. */
   readonly keyForms?: readonly NewKeyForm[] | undefined;
 }
 
 export interface PieceOrder {
-  /** The file of rows, or the index of a new file of deletes. */
+  /** The data file, or the index of a new delete file. */
   readonly file: "rows" | number;
   readonly start: number;
   readonly end: number;
@@ -143,7 +143,7 @@ export type FileRange = readonly [file: number, start: number, end: number];
 /** What the worker does from now on. The time limit applies to each step. A label is the schema id before the value, or empty. */
 export type Step = { readonly at: "records" | "files" } | { readonly at: "record"; readonly offset: number; readonly label: string };
 
-/** What goes before a body of this size. */
+/** Encodes the header that precedes a body of this size. */
 export function encodeHeading<Kind extends string>(kinds: readonly Kind[], kind: Kind, bodyBytes: number): Buffer {
   const heading = Buffer.allocUnsafe(LENGTH_BYTES + 1);
   heading.writeUInt32LE(1 + bodyBytes);

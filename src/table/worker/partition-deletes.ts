@@ -1,6 +1,6 @@
 /**
  * For Iceberg upsert tables: collects the deleted rows of one partition from its delete files, and writes the files that replace those.
- * Each file of rows has at most one file of deletes, which names no other file. Polars 1 reads nothing else.
+ * Each data file has at most one delete file, which names no other file. Polars 1 reads nothing else.
  */
 import type { JobFile } from "../jobs/table-job.ts";
 import type { DeadRows, ParquetFiles, WrittenFile } from "../parquet/parquet-files.ts";
@@ -15,7 +15,7 @@ export const listIndexes = (files: readonly JobFile[], content: JobFile["content
 
 export class PartitionDeletes {
   readonly #parquet: ParquetFiles;
-  /** By the URI of a file of rows: an earlier file of deletes that names only its rows, and each once. */
+  /** Maps the URI of a data file to an earlier delete file that names only its rows, and each of them once. */
   readonly #earlier = new Map<string, { readonly index: number; readonly rowCount: number }>();
   /** The row counts of the files with rows, by URI. */
   readonly #rowCounts: Map<string, number>;
@@ -46,13 +46,13 @@ export class PartitionDeletes {
     this.#rowCounts.set(path, rowCount);
   }
 
-  /** `positions` rise. */
+  /** `positions` must be in ascending order. */
   add(path: string, positions: Uint32Array): void {
     const united = unite(this.#dead.get(path) ?? NONE, positions, this.#rowCounts.get(path) ?? 0);
     if (united.length > this.count(path)) this.#dead.set(path, united);
   }
 
-  /** They have no entries for `merged`, or for files whose rows are all dead. */
+  /** Writes the delete files. They have no entries for `merged`, or for files whose rows are all deleted. */
   write(merged: ReadonlySet<string> = new Set()): Deletes<WrittenFile> {
     const left = [...this.#dead].filter(([path, { length }]) => !merged.has(path) && length < this.#rowCounts.get(path)!);
     const { kept = [], changed = [] } = Object.groupBy(left, ([path, { length }]) =>
@@ -67,7 +67,7 @@ export class PartitionDeletes {
   }
 }
 
-/** Each position below `rowCount` that one of them has, once. */
+/** Returns the union of the two lists, without duplicates and without positions from `rowCount` on. */
 function unite(left: Uint32Array, right: Uint32Array, rowCount: number): Uint32Array {
   if (right.length === 0) return left;
   const united = new Uint32Array(left.length + right.length);

@@ -1,12 +1,15 @@
-/** The Iceberg worker reads Parquet files through its parent. Neighbouring footers come together, as each read waits for the store. */
+/**
+ * The Iceberg worker reads Parquet files through its parent. Neighbouring footers are requested together, because each read waits for the
+ * store.
+ */
 import type { JobFile } from "../jobs/table-job.ts";
 import type { ReadableFile } from "../parquet/parquet-files.ts";
 import { type FileRange, MAX_RANGES, MAX_RANGES_BYTES } from "./messages.ts";
 import type { ParentLine } from "./parent-line.ts";
 
-/** It has the footer of most files, and all of a small one. */
+/** The size of the first read from a file's end. It covers the footer of most files, and all of a small one. */
 const TAIL_BYTES = 256 * 1024;
-/** A long read becomes several requests that run side by side. */
+/** The size of the parallel requests into which a long read is split. */
 const PART_BYTES = MAX_RANGES_BYTES / 4;
 
 /** Opens the files with these indexes, one group after the other. */

@@ -8,9 +8,12 @@ import { OrderRunner, reportFailure } from "./order-runner.ts";
 import { ParentLine } from "./parent-line.ts";
 import type { WorkerTools } from "./worker-tools.ts";
 
-/** Far above the parent's limits. It ends a worker whose parent has stopped or replaced its program. */
+/** The CPU time limit of one request, far above the parent's limits. It ends a worker whose parent has stopped or replaced its program. */
 const ORDER_PROCESSOR_MS = 30 * 60_000;
-/** The kernel limits reserved memory, and after files of many sizes the allocator has reserved twice what it uses. The parent limits the use. */
+/**
+ * The ratio of reserved to used memory. The kernel limits reserved memory, and after files of many sizes the allocator has reserved twice
+ * what it uses. The parent limits the use.
+ */
 const RESERVED_FACTOR = 2;
 
 type Libraries = Omit<WorkerTools, "clock">;
@@ -31,7 +34,7 @@ export async function runWorker(loadLibraries = loadOwnLibraries): Promise<never
       endAfterProcessorTime(ORDER_PROCESSOR_MS);
       runner.run(order);
       if (order.kind === "forget") Bun.gc(true);
-      // The runtime frees the memory of addons only between two turns of its event loop.
+      // The runtime frees the memory of addons only between two iterations of its event loop.
       await new Promise<void>((resolve) => clock.defer(resolve));
     }
   } catch (error) {

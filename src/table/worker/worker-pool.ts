@@ -5,9 +5,9 @@ import { GREETING, NOTHING } from "./answers.ts";
 import type { WorkerStart } from "./messages.ts";
 import { WorkerExhausted, type WorkerParts, WorkerProcess, workerFailed } from "./worker-process.ts";
 
-/** Longer than the default time between commits. */
+/** How long an idle worker is kept. This is longer than the default commit interval. */
 export const IDLE_MS = 90_000;
-/** A share of its limit. A worker that holds more after a job is replaced. */
+/** A worker is replaced if it holds more than this fraction of its memory limit after a job. */
 const KEPT_MEMORY_SHARE = 0.7;
 const LONG_WORK_BYTES = 8 * 1024 ** 2;
 /** How long the other workers keep their nice value after one was starved. That is enough for the retry of its job. */
@@ -17,7 +17,7 @@ export const CROWDED_MS = 30 * 60_000;
 
 export class WorkerPool {
   readonly #parts: WorkerParts & { readonly logger: Logger; readonly starts: Counter };
-  /** The one that has worked last is at the end. */
+  /** The idle workers, with the most recently used one last. */
   readonly #idle = new Map<WorkerProcess, TimerHandle>();
   #busyCount = 0;
   #hasToldGaps = false;
@@ -33,7 +33,7 @@ export class WorkerPool {
 
   /**
    * Runs `work` on a worker, which ends if `work` fails or `signal` aborts. There are never more processes than calls have run at once.
-   * `isNew`: the process has done nothing before.
+   * `isNew` asks for a fresh process.
    */
   async use<Result>(signal: AbortSignal, isNew: boolean, work: (worker: WorkerProcess) => Promise<Result>): Promise<Result> {
     signal.throwIfAborted();
@@ -64,7 +64,7 @@ export class WorkerPool {
     }
   }
 
-  /** `bytes`: the input of its job so far. Long work would delay the broker's requests, so it is left to idle cores. */
+  /** `bytes` is the input of the worker's job so far. Long work would delay the broker's requests, so it is left to idle cores. */
   noteInput(worker: WorkerProcess, bytes: number): void {
     if (bytes >= LONG_WORK_BYTES && this.#parts.clock.monotonicMs() >= this.#crowdedUntilMs) worker.useIdleCores();
   }
@@ -76,7 +76,7 @@ export class WorkerPool {
 
   #noteStarved(): void {
     const nowMs = this.#parts.clock.monotonicMs();
-    // Workers that starve side by side count once.
+    // Workers that starve at the same time count once.
     if (nowMs < this.#crowdedUntilMs) return;
     this.#crowdedUntilMs = nowMs + (nowMs - this.#crowdedUntilMs < CROWDED_MS ? CROWDED_MS : FIRST_CROWDED_MS);
   }

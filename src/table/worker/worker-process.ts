@@ -29,7 +29,7 @@ import {
 
 export interface WorkerLimits {
   readonly memoryBytes: number;
-  /** Processor time of a record, or of a schema. */
+  /** The CPU time limit for one record or one schema. */
   readonly recordMs: number;
 }
 
@@ -48,20 +48,20 @@ export interface Replies {
 }
 
 const CHECK_EVERY_MS = 100;
-/** Processor time for a row group, for the scan of one file, or for a merge. */
+/** The CPU time limit for a row group, for the scan of one file, or for a merge. */
 const FILES_LIMIT_MS = 120_000;
 /** The longest time for which a worker that owes a response may get no CPU time. */
 const STALL_TIMEOUT_MS = 60_000;
 /** A worker on idle cores is starved if it gets less than this share of a core, while it owes answers for this time. */
 const STARVED = { share: 0.05, ms: 5_000 };
-/** About what the pipe holds. */
+/** The size of one write to the worker, which is about what the pipe holds. */
 const SEND_BYTES = 192 * 1024;
 const MAX_TEXT_BYTES = 4096;
 
 export class WorkerExhausted extends Trouble {
   /** It continues a sentence about the poison record, such as "needs more than 5000 ms of processor time". */
   readonly excess: string;
-  /** Earlier records cannot have caused it. */
+  /** Whether the current record alone is the cause, so that earlier records cannot be. */
   readonly isOwnFault: boolean;
   readonly bugStack: string | undefined;
 
@@ -94,9 +94,9 @@ export class WorkerProcess {
   #wake = (): void => {};
   #timer: TimerHandle | undefined;
   #stepLimitMs = 0;
-  /** Undefined: the worker waits for its parent. */
+  /** When the worker last showed progress. It is undefined while the worker waits for its parent. */
   #aliveMs: number | undefined;
-  /** The current measurement of its CPU share. Undefined: it is not confined to idle cores. */
+  /** The current measurement of the worker's CPU share. It is undefined unless the worker is confined to idle cores. */
   #share: { waitedMs: number; readonly startMs: number } | undefined;
   #isStarved = false;
 
@@ -118,7 +118,7 @@ export class WorkerProcess {
     return this.#failure !== undefined;
   }
 
-  /** It was ended, because the machine had no idle cores for it. */
+  /** Whether the worker was stopped because the machine had no idle cores for it. */
   get isStarved(): boolean {
     return this.#isStarved;
   }
@@ -196,7 +196,7 @@ export class WorkerProcess {
     return message;
   }
 
-  /** As `work`, unless the worker fails first. */
+  /** Settles like `work`, unless the worker fails first. */
   #wait<Value>(work: Promise<Value>): Promise<Value> {
     return new Promise((resolve, reject) => {
       this.#wake = () => this.#failure !== undefined && reject(this.#failure);

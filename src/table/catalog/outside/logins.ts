@@ -27,11 +27,11 @@ export interface LoginParts extends WebParts {
 }
 
 export interface Login {
-  /** For a rejected login. */
+  /** The remedy that is shown when the catalog rejects the login. */
   readonly remedy: string;
   /** Rejects with a Trouble. */
   sign(request: RestRequest): Promise<SignedRequest>;
-  /** True: the request was rejected, and may succeed if it is signed again. */
+  /** Returns true if the request was rejected, and may succeed if it is signed again. */
   noteAnswer?(request: SignedRequest, status: number): boolean;
 }
 
@@ -60,16 +60,16 @@ interface Token {
 
 const DEFAULT_LIFETIME_MS = 3_600_000;
 const RENEW_AT = 0.8;
-/** All tables together ask at most this often, so that the issuer does not lock the client. */
+/** The minimum interval between token requests of all tables together, so that the issuer does not lock the client out. */
 export const ASK_EVERY_MS = 5_000;
 const MAX_TOKEN_ANSWER_BYTES = 256 * 1024;
 
-/** The grant of client credentials (RFC 6749, section 4.4). */
+/** Logs in with the OAuth client credentials grant (RFC 6749, section 4.4). */
 class OAuthLogin implements Login {
   readonly remedy = "Check table.catalog.credential, table.catalog.oauth2.uri and table.catalog.oauth2.scope.";
   readonly #parts: LoginParts;
   #token: Token | undefined;
-  /** It stays after it has settled, until the next one is allowed. */
+  /** The latest token request. It is kept after it has settled, until the next request is allowed. */
   #asked: { readonly token: Promise<Token>; nextMs: number } | undefined;
 
   constructor(parts: LoginParts) {
@@ -131,7 +131,7 @@ class OAuthLogin implements Login {
   }
 }
 
-/** Such as glue.eu-west-1.amazonaws.com, also behind the name of a VPC endpoint or an API. */
+/** Matches AWS hosts such as glue.eu-west-1.amazonaws.com, also when prefixed with the name of a VPC endpoint or an API. */
 const AWS_HOST = /(?:^|\.)([a-z0-9-]+?)(?:-fips)?\.([a-z]{2}(?:-[a-z]+)+-\d+)\.(?:(?:vpce\.)?amazonaws\.com(?:\.cn)?|api\.aws)$/;
 
 export function findSigningScope({ config, store, s3Access }: Pick<LoginParts, "config" | "store" | "s3Access">) {
@@ -143,7 +143,7 @@ export function findSigningScope({ config, store, s3Access }: Pick<LoginParts, "
   };
 }
 
-/** By service, as in packaging/aws/README.md. */
+/** The IAM actions that the broker needs for each service, as in packaging/aws/README.md. */
 const AWS_ACTIONS: Readonly<Record<string, string>> = {
   glue: "GetCatalog, GetDatabase, CreateDatabase, GetTable, CreateTable and UpdateTable",
   s3tables:

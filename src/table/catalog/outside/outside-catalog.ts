@@ -25,13 +25,16 @@ export interface OutsideCatalogOptions extends LoginParts {
 
 type TableAnswer = Awaited<ReturnType<RestClient["call"]>>;
 
-/** A job and its upload end within this time. */
+/** How long before their expiry credentials are renewed. A job and its upload end within this time. */
 const RENEW_BEFORE_MS = 300_000;
-/** The limits hold when the catalog names no end, or when a clock is wrong. */
+/** The limits for how long credentials are used. They apply when the catalog gives no expiry time, or when a clock is wrong. */
 export const MIN_ACCESS_MS = 30_000;
 export const MAX_ACCESS_MS = 900_000;
 
-/** Catalogs also answer 404 for a wrong path, a wrong warehouse and a metadata file that is missing. */
+/**
+ * Matches the error type for a missing table or namespace. Catalogs also return 404 for a wrong path, a wrong warehouse and a missing
+ * metadata file.
+ */
 const ABSENT_TYPE = /no_?such_?(?:iceberg_?)?(?:table|namespace)|(?:table|namespace|schema|entity)_?(?:not_?found|does_?not_?exist)/i;
 const ABSENT_MESSAGE = /^(?:the specified )?(?:table|namespace)\b.*(?:does not exist|not found)/i;
 
@@ -66,7 +69,7 @@ export class OutsideCatalog implements Catalog {
     const send = (location?: string): Promise<TableAnswer> =>
       this.#client.call({ path: `${this.#namespacePath}/tables`, body: { ...table, location, "stage-create": false }, wantsAccess: true });
     let answer = await send();
-    // Glue chooses no location.
+    // Glue does not choose a location itself, so the request must name one.
     if (answer.status === 400 && /location/i.test(answer.errorMessage)) {
       const root = namespace.location?.replace(/\/+$/, "") || (store.keptIn === "region" ? store.uri : undefined);
       const remedy = "Give the namespace a location in the catalog, or set table.store to a bucket.";
@@ -98,7 +101,7 @@ export class OutsideCatalog implements Catalog {
     return renewAtMs !== undefined && this.#options.clock.wallMs() >= renewAtMs;
   }
 
-  /** Returns its properties. */
+  /** Creates the namespace if it does not exist, and returns its properties. */
   async #ensureNamespace(): Promise<Properties> {
     const { namespace } = this.#options;
     const read = () => this.#client.call({ path: this.#namespacePath });
@@ -112,7 +115,7 @@ export class OutsideCatalog implements Catalog {
       if (created.status !== 409 && created.status >= 300) throw this.#client.toTrouble(created, "create namespaces");
       answer = await read();
     }
-    // The permission to create tables may be the only one.
+    // A 403 is tolerated, because the broker may be allowed only to create tables.
     if (answer.status !== 200 && answer.status !== 403) throw this.#client.toTrouble(answer, "read the namespace");
     return toProperties(answer.body?.properties);
   }
@@ -127,7 +130,7 @@ export class OutsideCatalog implements Catalog {
     return update.action === "add-schema" ? { ...update, schema: this.#spell(update.schema) } : update;
   }
 
-  /** The catalogs of AWS hide a table that has a column with a capital letter. */
+  /** Lowercases the column names for AWS. The catalogs of AWS hide a table that has a column with a capital letter. */
   #spell<Type extends StructType>(schema: Type): Type {
     return this.#options.config.auth === "sigv4" ? (toLowerCase(schema) as Type) : schema;
   }
@@ -166,7 +169,7 @@ function listRequirements(metadata: TableMetadata, updates: readonly TableUpdate
   ];
 }
 
-/** The credentials of the entry with the longest prefix that covers the folder. */
+/** Returns the credentials of the entry with the longest prefix that covers the folder. */
 function chooseCredentials(entries: unknown, location: string): StorageAccess {
   const folder = `${normalizeUri(location)}/`;
   const covering = (Array.isArray(entries) ? entries : [])

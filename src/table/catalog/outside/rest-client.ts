@@ -8,16 +8,16 @@ import { catalogTrouble, isUnavailable, type RestAnswer, sendRest } from "./rest
 export type Properties = Readonly<Record<string, string>>;
 
 export interface RestCall {
-  /** Below the prefix. */
+  /** The request path, relative to the catalog's prefix. */
   readonly path: string;
-  /** Undefined: GET. */
+  /** A request without a body is a GET. */
   readonly body?: object;
   /** Asks for the credentials of the table's store. */
   readonly wantsAccess?: boolean;
 }
 
 interface Session {
-  /** Ends with the prefix. */
+  /** The catalog's base URL, which ends with the prefix. */
   readonly url: string;
   /** The catalog's defaults and overrides. */
   readonly properties: Properties;
@@ -26,13 +26,13 @@ interface Session {
 export const SESSION_MS = 900_000;
 const MAX_ANSWER_BYTES = MAX_METADATA_BYTES + 1024 ** 2;
 
-/** Members that are no strings, numbers or booleans are left out. */
+/** Converts a JSON object to properties. Members that are not strings, numbers or booleans are left out. */
 export function toProperties(value: unknown): Properties {
   const entries = isObject(value) ? Object.entries(value) : [];
   return Object.fromEntries(entries.filter(([, member]) => typeof member !== "object").map(([name, member]) => [name, String(member)]));
 }
 
-/** As the canonical request of a signature has it. */
+/** Percent-encodes text in the same way as the canonical request of a signature. */
 const escapeAll = (text: string): string =>
   encodeURIComponent(text.toWellFormed()).replace(/[!'()*]/g, (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`);
 
@@ -46,7 +46,7 @@ export class RestClient {
     this.#login = makeLogin(parts);
   }
 
-  /** Any status is a response. Rejects with a Trouble. */
+  /** Sends a request, and resolves with the response whatever its status. Rejects with a Trouble. */
   async call({ path, body, wantsAccess = false }: RestCall): Promise<RestAnswer & Pick<Session, "properties">> {
     const { url, properties } = await this.#open();
     let answer = await this.#send(`${url}/${path}`, body, wantsAccess);
@@ -56,7 +56,7 @@ export class RestClient {
     return { ...answer, properties };
   }
 
-  /** For a response that the caller cannot use. `permission` is what the request needs, such as "create tables". */
+  /** Creates the Trouble for a response that the caller cannot use. `permission` is what the request needs, such as "create tables". */
   toTrouble({ status, body, description }: RestAnswer, permission: string): Trouble {
     const fail = (code: Parameters<typeof catalogTrouble>[0], remedy: string) => catalogTrouble(code, description, remedy);
     if (isLoginRefused(status)) return fail("login-refused", this.#login.remedy);

@@ -21,13 +21,13 @@ export type RestRequest = Pick<HttpRequest, "url" | "method" | "headers" | "body
 
 export interface SignedRequest extends RestRequest {
   readonly secrets: readonly string[];
-  /** Undefined: the certificate authorities that the runtime trusts. */
+  /** If this is undefined, the runtime's trusted certificate authorities are used. */
   readonly ca?: string | undefined;
 }
 
 export interface RestAnswer {
   readonly status: number;
-  /** Undefined: it is no JSON object, such as the page of a proxy. */
+  /** The body is undefined if it is not a JSON object, such as the error page of a proxy. */
   readonly body: JsonObject | undefined;
   /** The type and message of an error. They are "" if the response has none. */
   readonly errorType: string;
@@ -43,7 +43,7 @@ export function catalogTrouble(code: "unavailable" | "login-refused" | "refused"
   return new Trouble({ code: `table-catalog-${code}`, message, remedy, retryable: true });
 }
 
-/** `setting` has the URL. Any status is a response. */
+/** Sends one request, and resolves with the response whatever its status. `setting` names the setting that has the URL. */
 export async function sendRest(web: WebParts, request: SignedRequest, setting: string, maxAnswerBytes: number): Promise<RestAnswer> {
   const { secrets, ca, ...sent } = request;
   const subject = `${sent.method} ${sent.url}`;
@@ -62,19 +62,19 @@ export async function sendRest(web: WebParts, request: SignedRequest, setting: s
   );
   const parsed = await parseLongAnswer(bytes, web.jobs);
   const body = isObject(parsed) ? parsed : undefined;
-  // The forms of Iceberg, of OAuth and of AWS.
+  // Iceberg, OAuth and AWS each have their own format for errors.
   const { type, message } = isObject(body?.error) ? body.error : { type: body?.error, message: body?.error_description ?? body?.message };
   const [errorType = "", errorMessage = ""] = [type, message].map((text) => (typeof text === "string" ? quote(text, secrets) : ""));
   const said = body === undefined ? ["no JSON"] : [errorType, errorMessage].filter((text) => text !== "");
   return { status, body, errorType, errorMessage, description: [`${subject} got a response with status ${status}`, ...said].join(": ") };
 }
 
-/** Only the first line. AWS answers a wrong signature with all headers after it. */
+/** Quotes only the first line, without secrets. AWS responds to a wrong signature with all request headers on the following lines. */
 export function quote(text: string, secrets: readonly string[]): string {
   const spellings = secrets.filter((secret) => secret !== "").flatMap((secret) => [secret, encodeURIComponent(secret)]);
   const hidden = spellings.reduce((rest, secret) => rest.replaceAll(secret, "[hidden]"), text);
   return escapeControls(hidden.slice(0, MAX_QUOTED_LENGTH).split("\n")[0]!);
 }
 
-/** The server is in trouble, and has not judged the request. */
+/** Whether the status means that the server is unavailable, and says nothing about the request itself. */
 export const isUnavailable = (status: number): boolean => status >= 500 || status === 408 || status === 429;

@@ -18,7 +18,7 @@ import { BadValue, BinaryReader, BinaryWriter } from "../../../schema/avro/binar
 import { type RecordShape, ShapeReader, toAvroSchema, writeValue } from "./avro-shapes.ts";
 
 export const MAX_FILE_BYTES = 64 * 1024 ** 2;
-/** These three are sizes without compression. Java ends a block after 64 kB, and PyIceberg writes only one. */
+/** These three limits are uncompressed sizes. Java ends a block after 64 kB, and PyIceberg writes only one. */
 const MAX_CONTENT_BYTES = 512 * 1024 ** 2;
 const MAX_BLOCK_BYTES = 32 * 1024 ** 2;
 const MAX_RECORD_BYTES = 4 * 1024 ** 2;
@@ -44,7 +44,7 @@ export class AvroFileWriter<Item> {
     this.#marker = random.fillBytes(new Uint8Array(MARKER_BYTES));
   }
 
-  /** Without compression. */
+  /** The uncompressed size of the records. */
   get contentBytes(): number {
     return this.#endedBytes + this.#block.length;
   }

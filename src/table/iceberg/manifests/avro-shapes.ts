@@ -20,7 +20,7 @@ export interface RecordShape {
 
 export interface ListShape {
   readonly items: Shape;
-  /** Undefined: it is a map, and its items have a key and a value. */
+  /** This is undefined for a map, whose items have a key and a value. */
   readonly itemId: number | undefined;
 }
 
@@ -30,10 +30,10 @@ export type Shape = "boolean" | "int" | "long" | "id" | "string" | "bytes" | Rec
 export const required = (id: number, name: string, shape: Shape): FieldShape => ({ id, name, shape, isOptional: false });
 export const optional = (id: number, name: string, shape: Shape): FieldShape => ({ id, name, shape, isOptional: true });
 
-/** The limits for a file's schema. Java's has about 90 and 7. */
+/** The maximum number of types and the maximum depth of a file's schema. Java's schema has about 90 types and a depth of 7. */
 const MAX_TYPES = 1_000;
 const MAX_DEPTH = 12;
-/** The fields and items of one record. A file with stats for 1,000 columns has 18,000. */
+/** The maximum number of fields and items in one record. A file with stats for 1,000 columns has 18,000. */
 const MAX_VALUES = 200_000;
 
 export function toAvroSchema(shape: Shape): unknown {
@@ -170,7 +170,7 @@ export class ShapeReader {
     return (reader) => {
       const items: unknown[] = [];
       for (let count = readSafeLong(reader); count !== 0; count = readSafeLong(reader)) {
-        // After a negative count comes the size of the items.
+        // A negative count is followed by the size of the items in bytes.
         if (count < 0) reader.readLong();
         this.#count(Math.abs(count));
         if (Math.abs(count) > reader.bytesLeft) throw new BadValue("A list has more items than bytes.");

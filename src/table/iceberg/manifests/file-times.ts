@@ -11,10 +11,10 @@ import type { ManifestEntry } from "./manifest-format.ts";
 export const NEVER_MS = Number.MAX_SAFE_INTEGER;
 
 const IDS_PER_MS = 100n;
-/** As in `maintenance/retention.ts`: earlier timestamps are mostly seconds, taken for milliseconds. */
+/** The earliest plausible timestamp, as in `maintenance/retention.ts`. Earlier ones are mostly seconds that were taken for milliseconds. */
 const FIRST_PLAUSIBLE_MS = Date.UTC(2011, 0);
 const LAST_ID_MS = Date.UTC(4000, 0);
-/** Ids keep rising if the clock is behind the last one by less. */
+/** Snapshot ids keep rising if the clock is behind the last id by less than this step. */
 const SMALL_STEP = 60_000n * IDS_PER_MS;
 
 export function makeSnapshotId(nowMs: number, last: bigint | undefined, taken: ReadonlySet<bigint>, random: Random): bigint {
@@ -24,18 +24,18 @@ export function makeSnapshotId(nowMs: number, last: bigint | undefined, taken: R
   return id;
 }
 
-/** Undefined: it is not one of Weir's ids, or the clock was absurd. */
+/** Returns the time in a snapshot id, or undefined if it is not one of Weir's ids or the clock was absurd. */
 export function findIdTimeMs(snapshotId: bigint): number | undefined {
   const timeMs = Number(snapshotId / IDS_PER_MS);
   return timeMs >= FIRST_PLAUSIBLE_MS && timeMs < LAST_ID_MS ? timeMs : undefined;
 }
 
-/** Undefined: another engine has added the file. */
+/** Returns when the file was added, or undefined if another engine has added it. */
 export function findAddedMs(location: string, { snapshot_id: id, data_file: file }: ManifestEntry): number | undefined {
   return id === undefined || parseFileName(location, file.file_path) === undefined ? undefined : findIdTimeMs(id);
 }
 
-/** Retention counts from this time. It is that of the newest row. A row without a plausible timestamp is as old as its file. */
+/** Returns the time of the file's newest row, from which retention counts. A row without a plausible timestamp is as old as its file. */
 export function findNewestRowMs(location: string, timestampId: number, entry: ManifestEntry): number {
   const { lower_bounds: lower, upper_bounds: upper, null_value_counts: nulls } = entry.data_file;
   const [oldestMs, newestMs] = [lower, upper].map((bounds) => {

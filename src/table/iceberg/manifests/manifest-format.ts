@@ -4,7 +4,7 @@ import { KAFKA_PARTITION } from "../../rows/kafka-columns.ts";
 import { type FieldShape, optional, type RecordShape, required, type Shape } from "./avro-shapes.ts";
 
 export const Status = { existing: 0, added: 1, deleted: 2 } as const;
-/** A manifest has only the first two. Its `deletes` are of either kind. */
+/** A manifest has only the first two content types. For a manifest, `deletes` covers both position and equality deletes. */
 export const Content = { rows: 0, deletes: 1, equalityDeletes: 2 } as const;
 
 export interface PartitionSummary {
@@ -66,7 +66,7 @@ export const MANIFEST_SHAPE: RecordShape = {
   ],
 };
 
-/** By the field id of a column. */
+/** One value for each column, by its field id. */
 type ByColumn<Value> = readonly { readonly key: number; readonly value: Value }[] | undefined;
 
 /** The shape has three more fields, which only other engines fill. A rewritten entry keeps them. */

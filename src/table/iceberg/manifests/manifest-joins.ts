@@ -7,7 +7,7 @@ import { countLiveFiles, type Manifest } from "./manifest-format.ts";
 import { findLabel } from "./manifest-names.ts";
 import { getFill } from "./manifest-writer.ts";
 
-/** The limit for one kind and content. */
+/** The maximum number of small manifests of one kind and content type. */
 const MAX_SMALL_MANIFESTS = 8;
 const SETTLED_FILL = 0.5;
 /** One commit's limits for the manifests of other engines. It rewrites them because they have no label. */

@@ -29,7 +29,10 @@ export interface ManifestLabel {
 const LABEL = /-(open|full|removed)-(\d{1,16})-(\d{1,16})-(\d{1,16})-(\d{1,16})\.avro$/;
 export const LIST_ENDING = "-list.avro";
 
-/** Weir's files differ in it. Engines spell the rest of a URI in several ways, such as `s3a://` and `file:/`. */
+/**
+ * Returns the file name, which is unique among Weir's files. Engines spell the rest of a URI in several ways, such as `s3a://` and
+ * `file:/`.
+ */
 export const getBaseName = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 
 /** The sequence number in the name of one of Weir's files, however its folder is spelled. */
@@ -43,7 +46,7 @@ export function isOwnList({ location, uuid }: TableFolderId, path: string): bool
   return path.endsWith(LIST_ENDING) && parseFileName(location, path)?.tag === getTableTag(uuid);
 }
 
-/** Undefined: another program has written the manifest. */
+/** Returns undefined if another program has written the manifest. */
 export function findLabel({ location }: TableFolderId, path: string): ManifestLabel | undefined {
   const match = parseFileName(location, path) === undefined ? null : LABEL.exec(path);
   if (match === null) return undefined;

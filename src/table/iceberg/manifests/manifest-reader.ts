@@ -1,4 +1,4 @@
-/** Reads the manifest lists and manifests of one Iceberg table. What is wrong with one is the Trouble "table-metadata-damaged". */
+/** Reads the manifest lists and manifests of one Iceberg table. A damaged one causes the Trouble "table-metadata-damaged". */
 import type { Clock } from "../../../base/clock.ts";
 import type { LruCache } from "../../../base/collections/lru-cache.ts";
 import { BadValue } from "../../../schema/avro/binary.ts";
@@ -13,7 +13,7 @@ import { Content, countLiveFiles, MANIFEST_SHAPE, type Manifest, type ManifestEn
 import { findLabel } from "./manifest-names.ts";
 import { isOpenFile, type TableLayout } from "./table-layout.ts";
 
-/** With nothing left to inherit. */
+/** A manifest entry whose inherited fields are filled in. */
 export interface WholeEntry extends ManifestEntry {
   readonly snapshot_id: bigint;
   readonly sequence_number: number;
@@ -27,7 +27,7 @@ export interface SequencedFile extends OpenFile {
 export interface ManifestDigest {
   readonly openFiles: readonly SequencedFile[];
   readonly lastSequenceNumber: number;
-  /** As in a label. */
+  /** This has the same meaning as in `ManifestLabel`. */
   readonly oldestMs: number;
 }
 
@@ -37,7 +37,7 @@ export interface ManifestCaches {
   readonly digests: LruCache<ManifestDigest>;
 }
 
-/** A petabyte has about 2,000. */
+/** The maximum number of manifests in a list. A table of a petabyte has about 2,000. */
 const MAX_MANIFESTS = 100_000;
 /** The memory of a manifest or a file in a cache, without its URI. */
 const ITEM_BYTES = 200;
@@ -57,7 +57,7 @@ export class ManifestReader {
     this.#signal = signal;
   }
 
-  /** Without the cache. */
+  /** Reads a manifest list, bypassing the cache. */
   async readList(path: string): Promise<Manifest[]> {
     const manifests: Manifest[] = [];
     await this.#read<Manifest>(path, undefined, MANIFEST_SHAPE, (manifest) => {
@@ -80,7 +80,7 @@ export class ManifestReader {
     return live;
   }
 
-  /** All records as they are, of a manifest that no list describes. */
+  /** Reads all entries unchanged, from a manifest that no manifest list describes. */
   readEntries(path: string, visit: (entry: ManifestEntry) => void): Promise<void> {
     return this.#read(path, undefined, this.#layout.entryShape, visit);
   }
@@ -120,13 +120,13 @@ export class ManifestReader {
     this.#caches.digests.set(path, digest, measure([path, ...digest.openFiles.map((file) => file.path)]));
   }
 
-  /** The table no longer has this list or manifest. */
+  /** Evicts a manifest list or manifest that the table no longer has. */
   forget(path: string): void {
     this.#caches.lists.delete(path);
     this.#caches.digests.delete(path);
   }
 
-  /** As in a label. Only a manifest of another engine is read for it. */
+  /** Returns the manifest's `oldestMs`, as in `ManifestLabel`. Only a manifest of another engine must be read for that. */
   async findOldestMs(manifest: Manifest): Promise<number> {
     return (findLabel(this.#layout, manifest.manifest_path) ?? (await this.readDigest(manifest))).oldestMs;
   }

@@ -13,7 +13,7 @@ import { isOpenFile, type TableLayout } from "./table-layout.ts";
 export interface SnapshotIds {
   readonly id: bigint;
   readonly parentId: bigint | undefined;
-  /** The new files are named with the one before it. */
+  /** The snapshot's sequence number. The names of the new files have the previous one. */
   readonly sequenceNumber: number;
 }
 
@@ -24,7 +24,7 @@ export interface BuiltFile {
 
 export interface BuiltManifest extends BuiltFile {
   readonly manifest: Manifest;
-  /** Only of an open one. */
+  /** Only an open manifest has a digest. */
   readonly digest: ManifestDigest | undefined;
 }
 
@@ -32,7 +32,7 @@ const MAX_CONTENT_BYTES = 16 * 1024 ** 2;
 /** Open manifests are small, because the removal of one file rewrites a whole manifest. */
 const MAX_FILES: Readonly<Record<ManifestKind, number>> = { open: 1_000, full: 32_768, removed: 32_768 };
 
-/** At 1, a manifest takes no more files. */
+/** Returns how full a manifest is. At 1, it takes no more files. */
 export function getFill(kind: ManifestKind, files: number, contentBytes: number): number {
   return Math.max(files / MAX_FILES[kind], contentBytes / MAX_CONTENT_BYTES);
 }
@@ -51,7 +51,7 @@ class ManifestBuilder {
   readonly #content: number;
   readonly #writer: AvroFileWriter<ManifestEntry>;
   readonly #digest: DigestBuilder;
-  /** Both by status. */
+  /** These two counts are indexed by entry status. */
   readonly #files = [0, 0, 0];
   readonly #rows = [0, 0, 0];
   readonly #partitions = new Set<number | undefined>();
@@ -161,7 +161,7 @@ export class ManifestWriter {
     this.#builders.delete(key);
   }
 
-  /** The manifests that have filled up since the last call. */
+  /** Returns the manifests that have filled up since the last call. */
   takeFull(): BuiltManifest[] {
     return this.#built.splice(0);
   }

@@ -7,7 +7,7 @@ import type { TableLayout } from "./table-layout.ts";
 
 export const READS_AT_ONCE = 4;
 
-/** By their manifest, in the order of `manifests`. */
+/** Returns the files grouped by their manifest, in the order of `manifests`. */
 export async function findOpenFiles(
   layout: TableLayout,
   reader: ManifestReader,
