@@ -15,7 +15,7 @@ type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "met
 export const NO_AUTHORIZER: ApiError = { code: ErrorCodes.SECURITY_DISABLED, message: "No Authorizer is configured." };
 const OLD_RELEASE = "A registered broker runs a release that does not check ACLs. Upgrade all brokers first.";
 
-/** The fields that DescribeAcls and DeleteAcls have for it. */
+/** The ACL filter fields of DescribeAcls and DeleteAcls requests. */
 interface FilterFields {
   readonly resourceTypeFilter: number;
   readonly resourceNameFilter: string | null;
@@ -50,8 +50,8 @@ export interface AclEdit {
 }
 
 /**
- * `plan` says what is to change, given the ACLs of now. It is asked again when somebody else was quicker. Returns why nothing, or not all,
- * was done. Call `readOn` first, or the plan may miss an ACL that another broker has just changed.
+ * Applies the edit that `plan` computes from the current ACLs. After a conflict with a concurrent change, `plan` is called again. Returns
+ * an error if the edit was not applied completely. Call `readOn` first, or the plan may miss an ACL that another broker has just changed.
  */
 export async function changeAcls(
   services: Services,

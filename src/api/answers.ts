@@ -14,12 +14,12 @@ export interface ApiError {
   readonly cause?: ErrorCause;
 }
 
-/** The error fields of a response. Undefined: success. */
+/** Returns the error fields of a response. An undefined error means success. */
 export function errorFieldsOf(error: ApiError | undefined) {
   return { errorCode: error?.code ?? ErrorCodes.NONE, errorMessage: error?.message ?? null };
 }
 
-/** The field with an error's cause. Other clients than Weir's own get Kafka's response, and so do versions without tagged fields. */
+/** Returns the tagged field with an error's cause. Only Weir's own client receives it, and only in versions with tagged fields. */
 export function causeFieldOf(
   cause: ErrorCause | undefined,
   api: { readonly flexibleFrom: number },
@@ -34,14 +34,14 @@ export const TIMED_OUT: ApiError = { code: ErrorCodes.REQUEST_TIMED_OUT, message
 
 export const MAX_DEADLINE_MS = 300_000;
 
-/** A client's timeout (any int32) as a deadline of ours. */
+/** Clamps a client's timeout, which can be any int32, to the range of the broker's deadlines. */
 export function clampDeadline(timeoutMs: number): number {
   return Math.min(Math.max(timeoutMs, MIN_DEADLINE_MS), MAX_DEADLINE_MS);
 }
 
 /**
- * An offset as a client sent it. What no log can hold becomes an offset that no log holds: -1 below zero, 2^53 - 1 above. The client gets the answer of
- * an offset out of range either way.
+ * Converts a client's offset to a number. A negative offset becomes -1, and one above 2^53 - 1 becomes 2^53 - 1. The offset is out of range
+ * both before and after the conversion.
  */
 export function toOffset(value: bigint): number {
   const offset = Number(value);
@@ -53,7 +53,7 @@ export interface Endpoint {
   readonly port: number;
 }
 
-/** Where clients of this listener reach a broker; undefined when the broker does not have the listener. */
+/** Returns the broker's advertised address for this listener, or undefined if the broker does not have the listener. */
 export function findEndpoint(broker: BrokerView, listenerName: string): Endpoint | undefined {
   if (listenerName === HTTP_USER_LISTENER) return toHttpUserAddress(broker.nodeId);
   return broker.listeners.find((listener) => listener.name === listenerName);
@@ -70,7 +70,7 @@ export interface NodeEndpointFields {
   readonly rack: string | null;
 }
 
-/** KIP-951: where the leaders named in an answer are. */
+/** Returns the endpoints of the leaders that a response names (KIP-951). */
 export function listNodeEndpoints(image: ImageView, nodeIds: Iterable<number>, listenerName: string): NodeEndpointFields[] {
   const endpoints: NodeEndpointFields[] = [];
   for (const nodeId of new Set(nodeIds)) {

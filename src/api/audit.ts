@@ -56,7 +56,7 @@ interface Action {
   list(request: unknown, response: unknown): readonly Change[];
 }
 
-/** `list` is called only for what changes something: not with `validateOnly`. */
+/** Defines how an API is audited. `list` is not called for a `validateOnly` request, which changes nothing. */
 function action<Request, Response>(
   { key }: ApiDefinition<Request, Response>,
   list: (response: Response, request: Request) => readonly Change[],
@@ -180,7 +180,7 @@ const REFUSALS: ReadonlySet<number> = new Set([
   ErrorCodes.DELEGATION_TOKEN_AUTHORIZATION_FAILED,
 ]);
 
-/** The handlers as they are served. Those that change nothing stay the same objects. */
+/** Wraps the handlers of audited APIs. The other handlers are returned unchanged. */
 export function auditHandlers(logger: Logger, handlers: readonly ApiHandler[]): readonly ApiHandler[] {
   const actions = new Map(ACTIONS.map((each) => [each.key, each]));
   return handlers.map((handler) => {
@@ -195,7 +195,7 @@ export function auditHandlers(logger: Logger, handlers: readonly ApiHandler[]): 
   });
 }
 
-/** A line for each result. */
+/** Writes one audit line for each distinct error code. */
 function log(logger: Logger, { connection, apiName }: RequestContext, changes: readonly Change[]): void {
   for (const [errorCode, same] of Map.groupBy(changes, ({ errorCode }) => errorCode)) {
     if (REFUSALS.has(errorCode)) continue;
@@ -205,7 +205,7 @@ function log(logger: Logger, { connection, apiName }: RequestContext, changes: r
   }
 }
 
-/** One line. `subject` names what was to be changed. The result "NONE" means that it was. */
+/** Writes one audit line. `subject` names what the request tried to change. The result "NONE" means that it succeeded. */
 export function logAction(
   logger: Logger,
   { principal, host }: Pick<RequestContext["connection"], "principal" | "host">,

@@ -31,7 +31,7 @@ export function listAuthorized(
   return toBitField(authorizer.isEnabled ? all.filter((operation) => authorizer.isAllowed(connection, operation, type, name, true)) : all);
 }
 
-/** None without the permission `right`, as in Kafka. */
+/** Returns no operations if the client lacks the permission `right`, as in Kafka. */
 export function listClusterOperations(services: Services, context: RequestContext, right: Right): number {
   return isAllowedOnCluster(services, context, right) ? listAuthorized(services, context, AclResource.CLUSTER, CLUSTER_NAME) : 0;
 }

@@ -2,7 +2,8 @@
  * Shared by AlterConfigs and IncrementalAlterConfigs: turns the request for one resource into a change of the metadata log, or an error.
  * Checks and messages follow Kafka's ConfigAdminManager, ConfigurationControlManager and ControllerConfigurationValidator.
  *
- * A resource is changed as a whole or not at all. Each key is changed from the value that was seen; when somebody else was quicker, the request is planned again.
+ * A resource is changed as a whole or not at all. Each key is changed by compare-and-set. After a conflict with a concurrent change, the
+ * request is planned again.
  */
 
 import { findRepeated } from "../base/collections/lists.ts";
@@ -40,12 +41,12 @@ export interface ConfigResource {
   readonly resourceName: string;
 }
 
-/** How a resource's settings become others: answers the new ones, or why not. `type` is the resource's. */
+/** Computes a resource's new configs from its current ones, or returns an error. `type` is the resource type. */
 export type Edit = (current: ReadonlyMap<string, string>, type: number) => Map<string, string> | ApiError;
 
 export interface Alteration {
   readonly resource: ConfigResource;
-  /** What is wrong with the request itself. */
+  /** The validation error of the request itself, if any. */
   readonly error: ApiError | undefined;
   readonly edit: Edit;
   /** Present if the resource is a broker's loggers and the API can change them. */
@@ -55,19 +56,19 @@ export interface Alteration {
 export const invalidRequest = (message: string): ApiError => ({ code: ErrorCodes.INVALID_REQUEST, message });
 export const invalidConfig = (message: string): ApiError => ({ code: ErrorCodes.INVALID_CONFIG, message });
 
-/** Faults of one resource's keys that both APIs refuse before anything else. */
+/** Checks one resource for duplicate keys and null values. Both APIs reject these before any other check. */
 export function findKeyError(configs: readonly { name: string }[], nulls: readonly { name: string }[]): ApiError | undefined {
   if (findRepeated(configs.map(({ name }) => name)).size > 0) return invalidRequest("Error due to duplicate config keys");
   return nulls.length > 0 ? invalidRequest(`Null value not supported for : ${nulls.map(({ name }) => name).join(", ")}`) : undefined;
 }
 
-/** What both APIs answer for a resource. */
+/** The result for one resource, in both APIs. */
 export interface AlterationAnswer extends ConfigResource {
   readonly errorCode: number;
   readonly errorMessage: string | null;
 }
 
-/** One answer for each alteration, in order. With `isDryRun` nothing is changed, and the answer is what it would have been. */
+/** Returns one result for each alteration, in order. With `isDryRun` the results are the same, but nothing is changed. */
 export async function alterConfigs(
   services: Services,
   context: RequestContext,
@@ -123,7 +124,7 @@ async function alterOne(
   });
 }
 
-/** The response has no place for a warning. */
+/** Logs a warning about a batch size limit, because the response has no field for warnings. */
 export function warnOfBatchSize(
   { config, logger }: Pick<ApiServices, "config" | "logger">,
   resourceName: string,
@@ -222,7 +223,7 @@ function findValuesError(
   return message === undefined ? undefined : invalidConfig(message);
 }
 
-/** What a list that is not set has in force: what an append adds to. */
+/** Returns the effective value of a list config that is not set. An APPEND operation adds to this value. */
 export function getListDefault(services: Services, type: number, name: string): string {
   const setting = type === ConfigResourceType.TOPIC ? getTopicSetting(name) : undefined;
   if (setting !== undefined) return getBrokerDefault(services.config, setting);

@@ -36,7 +36,7 @@ export const CONFIG_TYPES = {
   size: 2,
 } as const;
 
-/** As in Kafka, both have the id in force, whichever of them was set. The cluster may also have chosen it. */
+/** As in Kafka, both configs show the effective node id, whichever of them was set. The cluster may also have assigned the id. */
 const NODE_ID_SETTINGS: ReadonlySet<string> = new Set(["node.id", "broker.id"]);
 
 export interface SynonymFields {
@@ -77,7 +77,7 @@ export function describeTopicConfigs(defaults: TopicDefaults, configs: ReadonlyM
     const { name, type, isInternal } = setting;
     const explicit = configs.get(name);
     if (explicit !== undefined) {
-      // Kafka tells internal ones as they were said.
+      // Kafka returns internal configs exactly as they were set.
       const value = isInternal ? explicit : rewriteSetting(type, explicit);
       described.push(describeOpen(setting, value, [{ name, value, source: ConfigSource.DYNAMIC_TOPIC }, ...fields.synonyms]));
     } else if (isInternal !== true) described.push(fields);
@@ -86,8 +86,8 @@ export function describeTopicConfigs(defaults: TopicDefaults, configs: ReadonlyM
 }
 
 /**
- * The same as CreateTopics answers it, which Kafka reads otherwise (KafkaConfigSchema): what the topic says as it was said, and the source of a default is
- * wherever the first of its broker settings is set.
+ * Describes a topic's configs for a CreateTopics response, which Kafka builds differently (KafkaConfigSchema). A topic's own values are
+ * returned exactly as they were set. The source of a default is where the first of its broker configs is set.
  */
 export function describeCreatedConfigs(
   config: Config,
@@ -108,7 +108,7 @@ function findBrokerSource(config: Config, names: readonly string[]): number {
   return names.some((name) => (config.getStatic(name) ?? null) !== null) ? ConfigSource.STATIC_BROKER : ConfigSource.DEFAULT;
 }
 
-/** A setting that anybody may read and change. */
+/** Describes a config that is neither sensitive nor read-only. */
 function describeOpen(
   { name, type, doc }: TopicSetting | GroupSetting | ClientMetricsSetting,
   value: string,
@@ -119,8 +119,8 @@ function describeOpen(
 }
 
 /**
- * What broker settings are set to, in the order of their names: for this broker, for all, at its start, and by default. As in Kafka, what stands before the first
- * of these names is left out, and with that one unset everything.
+ * Lists the values of the named broker configs, in the order of `names` within each source: per-broker dynamic, cluster-wide dynamic,
+ * static and default. As in Kafka, entries before the first one of `names[0]` are left out. If that config has no value, the list is empty.
  */
 function describeBrokerSynonyms(config: Config, names: readonly string[]): SynonymFields[] {
   const synonyms: SynonymFields[] = [];
@@ -138,7 +138,7 @@ function describeBrokerSynonyms(config: Config, names: readonly string[]): Synon
   return first < 0 ? [] : synonyms.slice(first);
 }
 
-/** Settings that one value may be given by, in Kafka's order (DynamicBrokerConfig.brokerConfigSynonyms). */
+/** Groups of configs that set the same value, in Kafka's order (DynamicBrokerConfig.brokerConfigSynonyms). */
 const BROKER_SYNONYMS: readonly (readonly string[])[] = [
   ["log.roll.ms", "log.roll.hours"],
   ["log.roll.jitter.ms", "log.roll.jitter.hours"],
@@ -151,7 +151,10 @@ function listSynonyms(name: string): readonly string[] {
   return found === undefined ? [name] : [name, ...found.filter((other) => found.indexOf(other) > found.indexOf(name))];
 }
 
-/** This broker's settings in order of name, internal ones only where they are set; `dynamic` are those set for it at run time, which may be of unknown names. */
+/**
+ * Describes this broker's configs, sorted by name. Internal configs are included only if they are set. `dynamic` holds the broker's dynamic
+ * configs, which may have unknown names.
+ */
 export function describeBrokerConfigs(config: Config, dynamic: ReadonlyMap<string, string>): ConfigFields[] {
   const shown = [...SETTINGS.values()].filter(({ isInternal, name }) => !isInternal || dynamic.has(name) || config.isSet(name));
   const names = shown.map(({ name }) => name);
@@ -159,7 +162,10 @@ export function describeBrokerConfigs(config: Config, dynamic: ReadonlyMap<strin
   return [...all].sort().map((name) => describeBrokerSetting(config, name));
 }
 
-/** What is set at run time for all brokers. An unusual default that is in force is listed too, with the source DEFAULT. */
+/**
+ * Describes the cluster-wide dynamic configs. A cluster default that differs from the usual one and is in effect is listed too, with the
+ * source DEFAULT.
+ */
 export function describeClusterConfigs(config: Config, forAll: ReadonlyMap<string, string>): ConfigFields[] {
   const kept = [...SETTINGS.values()].filter(
     ({ name, default: usual }) => (config.getClusterDefault(name) ?? usual) !== usual && !config.isSet(name),
@@ -177,7 +183,10 @@ export function describeClusterConfigs(config: Config, forAll: ReadonlyMap<strin
   });
 }
 
-/** What is set for one listener is read-only as Kafka has it, whether it can be set or not. Of an unknown name nobody can tell whether it is a secret: it is taken for one. */
+/**
+ * As in Kafka, a per-listener config is described as read-only, even if it can be changed. An unknown config is treated as sensitive,
+ * because it could hold a secret.
+ */
 function describeBrokerSetting(config: Config, name: string): ConfigFields {
   const ofListener = getListenerSetting(name);
   const setting = SETTINGS.get(name) ?? ofListener;
@@ -211,14 +220,20 @@ function findBrokerValue(config: Config, name: string): string | null {
 /** Every client learns these from Metadata. */
 const PUBLIC_SETTINGS: ReadonlySet<string> = new Set(["listeners", "advertised.listeners", "broker.rack"]);
 
-/** A password, a URL with credentials, or free text from a provider. A number or one of a few allowed words cannot be a secret. */
+/**
+ * Returns whether the value may be a secret: a password, a URL with credentials, or free text from a config provider. A number or one of a
+ * few allowed words cannot be a secret.
+ */
 function holdsSecret(config: Config, name: string, { type, limits }: Setting): boolean {
   if (type === "password" || hasCredentials(config.getStatic(name) ?? "")) return true;
   const isFreeText = (type === "string" || type === "list" || type === "class") && limits.values === undefined;
   return isFreeText && config.isIndirect(name) && !PUBLIC_SETTINGS.has(name);
 }
 
-/** A group's settings in order of name; internal ones only where they, or the broker's that give their defaults, are set. */
+/**
+ * Describes a group's configs, sorted by name. An internal config is included only if it is set, or if the broker config that gives its
+ * default is set.
+ */
 export function describeGroupConfigs(config: Config, configs: ReadonlyMap<string, string>): ConfigFields[] {
   const shown = [...groupSettings()].filter(
     ({ name, isInternal, synonym }) => !isInternal || configs.has(name) || (synonym !== null && config.isSet(synonym)),
@@ -226,7 +241,7 @@ export function describeGroupConfigs(config: Config, configs: ReadonlyMap<string
   return shown.map((setting) => {
     const { name, synonym } = setting;
     const said = configs.get(name);
-    // Kafka tells internal ones as they were said.
+    // Kafka returns internal configs exactly as they were set.
     const own = said === undefined || setting.isInternal ? said : rewriteSetting(valueType(setting.type), said);
     const synonyms: SynonymFields[] = own === undefined ? [] : [{ name, value: own, source: ConfigSource.GROUP }];
     if (synonym !== null) synonyms.push(...describeBrokerSynonyms(config, [synonym]));
@@ -235,12 +250,12 @@ export function describeGroupConfigs(config: Config, configs: ReadonlyMap<string
   });
 }
 
-/** Defaults are no synonyms here. */
+/** Describes the configs of a client metrics subscription. Defaults are not listed as synonyms here. */
 export function describeClientMetricsConfigs(configs: ReadonlyMap<string, string>): ConfigFields[] {
   return CLIENT_METRICS_SETTINGS.map((setting) => {
     const { name, type } = setting;
     const said = configs.get(name);
-    // Kafka drops what a list says twice.
+    // Kafka removes duplicates from a list.
     const value = said === undefined ? setting.default : [...new Set(rewriteSetting(type, said).split(","))].join(",");
     return describeOpen(setting, value, said === undefined ? [] : [{ name, value, source: ConfigSource.CLIENT_METRICS }]);
   });

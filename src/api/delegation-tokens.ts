@@ -1,4 +1,6 @@
-/** What the four APIs about delegation tokens share. Checks and their order are those of Kafka's KafkaApis and DelegationTokenControlManager. */
+/**
+ * Shared code of the four delegation token APIs. Checks and their order are those of Kafka's KafkaApis and DelegationTokenControlManager.
+ */
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import type { DelegationToken, TokenStore } from "../security/token-store.ts";
 import { TIMED_OUT } from "./answers.ts";
@@ -9,7 +11,7 @@ import type { ApiServices } from "./services.ts";
 
 type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logger" | "metadata" | "tokens">;
 
-/** A time that there is not. */
+/** The value of a timestamp field that has no timestamp. */
 export const UNKNOWN_MS = -1n;
 
 export interface Principal {
@@ -17,7 +19,7 @@ export interface Principal {
   readonly principalName: string;
 }
 
-/** "User:alice" */
+/** Parses a principal such as "User:alice". */
 export function parsePrincipal(principal: string): Principal {
   const colon = principal.indexOf(":");
   return { principalType: principal.slice(0, colon), principalName: principal.slice(colon + 1) };
@@ -25,24 +27,27 @@ export function parsePrincipal(principal: string): Principal {
 
 export const formatPrincipal = ({ principalType, principalName }: Principal): string => `${principalType}:${principalName}`;
 
-/** Who is nobody, and who has logged in with a token, can do nothing with tokens. */
+/** Anonymous clients and clients that have authenticated with a token may not use the token APIs. */
 export function mayUseTokens({ principal, login }: ConnectionView): boolean {
   return login === undefined ? principal !== "User:ANONYMOUS" : !login.isByToken;
 }
 
-/** For a member of a tenant, only its members exist: as owners, requesters and renewers. Whoever sees a token can log in as its owner. */
+/**
+ * A member of a tenant sees only that tenant's members as owners, requesters and renewers. Anyone who sees a token can authenticate as its
+ * owner.
+ */
 export function isWithinReach({ authorizer }: Pick<ApiServices, "authorizer">, asker: string, principal: string): boolean {
   const tenant = authorizer.findTenant({ principal: asker });
   return tenant === undefined || authorizer.findTenant({ principal })?.name === tenant.name;
 }
 
-/** What a client asks of one token: when it shall expire (undefined: it is removed at once), or an error code. */
+/** Computes a token's new expiry time, or returns an error code. If `expiresMs` is undefined, the token is removed at once. */
 export type ExpiryRule = (token: DelegationToken, nowMs: number) => { readonly expiresMs: number | undefined } | number;
 
 export const mayRenew = ({ owner, renewers }: DelegationToken, principal: string): boolean =>
   owner === principal || renewers.includes(principal);
 
-/** What RenewDelegationToken and ExpireDelegationToken do. */
+/** Implements RenewDelegationToken and ExpireDelegationToken. */
 export async function changeExpiry(
   services: Services,
   connection: ConnectionView,

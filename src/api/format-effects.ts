@@ -1,6 +1,6 @@
 /**
- * Finds the stored ACLs and settings that have no effect in the cluster's format, and get one from a raise. The other formats only allow
- * something that was rejected before, or change how brokers store and place data.
+ * Finds the stored ACLs and configs that have no effect in the cluster's current format, but take effect when the format is raised. The
+ * other formats only allow something that was rejected before, or change how brokers store and place data.
  */
 
 import type { Config } from "../config/config.ts";

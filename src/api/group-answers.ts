@@ -28,7 +28,8 @@ const GROUP_ERROR_CODES: Readonly<Record<GroupError, number>> = {
   "non-empty-group": ErrorCodes.NON_EMPTY_GROUP,
   "subscribed-to-topic": ErrorCodes.GROUP_SUBSCRIBED_TO_TOPIC,
   "metadata-too-large": ErrorCodes.OFFSET_METADATA_TOO_LARGE,
-  // As Kafka answers a group whose state its log refuses (RECORD_LIST_TOO_LARGE, MESSAGE_TOO_LARGE): no client can do anything about it.
+  // Kafka returns this code if its log rejects a group's state (RECORD_LIST_TOO_LARGE, MESSAGE_TOO_LARGE). No client can do anything about
+  // it.
   "record-too-large": ErrorCodes.UNKNOWN_SERVER_ERROR,
   "stale-producer-epoch": ErrorCodes.INVALID_PRODUCER_EPOCH,
   "invalid-transaction-state": ErrorCodes.INVALID_TXN_STATE,
@@ -50,7 +51,7 @@ export function isConsumerProtocolServed({ config, metadata }: Pick<ApiServices,
   return isEnabled && (metadata.image.getFinalizedFeatures().get("group.version") ?? 0) >= 1;
 }
 
-/** Nothing but what Java's String.trim takes away: control characters and blanks, not other white space. */
+/** Returns whether Java's String.trim would leave nothing. It removes control characters and spaces, but no other white space. */
 export function isBlank(text: string): boolean {
   for (let at = 0; at < text.length; at++) if (text.charCodeAt(at) > 0x20) return false;
   return true;
@@ -61,13 +62,15 @@ export interface ErrorFields {
   readonly errorMessage: string | null;
 }
 
-/** A message in which a name of the request makes too long a string is what Kafka fails on, too. */
+/**
+ * If a name from the request makes the message too long for a protocol string, the result is UNKNOWN_SERVER_ERROR. Kafka fails on that too.
+ */
 export function withMessage(errorCode: number, message: string): ErrorFields {
   if (Buffer.byteLength(message) > LONGEST_STRING_BYTES) return { errorCode: ErrorCodes.UNKNOWN_SERVER_ERROR, errorMessage: null };
   return { errorCode, errorMessage: message === "" ? null : message };
 }
 
-/** With Kafka's usual message for the code, unless there is another. */
+/** Returns the error fields with `message`, or else with Kafka's default message for the code. */
 export function describeCode(errorCode: number, message?: string): ErrorFields {
   return withMessage(errorCode, message ?? errorInfo(errorCode)?.message ?? "");
 }
@@ -76,12 +79,12 @@ export function describeRefusal({ error, message }: Refusal): ErrorFields {
   return describeCode(groupErrorCode(error), message === "" ? undefined : message);
 }
 
-/** For share groups below their feature level. There is a message only if the cluster's format is the cause. */
+/** Returns the error for share groups while their feature level is too low. It has a message only if the cluster's format is the cause. */
 export function describeUnserved(image: ImageView): ErrorFields {
   return withMessage(ErrorCodes.UNSUPPORTED_VERSION, findQueuesFormatError(image) ?? "");
 }
 
-/** As Java writes an InetAddress: "/127.0.0.1". */
+/** Formats the client's host as Java formats an InetAddress: "/127.0.0.1". */
 export function clientHostOf(context: RequestContext): string {
   return `/${toJavaAddress(context.connection.host)}`;
 }
@@ -97,7 +100,7 @@ export function resolveTopic(services: Pick<ApiServices, "metadata">, topic: Nam
   return byId ? image.getTopicById(topic.topicId) : image.getTopic(topic.name);
 }
 
-/** Topics that are gone are left out: they have no name. */
+/** Deleted topics are left out, because they have no name. */
 export function* describeAssignment(image: ImageView, assignment: Assignment): Steps<DescribedAssignment> {
   const topicPartitions: DescribedAssignment["topicPartitions"] = [];
   yield* visitInSteps(assignment, ([topicId, partitions]) => {

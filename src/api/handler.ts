@@ -11,21 +11,24 @@ import type { ApiError } from "./answers.ts";
 import type { ClientActivity } from "./applications/client-activity.ts";
 import type { LargeResponses } from "./listings/large-responses.ts";
 
-/** What a step of a login came to. `illegal`: it was not the time for it. After `illegal` and `failed` the connection ends. */
+/**
+ * The result of one step of SASL authentication. `illegal` means that the step came in the wrong state. After `illegal` and `failed` the
+ * connection is closed.
+ */
 export type LoginAnswer =
   | { readonly kind: "continue"; readonly message: Uint8Array }
-  /** `sessionMs`: the client must log in again within this time; 0: never. */
+  /** The client must re-authenticate within `sessionMs`. The value 0 means never. */
   | { readonly kind: "done"; readonly message: Uint8Array; readonly sessionMs: number }
   | { readonly kind: "failed"; readonly answer: string; readonly cause?: ErrorCause; readonly message?: Uint8Array }
   | { readonly kind: "illegal" };
 
-/** The login of a connection by SASL. */
+/** The SASL authentication of a connection. */
 export interface LoginPort {
-  /** Those that the listener allows. */
+  /** The mechanisms that the listener allows. */
   readonly mechanisms: readonly string[];
   /** The client has logged in with a delegation token. */
   readonly isByToken: boolean;
-  /** `takesBareTokens`: what follows comes without headers (SaslHandshake 0). */
+  /** Selects the mechanism. With `takesBareTokens`, the following SASL messages have no request header (SaslHandshake v0). */
   choose(mechanism: string, takesBareTokens?: boolean): "chosen" | "unsupported" | "illegal";
   answer(message: Uint8Array): Promise<LoginAnswer>;
 }
@@ -35,28 +38,34 @@ export interface ConnectionView extends Who, Reader {
   readonly listenerName: string;
   /** "127.0.0.1:51234" */
   readonly remoteAddress: string;
-  /** From ApiVersions v3+, "unknown" before. */
+  /** Set by ApiVersions v3 or later. Until then it is "unknown". */
   clientSoftwareName: string;
   clientSoftwareVersion: string;
   /** `client.rack`, from the first Fetch on. */
   rack?: string | undefined;
   /**
-   * "shop." for a member's Kafka client, which uses short names. Handlers see stored names all the same. Empty or missing: the client uses
-   * stored names. It may still be a member, so permissions never depend on this.
+   * The tenant's prefix, such as "shop.", if a tenant member's Kafka client uses short names. Handlers always see stored names. If it is
+   * empty or missing, the client uses stored names. That client may still be a member, so permissions never depend on this field.
    */
   readonly namePrefix?: string;
   /** Set for `weir`, which asks for it in ApiVersions, and for users of the HTTP API. */
   usesStoredNames?: boolean;
-  /** Missing where the listener asks for no login. */
+  /** Missing if the listener requires no SASL authentication. */
   readonly login?: LoginPort | undefined;
-  /** Missing where a relay has the connection. The relay records it. */
+  /** Missing if the client is connected to a relay, which records the activity itself. */
   readonly activity?: ClientActivity | undefined;
-  /** Aborts when the connection closes; waits of its requests end with it. It is made on first use, so frequent requests ask `hasClosed`. */
+  /**
+   * Aborts when the connection closes, which ends the waits of its requests. It is created on first use, so frequent requests call
+   * `hasClosed` instead.
+   */
   readonly closed: AbortSignal;
   readonly isClosed?: boolean;
   /** Stops reading from the connection for `delayMs`. Requests that still arrive are served. */
   pauseReading(delayMs: number): void;
-  /** The connection then takes no more requests, and ends when those before are answered. Missing where a relay has it. */
+  /**
+   * After `delayMs`, the connection accepts no more requests, and closes when the earlier ones are complete. Missing if the client is
+   * connected to a relay.
+   */
   endAfter?(delayMs: number): void;
 }
 
@@ -73,13 +82,13 @@ export interface RequestContext {
   /** Size of the request with its header. */
   readonly requestBytes: number;
   readonly connection: ConnectionView;
-  /** What the handler's `noteArrival` gave. */
+  /** The value that the handler's `noteArrival` returned. */
   readonly arrival?: Arrival | undefined;
   /** A relay has forwarded the request. `mayOvertake`: see `relay/forwarded-produce.ts`. */
   readonly relayed?: { readonly mayOvertake: boolean };
   /**
-   * Aborts when the request should wait for records no longer. For a Fetch, a FindCoordinator is queued behind it or the connection has closed.
-   * For a part of a ShareFetch, another part has news.
+   * Aborts when the request should stop waiting for records. For a Fetch, that is when a FindCoordinator is queued behind it or the
+   * connection has closed. For a part of a ShareFetch, it is when another part has a result.
    */
   readonly stopWaiting?: Signal | undefined;
   /**
@@ -87,16 +96,17 @@ export interface RequestContext {
    * The connection's next request may then begin, but never within the call. Without the call, that request waits for the answer.
    */
   readonly onApplied?: (() => void) | undefined;
-  /** The time of the request's work in turns that no quota has counted yet (`listings/split-work.ts`). */
+  /** The processing time, spread over event-loop iterations, that no quota has counted yet (`listings/split-work.ts`). */
   splitMs?: number;
   /** Missing if a relay has forwarded the request. */
   readonly largeResponses?: LargeResponses;
-  /** Counts that time. `request-time.ts` sets it if anybody has such a quota. */
+  /** Counts `splitMs` against the request quota. `request-time.ts` sets it if any client has such a quota. */
   quotas?: Pick<Quotas, "countRequestTime">;
 }
 
 /**
- * `undefined` as an answer: none is sent (Produce with acks=0). A handler that throws a Trouble or anything else closes the connection with a log line.
+ * If the handler returns undefined, no response is sent (Produce with acks=0). If it throws a Trouble or anything else, the error is logged
+ * and the connection is closed.
  */
 export interface SerialHandler<Request, Response> {
   readonly kind: "serial";
@@ -104,20 +114,20 @@ export interface SerialHandler<Request, Response> {
   /** Versions we serve, within the definition's. */
   readonly minVersion: number;
   readonly maxVersion: number;
-  /** True: it may delete the user who asks. The connection then ends after the answer, not before. */
+  /** Whether the request may delete the user who sends it. The connection is then closed only after the response. */
   readonly mayEndOwnLogin?: boolean;
   /** As in `PipelinedHandler`. */
   readonly isFrameFreeAfterAnswer?: boolean;
   /**
-   * True: the request begins as soon as the previous one is applied or admitted, so both can share a durable write. It then meets state
-   * that is not durable yet. A request that must read what an earlier one has written leaves this out.
+   * Whether the request begins as soon as the previous one is applied or admitted, so that both can share a durable write. It then sees
+   * state that is not durable yet. A request that must read what an earlier one has written does not set this.
    */
   readonly mayOverlap?: boolean;
   /** Called when the request is read, so that requests which queue on one connection share a confirmation. */
   noteArrival?(): Arrival;
   /** Without `mayOverlap`, it begins when every earlier request of the connection has been answered. */
   handle(request: Request, context: RequestContext): Response | undefined | Promise<Response | undefined>;
-  /** The answer to a client that lacks the permission to the whole API; see `permissions.ts`. */
+  /** Builds the response for a client that is not authorized for the whole API. See `permissions.ts`. */
   refuse?(request: Request, error: ApiError, context: RequestContext): Response;
 }
 
@@ -137,15 +147,18 @@ export abstract class BaseHandler<Services, Request, Response> implements Serial
   refuse?(request: Request, error: ApiError, context: RequestContext): Response;
 }
 
-/** Requests of a connection that overlap: the next one may begin when `admitted` resolves (undefined: at once). Answers leave in request order all the same. */
+/**
+ * A handler whose requests overlap on a connection. The next request may begin when `admitted` resolves, or at once if it is undefined.
+ * Responses are still sent in request order.
+ */
 export interface PipelinedHandler<Request, Response> {
   readonly kind: "pipelined";
   readonly api: ApiDefinition<Request, Response>;
   readonly minVersion: number;
   readonly maxVersion: number;
   /**
-   * True: once the answer has settled nothing refers to the request's frame, also not the answer, so its memory is used again at once.
-   * Only where a test poisons the frame.
+   * Whether the request's frame can be reused as soon as `answer` has settled, because nothing refers to it, not even the response. Set it
+   * only if a test poisons the frame.
    */
   readonly isFrameFreeAfterAnswer?: boolean;
   /** `request`'s frame belongs to the handler until the answer settles; records may be patched in place. */
@@ -155,7 +168,7 @@ export interface PipelinedHandler<Request, Response> {
   ): { readonly admitted: Promise<void> | undefined; readonly answer: Promise<Response | undefined> };
 }
 
-/** What a handler that stands before another one has in common with it: all but what it does. */
+/** Returns the properties that a wrapper copies from the handler that it wraps. These are all except the methods. */
 export function factsOf<Request, Response>(handler: SerialHandler<Request, Response>) {
   const { kind, api, minVersion, maxVersion, mayEndOwnLogin = false, isFrameFreeAfterAnswer = false, mayOverlap = false } = handler;
   return { kind, api, minVersion, maxVersion, mayEndOwnLogin, isFrameFreeAfterAnswer, mayOverlap };

@@ -1,6 +1,6 @@
 /** The broker addresses in Kafka responses to users of the HTTP API, who reach brokers by node id and not by a listener. */
 
-/** The names of configured listeners are in upper case. */
+/** The listener name of HTTP API users. It cannot collide with configured listeners, whose names are in upper case. */
 export const HTTP_USER_LISTENER = "http";
 const HOST_PREFIX = "broker-";
 
@@ -12,7 +12,7 @@ export function readAddressedNode(host: string): number {
   return Number(host.slice(HOST_PREFIX.length));
 }
 
-/** These addresses mean nothing to a user. */
+/** Replaces the synthetic addresses in a message by "broker N", because they mean nothing to a user. */
 export function nameAddressedBrokers(message: string): string {
   return message.replace(/\bbroker-(\d+):0\b/g, "broker $1");
 }

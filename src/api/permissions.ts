@@ -2,10 +2,10 @@
  * The ACL checks that each Kafka API requires, in one list. They are those of Apache Kafka 4.4 (KafkaApis, ControllerApis), and
  * `test/unit/api/permissions.test.ts` compares the responses.
  *
- * - `all` is asked before a request is looked at. Any one of its permissions is enough; without them the handler's `refuse` makes the
+ * - `all` is checked before a request is handled. Any one of its permissions is enough; without them the handler's `refuse` makes the
  *   response.
  * - Handlers ask for the others with `isAllowed`, for everything that would be served: also for topics that a fetch session, an id or a pattern stands for. They ask
- *   before they look whether the resource exists.
+ *   before they check whether the resource exists.
  * - `upTo` is the newest version that the checks were made for. A handler of a newer one, or without an entry, stops the start.
  *
  * Connections between brokers do not come here: they have a protocol of their own and are outside ACLs.
@@ -21,19 +21,19 @@ import { mayUseShared } from "../security/tenants/shared-topics.ts";
 import type { ApiError } from "./answers.ts";
 import { type ApiHandler, factsOf } from "./handler.ts";
 
-/** An operation on a type of resource, and what is answered without it. */
+/** An operation on a resource type, and the error code for a client that is not authorized for it. */
 export interface Right {
   readonly type: AclResource;
   readonly operation: Operation;
   readonly refusal: number;
-  /** A member does not have it on a topic that another tenant shares. */
+  /** Whether a tenant's member lacks this permission on topics that another tenant shares with it. */
   readonly isNeverShared?: boolean;
 }
 
 interface ApiPermissions {
   readonly upTo: number;
   readonly all?: readonly Right[];
-  /** `all` is asked from this version on. */
+  /** The first API version for which `all` is checked. */
   readonly allFrom?: number;
   /** Administrators of tenants pass without `all`. The handler confines them with `tenants/access-scope.ts`. */
   readonly isForAdmins?: boolean;
@@ -58,27 +58,29 @@ export const CHANGE_LINKS = cluster(ALTER);
 
 /** For every command of `weir tenant` except the list. */
 export const CHANGE_TENANTS = cluster(ALTER);
-/** For `weir restore --topic`, whose batches pass none of the checks that a producer meets. */
+/** The permission for `weir restore --topic`, whose batches bypass all checks of Produce. */
 export const RESTORE_TOPICS = cluster(ALTER);
 
 /** For the zone, the relays and the replicas of a tenant's topic, besides the permission on that topic. */
 export const PLACE_FOR_TENANT = cluster(ALTER_CONFIGS);
 
-/** A table shows the topic's records. So its settings need this besides their own permission, and so do its columns and errors. */
+/**
+ * A table exposes the topic's records. So changing its configs needs this permission as well, and so does reading its columns and errors.
+ */
 export const READ_TABLE = unsharedTopic(READ);
 
-/** For a topic's table and its deleted namesakes. */
+/** The permission to describe a topic's table, and deleted topics of the same name. */
 export const DESCRIBE_UNSHARED = unsharedTopic(DESCRIBE);
 
 /** By API key. */
 export const PERMISSIONS = {
   /** Produce. Internal topics hold the coordinators' state: they need ALTER on the cluster too, which Kafka does not ask for. */
   0: { upTo: 13, transaction: transaction(WRITE), topic: topic(WRITE), internalTopic: cluster(ALTER) },
-  /** Fetch. Internal topics tell of all groups: they need DESCRIBE on the cluster too, which Kafka does not ask for. */
+  /** Fetch. Internal topics hold data about all groups: they need DESCRIBE on the cluster too, which Kafka does not ask for. */
   1: { upTo: 18, topic: topic(READ), internalTopic: cluster(DESCRIBE) },
   /** ListOffsets */
   2: { upTo: 11, topic: topic(DESCRIBE) },
-  /** Metadata. One of the two CREATE for a topic that it creates. */
+  /** Metadata. Auto-creating a topic needs `create` or `createAny`. */
   3: { upTo: 13, topic: topic(DESCRIBE), create: topic(CREATE), createAny: cluster(CREATE), operations: cluster(DESCRIBE) },
   /** OffsetCommit */
   8: { upTo: 10, group: group(READ), topic: topic(READ) },
@@ -103,8 +105,8 @@ export const PERMISSIONS = {
   /** ApiVersions */
   18: { upTo: 5 },
   /**
-   * CreateTopics. One of the two CREATE. The answer shows how the topic is set up only with `configs`. `forked`: for the source of a fork
-   * or an undeletion. The latter removes the deleted topic only with the permissions of DeleteTopics.
+   * CreateTopics. It needs `topic` or `any`. The response shows the topic's configs only with `configs`. `forked` is checked for the source
+   * of a fork or an undeletion. An undeletion removes the deleted topic only with the permissions of DeleteTopics.
    */
   19: {
     upTo: 7,
@@ -126,7 +128,7 @@ export const PERMISSIONS = {
     idempotent: cluster(IDEMPOTENT_WRITE),
     anyTopic: topic(WRITE),
   },
-  /** OffsetForLeaderEpoch. CLUSTER_ACTION, which Kafka takes for a follower's permission, gives nothing: there are no followers. */
+  /** OffsetForLeaderEpoch. CLUSTER_ACTION, which Kafka accepts from followers, grants nothing here, because Weir has no followers. */
   23: { upTo: 4, topic: topic(DESCRIBE) },
   /** AddPartitionsToTxn. Brokers send it from version 4 on. */
   24: { upTo: 5, all: [cluster(CLUSTER_ACTION)], allFrom: 4, transaction: transaction(WRITE), topic: topic(WRITE) },
@@ -156,13 +158,13 @@ export const PERMISSIONS = {
   36: { upTo: 2 },
   /** CreatePartitions */
   37: { upTo: 3, topic: topic(ALTER) },
-  /** CreateDelegationToken. For another user. */
+  /** CreateDelegationToken. `owner` is needed to create a token for another user. */
   38: { upTo: 3, owner: user(CREATE_TOKENS) },
-  /** RenewDelegationToken. The owner and the renewers may. */
+  /** RenewDelegationToken. It needs no ACL. The token's owner and renewers may send it. */
   39: { upTo: 2 },
-  /** ExpireDelegationToken. The owner and the renewers may. */
+  /** ExpireDelegationToken. It needs no ACL. The token's owner and renewers may send it. */
   40: { upTo: 2 },
-  /** DescribeDelegationToken. One of the two for tokens of others. */
+  /** DescribeDelegationToken. The tokens of other users need `token` or `owner`. */
   41: { upTo: 3, token: token(DESCRIBE), owner: user(DESCRIBE_TOKENS) },
   /** DeleteGroups */
   42: { upTo: 3, group: group(DELETE) },
@@ -203,7 +205,7 @@ export const PERMISSIONS = {
   66: { upTo: 2, transaction: transaction(DESCRIBE) },
   /** ConsumerGroupHeartbeat. A pattern matches only topics that its member may describe. */
   68: { upTo: 1, group: group(READ), topic: topic(DESCRIBE) },
-  /** ConsumerGroupDescribe. Every topic of its members. */
+  /** ConsumerGroupDescribe. `topic` is needed for every topic of the members. */
   69: { upTo: 1, group: group(DESCRIBE), topic: topic(DESCRIBE) },
   /** GetTelemetrySubscriptions */
   71: { upTo: 0 },
@@ -215,7 +217,7 @@ export const PERMISSIONS = {
   75: { upTo: 0, topic: topic(DESCRIBE) },
   /** ShareGroupHeartbeat */
   76: { upTo: 1, group: group(READ), topic: topic(DESCRIBE) },
-  /** ShareGroupDescribe. Every assigned topic. */
+  /** ShareGroupDescribe. `topic` is needed for every assigned topic. */
   77: { upTo: 1, group: group(DESCRIBE), topic: topic(DESCRIBE) },
   /** ShareFetch and, with the same permissions, ShareAcknowledge (79). Internal topics: as for Fetch. */
   78: { upTo: 2, group: group(READ), topic: topic(READ), internalTopic: cluster(DESCRIBE) },
@@ -235,9 +237,11 @@ export const PERMISSIONS = {
   86: { upTo: 0, all: [cluster(CLUSTER_ACTION)] },
   /** ReadShareGroupStateSummary */
   87: { upTo: 1, all: [cluster(CLUSTER_ACTION)] },
-  /** StreamsGroupHeartbeat. Every topic of the topology. Missing internal topics need `any`, or `created` for each. */
+  /**
+   * StreamsGroupHeartbeat. `topic` is needed for every topic of the topology. Missing internal topics need `any`, or `created` for each.
+   */
   88: { upTo: 1, group: group(READ), topic: topic(DESCRIBE), created: topic(CREATE), any: cluster(CREATE) },
-  /** StreamsGroupDescribe. Every topic of the topology. */
+  /** StreamsGroupDescribe. `topic` is needed for every topic of the topology. */
   89: { upTo: 1, group: group(DESCRIBE), topic: topic(DESCRIBE) },
   /** DescribeShareGroupOffsets */
   90: { upTo: 1, group: group(DESCRIBE), topic: topic(DESCRIBE) },
@@ -260,7 +264,10 @@ interface Asker {
   readonly apiName: string;
 }
 
-/** Costs nothing without an authorizer. `isQuiet`: the answer shows less without the permission, and refuses nothing. */
+/**
+ * Checks one permission, at no cost without an authorizer. Set `isQuiet` if a denial only makes the response show less, and rejects
+ * nothing.
+ */
 export function isAllowed(
   { authorizer }: Asked,
   { connection, apiName }: Asker,
@@ -295,7 +302,9 @@ export function mayList(
   return !connection.namePrefix || name.startsWith(connection.namePrefix) || isAccepted(asked, connection, name);
 }
 
-/** As `mayList`, for a pattern that the broker matches. One with `__tenant` asks for offered topics as a name does. */
+/**
+ * Like `mayList`, for a pattern that the broker matches. A pattern with `__tenant` matches offered topics too, as an explicit name does.
+ */
 export function mayMatch(asked: AskedWithImage, context: Asker, right: Right, pattern: string, name: string): boolean {
   if (!isAllowed(asked, context, right, name, true)) return false;
   const { connection } = context;
@@ -325,7 +334,7 @@ export function mayAdoptSchemas(asked: Asked, context: Asker, topicName: string)
   return isAllowed(asked, context, PERMISSIONS[33].topic, topicName) && isAllowedOnCluster(asked, context, PERMISSIONS[33].cluster);
 }
 
-/** For one resource of the APIs about settings: a topic, a group, or what belongs to the cluster. */
+/** Checks the permission for one resource of the config APIs: a topic, a group, or a resource of the cluster. */
 export function findConfigRefusal(
   asked: Asked,
   context: Asker,
@@ -347,7 +356,9 @@ export const PROFILE_PERMISSION: Right = cluster(ALTER);
 
 export const refusalOf = ({ refusal }: Right): ApiError => ({ code: refusal, message: errorInfo(refusal)?.message ?? null });
 
-/** The handlers as they are served: each asks for the permissions that its whole API needs. Without an authorizer they stay the same objects. */
+/**
+ * Wraps each handler in the check of the permissions that its whole API needs. Without an authorizer the handlers are returned unchanged.
+ */
 export function guardHandlers(authorizer: Authorizer, handlers: readonly ApiHandler[]): readonly ApiHandler[] {
   const table: Readonly<Record<number, ApiPermissions>> = PERMISSIONS;
   return handlers.map((handler) => {

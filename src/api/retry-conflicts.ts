@@ -10,7 +10,7 @@ import type { ApiServices } from "./services.ts";
 const MAX_ROUNDS = 10;
 
 export interface Attempts {
-  /** What is changed, for people: "settings". */
+  /** A human-readable name of what is changed, such as "settings". */
   readonly subject: string;
   /** Name of the log line that says why the metadata log could not be written. */
   readonly failedEvent: EventName;
@@ -19,13 +19,16 @@ export interface Attempts {
   readonly timeoutMs?: number;
 }
 
-/** How long an attempt may take, and when the client no longer waits by the monotonic clock. */
+/** `deadlineMs` is how long an attempt may take. `endMs` is the monotonic time at which the client stops waiting. */
 export interface Deadline {
   readonly deadlineMs: number;
   readonly endMs: number;
 }
 
-/** Answers what `attempt` does. It reads the image, and is called again after "conflict". An ApiError: the change was not made, or it is not certain. */
+/**
+ * Returns the result of `attempt`, which reads the image and is called again after "conflict". An ApiError means that the change was not
+ * made, or that its outcome is unknown.
+ */
 export async function retryConflicts<Outcome>(
   { config, clock, logger }: Pick<ApiServices, "clock" | "config" | "logger">,
   { subject, failedEvent, fields, timeoutMs = config.getNumber("request.timeout.ms") }: Attempts,

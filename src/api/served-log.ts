@@ -12,11 +12,14 @@ import type { ApiServices } from "./services.ts";
 
 export interface NotServed {
   readonly errorCode: number;
-  /** The partition is this broker's, and its log could not be opened. That is in our log. */
+  /** Whether this broker leads the partition, but could not open its log. The cause has been logged. */
   readonly isTrouble: boolean;
 }
 
-/** Before topics are answered as unknown: another broker may have created them a moment ago. A name counts only where there is no id. */
+/**
+ * Catches up with the metadata log if a topic is unknown, because another broker may just have created it. A topic's name is used only if
+ * it has no id.
+ */
 export async function readOnIfUnknown(
   metadata: Pick<ClusterMetadata, "image" | "readOn">,
   topics: readonly { readonly name: string | null; readonly topicId?: string }[],
@@ -28,8 +31,8 @@ export async function readOnIfUnknown(
 }
 
 /**
- * The same in turns, for a listing that may name all topics. It ends if the client leaves, which a request that changes something must not.
- * `nameOf` returns undefined for an element that is no topic.
+ * Like `readOnIfUnknown`, but spread over event-loop iterations, for a listing that may name all topics. It stops if the client
+ * disconnects, so a request that changes something must not use it. `nameOf` returns undefined for an element that is not a topic.
  */
 export async function readOnIfAnyUnknown<Element>(
   { clock, metadata }: Pick<ApiServices, "clock" | "metadata">,
@@ -45,7 +48,10 @@ export async function readOnIfAnyUnknown<Element>(
   if (isAnyUnknown) await metadata.readOn();
 }
 
-/** The topic as the image has it. Another broker may have created it a moment ago: the image reads on before the answer is "none". */
+/**
+ * Finds a topic in the image. Before it returns undefined, it catches up with the metadata log, because another broker may just have
+ * created the topic.
+ */
 export async function findTopic(metadata: Pick<ClusterMetadata, "image" | "readOn">, name: string): Promise<TopicView | undefined> {
   const found = metadata.image.getTopic(name);
   if (found !== undefined) return found;
@@ -58,8 +64,8 @@ export function findProducedTopic(image: ImageView, { name, topicId }: TopicProd
 }
 
 /**
- * Why a partition is not served here, for a client that gives the leader epoch that it knows (-1: none). One above ours comes from a newer image than this
- * broker has: the client is told to ask again, and keeps what it knows.
+ * Adjusts the error of a partition that is not served here, given the client's leader epoch (-1 for none). A higher epoch than this
+ * broker's comes from newer metadata. UNKNOWN_LEADER_EPOCH then makes the client retry and keep its metadata.
  */
 export function codeForEpoch(errorCode: number, requestedEpoch: number, view: PartitionView | undefined): number {
   const isBehind = errorCode === ErrorCodes.NOT_LEADER_OR_FOLLOWER && view !== undefined && requestedEpoch > view.leaderEpoch;
@@ -83,8 +89,8 @@ export function findLogToRead(
 }
 
 /**
- * `topic`: as the image has it; undefined when it has none. `isAppending`: waits while the partition is frozen. It does not wait for an
- * opening that is stuck. Never rejects.
+ * Finds or opens the log. `topic` comes from the image, and is undefined if it is unknown. With `isAppending`, the call waits while the
+ * partition is frozen. It does not wait for an open that is stuck. Never rejects.
  */
 export async function findServedLog(
   { partitions, logger }: Pick<ApiServices, "partitions" | "logger">,

@@ -46,9 +46,9 @@ import type { StatsSources } from "./stats/stats-sources.ts";
 /** How a broker finds out that it was taken over. `fencing/answer-rules.ts` says which answers need what. */
 export interface Fencing {
   readonly confirmations: Pick<Confirmations, "noteArrival" | "confirm">;
-  /** Always true without a remote side. */
+  /** Returns whether this broker holds its lease. It is always true if the WAL has no remote side. */
   hasLease(): boolean;
-  /** Another broker answers, and would announce a takeover. */
+  /** Returns whether another broker responds, which would announce a takeover. */
   reachesPeer(): boolean;
 }
 
@@ -90,19 +90,19 @@ export interface ApiServices {
   // Partitions and their records.
   readonly partitions: PartitionRegistry;
   readonly storage: Storage;
-  /** What of each partition lies in the object store. */
+  /** The offset ranges of each partition that are in the object store. */
   readonly ranges: CommittedRangesPort;
   readonly waiters: FetchWaiters;
   readonly topicRules: TopicRulesCache;
   readonly crc32c: Crc32c;
-  /** Content of a compressed batch, bounded; see protocol's compression. */
+  /** Decompresses a batch's records up to a size limit. See `protocol/compression.ts`. */
   readonly decompress: Decompress;
   readonly blockCodecs: BlockCodecs;
 
   // Groups and transactions.
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
-  /** What is asked before a transaction's first batch in a partition: the coordinator, or who asks it. */
+  /** Verifies a transaction before its first batch in a partition. It is the coordinator, or a proxy that asks the coordinator. */
   readonly gate: TransactionGate;
   readonly markers: MarkerWriter;
   /** The state of the share-partitions in the shards of this broker. */

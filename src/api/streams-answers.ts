@@ -6,7 +6,7 @@ import type { ApiServices } from "./services.ts";
 
 type Services = Pick<ApiServices, "config" | "metadata">;
 
-/** A string of the protocol has at most 32,767 bytes, and a character takes up to three. */
+/** The maximum number of characters in a message. A protocol string has at most 32,767 bytes, and a character takes up to three. */
 const MAX_MESSAGE_LENGTH = 10_000;
 
 /** For messages that quote names from a request. */

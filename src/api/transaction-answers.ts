@@ -4,10 +4,10 @@ import { transactionErrorCode } from "../transaction/transaction-errors.ts";
 import type { AddPartitionsRequest, TransactionError } from "../transaction/transaction-types.ts";
 import type { ApiServices } from "./services.ts";
 
-/** A producer id that nobody has; -1 says "none" to Kafka. */
+/** A producer id that no producer has. It is not -1, which means "no producer id" in Kafka. */
 const UNKNOWN_PRODUCER_ID = -2;
 
-/** A client's producer id (any int64): what was never assigned stays what nobody has. */
+/** Converts a client's producer id, which can be any int64. An id that can never have been assigned becomes UNKNOWN_PRODUCER_ID. */
 export function toProducerId(value: bigint): number {
   return value === -1n || (value >= 0n && value <= BigInt(Number.MAX_SAFE_INTEGER)) ? Number(value) : UNKNOWN_PRODUCER_ID;
 }

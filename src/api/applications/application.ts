@@ -76,12 +76,12 @@ export class Application {
   readonly zones: string[] = [];
   readonly groups = new UsedNames();
   readonly transactionalIds = new UsedNames();
-  /** Whether it has tried to, also in vain. To look for a group or to join one counts as consuming. */
+  /** Whether the application has tried to consume, even without success. Looking up or joining a group counts as consuming. */
   hasConsumed = false;
   hasProduced = false;
-  /** Undefined once it has sent a request that a client does not send to its bootstrap address. */
+  /** Undefined once the application has sent a request that clients do not send to a bootstrap server. */
   metadataRequests: MetadataRequests | undefined = new MetadataRequests();
-  /** When it has last read or written a topic. */
+  /** The time when the application last read or wrote a topic. */
   lastRecordsMs = Number.NEGATIVE_INFINITY;
   connections = 0;
   lastMs: number;
@@ -95,9 +95,9 @@ export class Application {
   #previousPeriodMs: number;
   /** The time up to `countedMs` is in `#throttledMs`. */
   #throttle: { countedMs: number; untilMs: number } | undefined;
-  /** By the topic's name or id, whichever the request has. */
+  /** The key is the topic's name or id, whichever the request has. */
   #topics: Map<string, TopicUse> | undefined;
-  /** The latest last. */
+  /** The most recent error is last. */
   #errors: RememberedError[] | undefined;
   #hints: Map<string, ClientHintFields & { readonly atMs: number }> | undefined;
 
@@ -119,7 +119,7 @@ export class Application {
     return this.#topics ?? NO_TOPICS;
   }
 
-  /** Whether it has used the topic, or got an error for it. */
+  /** Returns whether the application has used the topic, or has received an error for it. */
   hasTopic(name: string, topicId: string | undefined): boolean {
     const isUsed = this.#topics?.has(name) === true || (topicId !== undefined && this.#topics?.has(topicId) === true);
     return isUsed || this.#errors?.some(({ key }) => key.topic === name) === true;

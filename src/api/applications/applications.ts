@@ -69,11 +69,11 @@ export class Applications {
   readonly options: ApplicationsOptions;
   /** Undefined until the broker has read the metadata log. */
   topics: TopicSource | undefined;
-  /** The answered requests that neither brought nor took records, also those before a login. New connections count too. */
+  /** The number of completed requests that carried no records, including those before authentication. New connections count too. */
   requestsWithoutRecords = 0;
   /** By transactional id. */
   readonly claims = new BoundedMap<string, TransactionalClaim>(MAX_CLAIMS);
-  /** Those of this broker's transaction coordinator, by transactional id. */
+  /** The transactions that this broker's transaction coordinator has aborted by force, by transactional id. */
   forcedAborts: ReadonlyMap<string, ForcedAbort> = new Map();
   readonly fetchPositions = new FetchPositions();
   readonly writtenTopics: WrittenTopics;
@@ -83,7 +83,7 @@ export class Applications {
   #others: Application | undefined;
   readonly #replaced = new RateMeter(0);
   #forgotten = { count: 0, lastMs: 0 };
-  /** By API, error code and kind. All come from fixed sets. */
+  /** The error counts by API, error code and kind. All three come from fixed sets. */
   readonly #errorCounts = new Map<string, Map<number, Map<ErrorKind, number>>>();
 
   constructor(options: ApplicationsOptions) {
@@ -136,7 +136,7 @@ export class Applications {
     gone.set(application, toKey(application.principal, application.clientId, host));
   }
 
-  /** Also writes the sample of errors that the level `debug` has. */
+  /** Records an error of the application, and logs a sample of the errors at the level `debug`. */
   noteError(application: Application, key: ErrorKey, count: number, nowMs: number, explain: () => Explanation): void {
     const explanation = application.noteError(key, count, nowMs, explain);
     if (explanation === undefined || key.api === null) return;
@@ -151,7 +151,7 @@ export class Applications {
     });
   }
 
-  /** A connection was turned away before it could say who it is. */
+  /** Records a connection that was closed before the client identified itself. */
   noteRefused(error: "TLS_HANDSHAKE_FAILED" | "CONNECTION_CLOSED", failure: ConnectionFailure, listener: string, remote: string): void {
     this.countConnection();
     const [host, nowMs] = [hostOf(remote), this.options.clock.monotonicMs()];
@@ -161,7 +161,7 @@ export class Applications {
     this.leave(application, host);
   }
 
-  /** Without the entry for all further clients. */
+  /** Lists the applications, without the shared entry for further clients. */
   list(): IteratorObject<Application> {
     return this.#all.values();
   }
@@ -192,7 +192,10 @@ export class Applications {
     return image?.getTopicById(key) ?? image?.getTopic(key);
   }
 
-  /** `request` only saves work. The caller must apply it again, after it has hidden what the asker may not see. */
+  /**
+   * Builds the report. Filtering by `request` here only saves work. The caller must filter again after it has hidden what the requester may
+   * not see.
+   */
   report(request: ClientsRequest = {}): ClientsReport {
     const { clock } = this.options;
     const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];

@@ -40,7 +40,7 @@ import type { TransactionFacts } from "./transaction-reasons.ts";
 import { LastName } from "./used-names.ts";
 import { WrittenRecords } from "./written-records.ts";
 
-/** Further errors of one response are only counted. */
+/** The maximum number of errors that are recorded for one response. Further errors are only counted. */
 const MAX_ERRORS_OF_RESPONSE = 10;
 
 /** The time after which a connection that had to share an entry asks again for an entry of its own. */
@@ -78,7 +78,7 @@ export class ClientActivity {
   readonly #applications: Applications;
   readonly #client: ObservedClient;
   #application: Application | undefined;
-  /** What the connection was called when it joined `#application`. */
+  /** The principal and client id that the connection had when it joined `#application`. */
   #principal = "";
   #clientId: string | null = null;
   #joinsAgainMs = Number.POSITIVE_INFINITY;
@@ -87,7 +87,7 @@ export class ClientActivity {
   #denial: Denial | undefined;
   #produceCount = 0;
   #hasAskedForProducerId = false;
-  /** Of the last batch with the sequence number 0. */
+  /** The producer id of the last batch with the sequence number 0. */
   #producerId = -1;
   readonly #group = new LastName();
   readonly #transactionalId = new LastName();
@@ -101,7 +101,10 @@ export class ClientActivity {
     applications.countConnection();
   }
 
-  /** The request's frame must still be valid. `openCount`: the connection's requests without a sent response, with this one. */
+  /**
+   * Records a completed request, whose frame must still be valid. `openCount` is the number of the connection's requests whose response has
+   * not been sent, including this one.
+   */
   noteAnswered(request: AnsweredRequest, response: unknown, openCount: number, nowMs: number): void {
     const { errors, message, handler } = request;
     if (errors !== undefined) this.#applications.countErrors(handler.api.name, errors);
@@ -169,7 +172,7 @@ export class ClientActivity {
     this.#leaveIfEnded();
   }
 
-  /** For a Produce with acks=0, whose errors reach nobody else. */
+  /** Records the errors of a Produce request with acks=0. The client receives no response, so they appear nowhere else. */
   noteUnsent(request: ProduceRequest, response: ProduceResponse): void {
     const parts = response.responses.flatMap(({ partitionResponses }) => partitionResponses);
     const errors = parts.filter(({ errorCode }) => errorCode !== ErrorCodes.NONE).map((part) => ({ code: part.errorCode, part }));
@@ -180,12 +183,12 @@ export class ClientActivity {
     this.#leaveIfEnded();
   }
 
-  /** The response's error then says which permission is missing. */
+  /** Remembers an ACL denial, so that the explanation of the response's error can name the missing permission. */
   noteDenial(denial: Denial): void {
     this.#denial = denial;
   }
 
-  /** `throttling` undefined: the broker is overloaded. */
+  /** Records that the client was throttled. If `throttling` is undefined, the cause is broker overload and not a quota. */
   noteThrottled(throttleMs: number, throttling?: Throttling): void {
     const nowMs = this.#now();
     const application = this.#findApplication(this.#client.clientId, nowMs);
@@ -195,7 +198,9 @@ export class ClientActivity {
     this.#leaveIfEnded();
   }
 
-  /** `user`: the name that was tried, if that user exists. Any other name may be a password in the wrong field. */
+  /**
+   * Records a failed authentication. `user` is set only if that user exists, because any other name may be a password in the wrong field.
+   */
   noteFailedLogin(failure: ConnectionFailure, user: string | undefined): void {
     const principal = this.#client.login?.isDone === true ? this.#client.principal : user === undefined ? null : `User:${user}`;
     this.#noteFailure(principal, "SASL_AUTHENTICATION_FAILED", failure);
@@ -225,7 +230,7 @@ export class ClientActivity {
     return this.#applications.options.clock.monotonicMs();
   }
 
-  /** Undefined after the connection's end. */
+  /** Returns undefined after the connection has closed. */
   #getPositions(): ConnectionPositions | undefined {
     if (this.#isEnded) return undefined;
     this.#positions ??= new ConnectionPositions(this.#applications.fetchPositions, this.#client);
@@ -283,7 +288,7 @@ export class ClientActivity {
     application.metadataRequests?.note(host, () => this.#applications.getAddresses(listenerName), errors !== undefined, nowMs);
   }
 
-  /** `answers` undefined: no partition has an error. */
+  /** Records a write to one topic. `answers` is undefined if no partition has an error. */
   #noteWritten(
     use: TopicUse,
     topicKey: string,
@@ -339,7 +344,7 @@ export class ClientActivity {
     habits.produceCount++;
     habits.produceMs += nowMs - request.receivedMs;
     if (openCount >= MAX_IN_FLIGHT) habits.crowdedCount++;
-    // The first batch stands for all.
+    // Only the first batch is examined, as a sample of the request.
     const batch = topicData[0]?.partitionData[0]?.records;
     if (!(batch instanceof Uint8Array) || batch.length < BATCH_HEADER_BYTES) return;
     habits.noteBatch(batch.length, getInt32(batch, RECORD_COUNT_AT), request.frame.length);
@@ -358,7 +363,7 @@ export class ClientActivity {
     return bytes;
   }
 
-  /** A producer that only raises its own epoch sends its id. */
+  /** A producer that only bumps its own epoch sends its producer id. That is not a new claim. */
   #noteClaim({ transactionalId, producerId }: InitProducerIdRequest, response: InitProducerIdResponse, nowMs: number): void {
     if (transactionalId === null || producerId !== -1n) return;
     // With an open transaction, the earlier producer is fenced at once, and the new one must ask again.

@@ -1,4 +1,4 @@
-/** Searches a broker's applications for the candidates of `protocol/clients/client-findings-report.ts`. It hides nothing. */
+/** Searches a broker's applications for the candidates of `protocol/clients/client-findings-report.ts`. It applies no ACLs. */
 import type { TopicView } from "../../metadata/cluster-metadata.ts";
 import type { MetadataOnlyFields, OldTimestampFields, TopicWritesFields } from "../../protocol/clients/client-findings-report.ts";
 import { type ApplicationName, TOOL_CLIENT_IDS } from "../../protocol/clients/clients-report.ts";
@@ -16,7 +16,10 @@ function listRoutes({ listeners, addresses }: Application): string[] {
   return listeners.flatMap((listener) => addresses.map((host) => `${listener} ${host}`));
 }
 
-/** Leaves out an application if others on its hosts read or write through its listener. It is then a tool that only needs metadata. */
+/**
+ * Lists the applications that keep requesting only metadata. An application is left out if others on its hosts read or write through its
+ * listener, because it is then a tool that only needs metadata.
+ */
 export function listMetadataOnly(applications: Applications): MetadataOnlyFields[] {
   const nowMs = applications.options.clock.monotonicMs();
   const isNoTool = ({ clientId }: Application): boolean => !TOOL_CLIENT_IDS.includes(clientId);
@@ -33,7 +36,7 @@ export function listMetadataOnly(applications: Applications): MetadataOnlyFields
     });
 }
 
-/** The latest first. A topic whose settings now keep such records is left out. */
+/** Lists the writers of already expired records, most recent first. A topic whose configs now retain such records is left out. */
 export function listOldTimestamps(applications: Applications): (OldTimestampFields & { readonly application: ApplicationName })[] {
   const { clock } = applications.options;
   const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()];

@@ -9,10 +9,10 @@ import type { Explanation } from "./explanation.ts";
 export type ConnectionFault = HandshakeFault | LoginFault | "speaks-tls" | "request-too-large" | "address-connections" | "connection-rate";
 
 export interface ConnectionFailure {
-  /** It is also in the log. */
+  /** The reason, which is also logged. */
   readonly reason: string;
   readonly fault?: ConnectionFault | undefined;
-  /** That of a SASL mechanism, which knows more than a fault says. */
+  /** The remedy from a SASL mechanism, which is more specific than the remedy for the fault. */
   readonly remedy?: string | undefined;
 }
 
@@ -34,7 +34,7 @@ const REMEDIES: Readonly<Record<ConnectionFault, string | undefined>> = {
   "address-connections": "Share clients within the application, or raise `max.connections.per.ip`.",
   "tenant-connections": "Share clients within the application, or ask an operator for more connections.",
   "connection-rate": "Keep connections open, or raise the quota.",
-  // Its reason has the remedy.
+  // The reason of this fault already contains the remedy.
   "tenant-closed": undefined,
 };
 
@@ -49,7 +49,7 @@ const QUOTAS: Readonly<Record<Throttling["quota"], { readonly name: string; show
   mutation: { name: "controller_mutation_rate", show: (rate) => `${rate} partitions a second` },
 };
 
-/** Undefined: no quota is the cause. The broker is overloaded. */
+/** Explains why a client is throttled. If `throttling` is undefined, the cause is broker overload and not a quota. */
 export function explainThrottling(throttling: Throttling | undefined): Explanation {
   if (throttling === undefined) {
     return {

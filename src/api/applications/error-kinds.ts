@@ -61,7 +61,7 @@ const ROUTINE = toCodes([
   "OPERATION_NOT_ATTEMPTED",
 ]);
 
-/** By API. These errors are a mistake in other APIs. */
+/** The errors that are routine only in one API, by API name. In other APIs they indicate a mistake. */
 const ROUTINE_IN: Readonly<Record<string, ReadonlySet<number>>> = {
   ApiVersions: toCodes(["UNSUPPORTED_VERSION"]),
   LeaveGroup: toCodes(["UNKNOWN_MEMBER_ID"]),
@@ -80,7 +80,9 @@ const BROKER = toCodes([
   "NOT_ENOUGH_REPLICAS_AFTER_APPEND",
 ]);
 
-/** Produce answers NOT_ENOUGH_REPLICAS for a transaction's errors that producers must retry. Its cause has the real one. */
+/**
+ * Produce returns NOT_ENOUGH_REPLICAS for transaction errors that producers must retry. This finds the real error in the attached cause.
+ */
 function findUnderlyingCode({ code, part }: WrittenError): number {
   if (code !== ErrorCodes.NOT_ENOUGH_REPLICAS) return code;
   const cause = findCause(part);

@@ -8,7 +8,7 @@ import { tryReadOldCause } from "../../protocol/causes/old-wordings.ts";
 const reasons = new WeakMap<object, string>();
 const causes = new WeakMap<object, ErrorCause>();
 
-/** A sentence for people, by which no code decides. It must quote nothing from a record. */
+/** Attaches a reason for operators to read. No code may depend on the text, and it must quote nothing from a record. */
 export function attachReasonText(part: object, reason: string): void {
   reasons.set(part, reason);
 }
@@ -21,7 +21,10 @@ export function attachCause(part: object, cause: ErrorCause): void {
   causes.set(part, cause);
 }
 
-/** A part has only its message if it comes from a leader of an earlier release, or from the source of a link. */
+/**
+ * Returns the attached cause, or parses it from the error message. A response part has only the message if it comes from a leader of an
+ * earlier release, or from the source cluster of a link.
+ */
 export function findCause(part: object): ErrorCause | undefined {
   return causes.get(part) ?? tryReadOldCause((part as { readonly errorMessage?: string | null }).errorMessage);
 }

@@ -25,11 +25,11 @@ export interface Circumstances {
   readonly request: unknown;
   readonly error: FoundError;
   readonly principal: string;
-  /** Also if the request has only the topic's id. */
+  /** The topic's name, even if the request has only the topic's id. */
   readonly topicName: string | undefined;
-  /** Undefined: the topic does not exist, or the error is about none. */
+  /** Undefined if the topic does not exist, or if the error is not about a topic. */
   readonly topic: (TopicView & Pick<BatchRules, "maxMessageBytes" | "brokerLimit">) | undefined;
-  /** The last one of the connection. */
+  /** The connection's most recent ACL denial. */
   readonly denial: Denial | undefined;
   /** Undefined: the request has no transactional id, or no epoch. */
   readonly transaction: TransactionFacts | undefined;
@@ -42,7 +42,7 @@ export interface Circumstances {
 
 type Explain = (circumstances: Circumstances) => Explanation;
 
-/** The messages of their responses may repeat a password or a URL that the client has sent. */
+/** The error messages of these APIs may repeat a password or a URL that the client has sent. */
 const APIS_WITH_SECRETS = /^(DescribeCluster|(Incremental)?AlterConfigs|CreateTopics|AlterUserScramCredentials|Sasl.*|.*DelegationToken)$/;
 
 const LOOK_AT_CLUSTER = "Run `weir cluster`, and read the broker's log.";

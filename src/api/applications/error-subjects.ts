@@ -16,7 +16,10 @@ export interface ErrorSubject {
 
 export interface FoundError extends WrittenError {
   readonly subject: ErrorSubject;
-  /** How many parts of the response have this code for this topic, group and transactional id. The other fields are those of the first. */
+  /**
+   * The number of parts of the response that have this error code for this topic, group and transactional id. The other fields describe the
+   * first of them.
+   */
   count: number;
 }
 
@@ -24,7 +27,10 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** The `keyType` of FindCoordinator for a transactional id. */
 const TRANSACTION_KEY = 1;
-/** Further errors of a response are only in the metric. To look at 100,000 would block the event loop for about 300 ms. */
+/**
+ * The maximum number of errors that are examined in one response. Further errors are only counted in the metric. Examining 100,000 would
+ * block the event loop for about 300 ms.
+ */
 export const MAX_EXAMINED_ERRORS = 5_000;
 
 const toName = (value: unknown): string | undefined => (typeof value === "string" && value !== "" ? value : undefined);
@@ -35,7 +41,7 @@ export function findErrorSubjects(request: unknown, response: unknown, errors: r
   let byPart = new Map<object, WrittenError[]>();
   let remainingCount = 0;
   const found = new Map<string, FoundError>();
-  // A key has numbers for the names. A name of 32 kB would otherwise be copied for each partition.
+  // The map key uses a number for each name. A name of 32 kB would otherwise be copied for each partition.
   const numbers = new Map<string | undefined, number>();
   const numberOf = (name: string | undefined): number => numbers.getOrInsert(name, numbers.size);
   // AddPartitionsToTxn has its own name for the field.
@@ -67,7 +73,7 @@ export function findErrorSubjects(request: unknown, response: unknown, errors: r
   return [...found.values()];
 }
 
-/** A part of a response is about what it names, and otherwise about what the parts around it name. */
+/** Returns the resources that a part of a response is about. A part inherits those that it does not name from its enclosing parts. */
 function narrow(outer: ErrorSubject, part: Fields, isKeyTransactional: boolean): ErrorSubject {
   const resourceName = toName(part.resourceName);
   const ofResource = (type: number): string | undefined => (part.resourceType === type ? resourceName : undefined);

@@ -10,17 +10,20 @@ import { ANY_HOST, type ConsumedPartition, cutClientId, type Fetcher, type Fetch
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/fetch.ts";
 import type { ListOffsetsRequest } from "../../protocol/messages/list-offsets.ts";
 
-/** For all connections together. Each takes about 150 bytes. */
+/** The maximum number of tracked fetch positions of all connections together. Each takes about 150 bytes. */
 export const MAX_POSITIONS = 100_000;
 /** The maximum number of connections of one client id and host that are reported for a partition. */
 const MAX_FETCHERS = 8;
-/** A consumer asks for the end of a few topics. A monitoring tool asks for all. */
+/**
+ * The maximum number of topics in a ListOffsets request that is tracked. A consumer asks for the end offsets of a few topics, whereas a
+ * monitoring tool asks for all.
+ */
 const MAX_LISTED_TOPICS = 8;
 const MAX_TOPIC_KEY_CHARS = 255;
 const READ_EVERY_MS = 5_000;
 /** The time after a ListOffsets request in which every fetch is examined, so that the first offset in a partition is exact. */
 const BEGINNING_MS = 10_000;
-/** A larger request is not kept in memory. */
+/** The maximum size of a Fetch request that is kept in memory. */
 const MAX_KEPT_BYTES = 4_096;
 const LATEST_TIMESTAMP = -1n;
 const NO_OFFSET = -1n;
@@ -38,9 +41,9 @@ class FetchPosition {
   listedMs = 0;
   /** Each fetch of the connection's session includes the partition, without listing it. */
   isInSession = false;
-  /** When it first asked for the partition's end. */
+  /** The time when the client first asked for the partition's end offset. */
   askedForEndMs: number | undefined;
-  /** Where the client has last gone back to, and how often in a row. */
+  /** The offset that the client last seeked back to, and how many times in a row it did so. */
   rewind: { readonly offset: bigint; count: number; lastMs: number } | undefined;
 
   moveTo(offset: bigint, nowMs: number): void {
@@ -60,7 +63,10 @@ export class FetchPositions implements FetcherSource {
   readonly connections = new Set<ConnectionPositions>();
   count = 0;
 
-  /** Null: the limit has kept a connection of that client from recording all its partitions. */
+  /**
+   * Returns the fetchers of each partition. An entry is null if `MAX_POSITIONS` kept a connection of that client from recording all its
+   * partitions.
+   */
   findFetchers(partitions: readonly ConsumedPartition[], nowMs: number): (readonly Fetcher[] | null)[] {
     const wanted = new Map(partitions.map(([, , , clientId]) => [clientId, [] as ConnectionPositions[]]));
     for (const connection of this.connections) wanted.get(cutClientId(connection.client.clientId ?? ""))?.push(connection);
@@ -105,7 +111,7 @@ export class ConnectionPositions {
   readonly #all: FetchPositions;
   #count = 0;
   #fetchedMs = 0;
-  /** The fetch of `#fetchedMs`, if it has no session. */
+  /** The fetch that was recorded at `#fetchedMs`, if it has no fetch session. */
   #latest: FetchRequest | undefined;
   #isLatestRead = false;
   #readMs = Number.NEGATIVE_INFINITY;
@@ -123,7 +129,7 @@ export class ConnectionPositions {
     const isKept = sessionId === 0 && requestBytes <= MAX_KEPT_BYTES;
     const isDue = request !== this.#latest && (nowMs < this.#beginningUntilMs || nowMs - this.#readMs >= READ_EVERY_MS);
     if (isDue || !isKept) {
-      // Two fetches in a row show a seek back to a record.
+      // Comparing two consecutive fetches reveals a seek back to a record.
       this.readLatest();
       this.#read(request, sessionId !== 0, nowMs);
       this.#readMs = nowMs;
@@ -160,7 +166,7 @@ export class ConnectionPositions {
     }
   }
 
-  /** The response is no help, because it is encoded as it is made. */
+  /** Records which end offsets the client asks for. The response cannot be used, because it is encoded while it is built. */
   noteListOffsets({ topics }: ListOffsetsRequest, nowMs: number): void {
     if (topics.length > MAX_LISTED_TOPICS) return;
     this.#beginningUntilMs = nowMs + BEGINNING_MS;
@@ -178,7 +184,7 @@ export class ConnectionPositions {
     this.#count = 0;
   }
 
-  /** Undefined: the connection has not fetched the partition. */
+  /** Returns undefined if the connection has not fetched the partition. */
   describe(topicId: string, name: string, partition: number, nowMs: number): Fetcher | undefined {
     const byName = this.topics.get(name)?.get(partition);
     const position = this.topics.get(topicId)?.get(partition) ?? byName;
@@ -195,7 +201,7 @@ export class ConnectionPositions {
     };
   }
 
-  /** One connection gets at most half of the room, so that a client which lists invented partitions cannot take it all. */
+  /** One connection gets at most half of `MAX_POSITIONS`, so that a client that lists nonexistent partitions cannot use them all. */
   #tryAdd(topicKey: string, partition: number): FetchPosition | undefined {
     const known = this.topics.get(topicKey)?.get(partition);
     if (known !== undefined || topicKey.length > MAX_TOPIC_KEY_CHARS) return known;

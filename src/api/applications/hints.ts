@@ -13,9 +13,12 @@ const BATCH_SIZES = [16_384, 32_768, 65_536, 131_072];
 const FULL_SHARE = 0.85;
 /** The maximum number of in-flight requests of an idempotent producer. */
 export const MAX_IN_FLIGHT = 5;
-/** Responses from a WAL on a device come sooner, and then five small batches in flight carry enough. */
+/**
+ * The minimum mean produce latency for the hint `small-batches`. A WAL on a device responds faster, and then five small batches in flight
+ * give enough throughput.
+ */
 const SLOW_MS = 15;
-/** A request of this size has full batches of many partitions. `max.request.size` limits it then. */
+/** Requests above this size are ignored. They hold full batches of many partitions, and `max.request.size` is what limits them. */
 const LARGE_REQUEST_BYTES = 512 * 1024;
 /**
  * The minimum number of empty fetches for the hint `busy-polling`. A consumer with a `fetch.max.wait.ms` of 10 would need half a minute to
@@ -30,16 +33,16 @@ export class Habits {
   /** Connections that have ended after one or two Produce requests, and their requests. */
   shortConnectionCount = 0;
   shortConnectionRequests = 0;
-  /** Those of them whose producer had a new id. */
+  /** The number of those connections whose producer had a new producer id. */
   shortProducerCount = 0;
-  /** How often a connection went on with another producer id. */
+  /** The number of times that a connection switched to another producer id. */
   producerChangeCount = 0;
-  /** Produce responses for which the producer had all its requests in flight. */
+  /** The number of Produce responses at which the producer had its maximum of in-flight requests. */
   crowdedCount = 0;
   isThrottled = false;
-  /** Fetches that asked not to wait, and got nothing. */
+  /** The number of fetches that asked not to wait and returned no records. */
   emptyFetchCount = 0;
-  /** By the index in `BATCH_SIZES`. */
+  /** The number of full batches for each entry of `BATCH_SIZES`. */
   #fullBatchCounts: number[] | undefined;
 
   /** A batch is full if one more record would not have fitted. */

@@ -11,7 +11,7 @@ import { iterateRecords } from "../../protocol/records.ts";
 
 const SAMPLE_RECORDS = 500;
 const SAMPLE_BYTES = 256 * 1024;
-/** For all batches of a sample together. */
+/** The maximum decompressed size of all batches of one sample. */
 const MAX_DECOMPRESSED_BYTES = 8 * 1024 * 1024;
 const MAX_HEADERS = 1_000;
 const KEPT_MS = 60_000;
@@ -20,7 +20,7 @@ type Log = Pick<PartitionLog, "highWatermark" | "logStartOffset" | "read">;
 
 const kept = new WeakMap<Log, { readonly atMs: number; readonly sample: Promise<KeySample | undefined> }>();
 
-/** A partition is read at most once a minute, however many ask. Undefined: it cannot be read now. */
+/** Samples a partition's keys at most once a minute, and caches the result. Resolves to undefined if the partition cannot be read now. */
 export function sampleKeys(log: Log, decompress: Decompress, clock: Pick<Clock, "monotonicMs">): Promise<KeySample | undefined> {
   const [known, nowMs] = [kept.get(log), clock.monotonicMs()];
   if (known !== undefined && nowMs - known.atMs < KEPT_MS) return known.sample;

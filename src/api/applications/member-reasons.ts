@@ -1,4 +1,4 @@
-/** Explains UNKNOWN_MEMBER_ID. The request shows whether the client took itself for a member. */
+/** Explains UNKNOWN_MEMBER_ID. The request shows whether the client considered itself a group member. */
 import type { OffsetCommitRequest } from "../../protocol/messages/offset-commit.ts";
 
 const NOT_A_MEMBER = {
@@ -20,8 +20,9 @@ interface Commit {
 }
 
 /**
- * The member id does not tell the two apart. With `assign()`, librdkafka sends one in the consumer protocol. After a poll timeout, it sends
- * its former generation without one. Java's consumer protocol then sends no generation either, but its connection has sent heartbeats.
+ * The member id does not distinguish a non-member from a former member. With `assign()`, librdkafka sends one in the consumer protocol.
+ * After a poll timeout, it sends its former generation without one. Java's consumer protocol then sends no generation either, but its
+ * connection has sent heartbeats.
  */
 export function explainUnknownMember({ apiName, request, hasBeenMember }: Commit): typeof NOT_A_MEMBER {
   const hasNoGeneration = apiName === "OffsetCommit" && (request as OffsetCommitRequest).generationIdOrMemberEpoch < 0;

@@ -6,15 +6,17 @@ import { formatHostAndPort } from "../../base/ip-address.ts";
 import { isLoopbackHost } from "../../config/values.ts";
 import type { InitProducerIdRequest } from "../../protocol/messages/init-producer-id.ts";
 
-/** A request is a retry if it follows the one before within these limits. Closer ones belong to one burst. */
+/**
+ * A request counts as a retry if it follows the previous one within these limits. Requests that are closer together belong to one burst.
+ */
 const RETRY_MIN_MS = 250;
 const RETRY_MAX_MS = 3_000;
-/** librdkafka's producer may give up after nine retries in 18 s. */
+/** The minimum number of retries in a series. librdkafka's producer may give up after nine retries in 18 s. */
 const MIN_RETRIES = 7;
 /** The longest pause between two retries of one series. librdkafka picks one of its bootstrap servers at random for each try. */
 const PAUSE_MS = 45_000;
 const MIN_SERIES_MS = 10_000;
-/** A healthy client has done something else by then. */
+/** The time within which a healthy client sends a request other than a bootstrap request. */
 const PATIENCE_MS = 30_000;
 const SHOWN_MS = 600_000;
 const MAX_ADDRESSES = 5;

@@ -15,15 +15,21 @@ import {
 
 export const MAX_WRITTEN_TOPICS = 5_000;
 export const WRITE_WINDOW_MS = (WRITE_PERIODS + 1) * WRITE_PERIOD_MS;
-/** In each period. That is 50 records a second. */
+/** The minimum number of records in each period. That is 50 records a second. */
 const MIN_RECORDS = 1_000;
-/** Producers learn of new partitions within `metadata.max.age.ms`, which is 5 minutes by default. */
+/**
+ * The time for which a topic is not judged after partitions were added. Producers learn of new partitions within `metadata.max.age.ms`,
+ * which is 5 minutes by default.
+ */
 const GROWTH_MS = 360_000;
 const NOTHING: WritePeriodFields = { records: 0, partition: -1, partitionRecords: 0 };
 
 type Partitions = Pick<ImageView, "getPartition">;
 
-/** Kafka's, Weir's and those of Kafka Streams. Their keys, timestamps and retention are not an application's choice. */
+/**
+ * Returns whether the topic is internal to Kafka, Weir or Kafka Streams. An application does not choose the keys, timestamps and retention
+ * of such a topic.
+ */
 export function isInternalTopic({ name, isInternal }: TopicView): boolean {
   return isInternal || name.startsWith("_") || name.endsWith("-repartition") || name.endsWith("-changelog");
 }
@@ -32,14 +38,14 @@ export class TopicWrites {
   /** The candidate for the majority in the current period. */
   partition = -1;
   periodEndMs: number;
-  /** When a writer has last looked it up. */
+  /** The time when a writer last looked up this entry. */
   lastMs = 0;
   #topic: TopicView;
   #records = 0;
   #bytes = 0;
   #partitionRecords = 0;
   #lead = 0;
-  /** The latest first. */
+  /** The completed periods, most recent first. */
   #whole: WritePeriodFields[] = Array(WRITE_PERIODS).fill(NOTHING);
   /** The periods in a row that were uneven in the same partition, with the same leaders. */
   #unevenPeriods = 0;
@@ -125,7 +131,7 @@ export class TopicWrites {
 export class WrittenTopics {
   /** By topic id. */
   readonly #all = new Map<string, TopicWrites>();
-  /** Before this, the broker did not run, or had no room for some topic. */
+  /** The time since which the counts are complete. Before it, the broker was not running, or had no room for some topic. */
   #completeSinceMs: number;
   #sweptMs = 0;
 
@@ -133,7 +139,7 @@ export class WrittenTopics {
     this.#completeSinceMs = nowMs;
   }
 
-  /** The result is valid until its `periodEndMs`. Undefined: there is no room. */
+  /** Returns the topic's counts, which are valid until their `periodEndMs`. Returns undefined if there is no room for the topic. */
   open(topic: TopicView, image: Partitions, nowMs: number): TopicWrites | undefined {
     if (!this.#all.has(topic.topicId) && !this.#hasRoom(nowMs)) {
       this.#completeSinceMs = nowMs + WRITE_PERIOD_MS;
@@ -145,7 +151,10 @@ export class WrittenTopics {
     return writes;
   }
 
-  /** Those with many partitions come first. A healthy topic also looks uneven at a broker that leads only one of its partitions. */
+  /**
+   * Lists the unevenly written topics, those with many partitions first. A healthy topic also looks uneven at a broker that leads only one
+   * of its partitions.
+   */
   listUneven(image: Partitions & Pick<ImageView, "getTopicById">, nowMs: number): TopicView[] {
     const uneven: TopicWrites[] = [];
     for (const [topicId, writes] of this.#all) {

@@ -26,7 +26,7 @@ export interface TransactionFacts {
 }
 
 const FENCED: readonly number[] = [ErrorCodes.PRODUCER_FENCED, ErrorCodes.INVALID_PRODUCER_EPOCH];
-/** These have other causes too. With version 2 of transactions, a commit after a timeout gets the first. */
+/** These errors also have causes other than fencing. With transaction version 2, a commit after a timeout gets INVALID_TXN_STATE. */
 const MAYBE_FENCED: readonly number[] = [
   ErrorCodes.INVALID_TXN_STATE,
   ErrorCodes.TRANSACTION_ABORTABLE,

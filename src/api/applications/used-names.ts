@@ -23,7 +23,7 @@ export class UsedNames {
   }
 }
 
-/** The name of one kind that a connection has last used. It spares the application's list a lookup for each request. */
+/** Caches the group or transactional id that a connection used last. This avoids a lookup in the application's list for each request. */
 export class LastName {
   #name = "";
   #renewMs = 0;

@@ -5,11 +5,14 @@ import type { TopicWrites } from "./topic-writes.ts";
 
 /** The time by which a record may be older than the retention, for example after retries to a topic that keeps records only briefly. */
 const LATE_MS = 60_000;
-/** Fewer are taken for late events. */
+/** The minimum number of expired records that is reported. Fewer are treated as late events. */
 const MIN_OLD_RECORDS = 5;
 /** The time without old records after which a producer that sends current records counts as fixed. */
 const FIXED_MS = 60_000;
-/** As seconds, such a timestamp lies between 2011 and 2106. As milliseconds, it lies in January or February 1970. */
+/**
+ * The range of timestamps that are probably in seconds. As seconds, they lie between 2011 and 2106. As milliseconds, they lie in January or
+ * February 1970.
+ */
 const SECONDS = { min: 1_293_840_000, max: 2 ** 32 };
 
 export const isLikeSeconds = (timestamp: number): boolean => timestamp >= SECONDS.min && timestamp < SECONDS.max;
@@ -17,11 +20,11 @@ export const isLikeSeconds = (timestamp: number): boolean => timestamp >= SECOND
 export interface TimeRules {
   readonly retentionMs: number;
   readonly isLogAppendTime: boolean;
-  /** `cleanup.policy` has delete. */
+  /** Whether `cleanup.policy` includes `delete`. */
   readonly isDeleted: boolean;
 }
 
-/** A record with a lower timestamp is past its retention when it arrives. With 0, none is. */
+/** Returns the timestamp below which a record is already past its retention when it arrives. Returns 0 if no record can be. */
 export function getExpiredBeforeMs({ retentionMs, isLogAppendTime, isDeleted }: TimeRules, wallMs: number): number {
   return isLogAppendTime || !isDeleted || retentionMs < 0 ? 0 : Math.max(0, wallMs - retentionMs - LATE_MS);
 }
@@ -36,7 +39,7 @@ export interface OldRecords {
 
 /** Times are by the monotonic clock, except timestamps and `expiredBeforeMs`. */
 export class WrittenRecords {
-  /** The next two are looked up again at this time. */
+  /** The time at which `writes` and `expiredBeforeMs` are looked up again. */
   renewMs = 0;
   /** Undefined: the topic is internal, or not counted. */
   writes: TopicWrites | undefined;
@@ -46,7 +49,7 @@ export class WrittenRecords {
   busiestMs = 0;
   #old: OldRecords | undefined;
 
-  /** Undefined unless most of its records have been too old, since the first that was. */
+  /** Undefined unless most of the application's records have been too old, counted from the first such record. */
   get old(): Readonly<OldRecords> | undefined {
     const old = this.#old;
     return old !== undefined && (old.records >= MIN_OLD_RECORDS || isLikeSeconds(old.timestamp)) ? old : undefined;

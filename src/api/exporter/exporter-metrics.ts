@@ -1,6 +1,6 @@
 /**
  * The metrics of kafka_exporter, for `exporter.metrics.enable`. Their values are what Metadata, ListOffsets and OffsetFetch return.
- * A scrape collects them in short turns. It opens no log, and reads nothing from the bucket.
+ * A scrape collects them over several event-loop iterations. It opens no log, and reads nothing from the bucket.
  *
  * Invariant: brokers that have the same image export no series twice.
  *

@@ -1,7 +1,7 @@
 /** The names and labels of kafka_exporter's metrics, and the series that one scrape collects for them. */
 import type { ObservedFamily, Series } from "../../telemetry/telemetry.ts";
 
-/** For one metric at one broker. */
+/** The maximum number of series of one metric on one broker. */
 export const SERIES_MAX = 20_000;
 
 const PARTITION = ["topic", "partition"];

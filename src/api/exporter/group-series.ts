@@ -42,7 +42,7 @@ interface End {
 }
 
 const NO_OFFSET = -1;
-/** Far below the 10 s that Prometheus gives a scrape by default. */
+/** The time to wait for a leader's end offsets. It is far below Prometheus's default scrape timeout of 10 s. */
 const LEADER_DEADLINE_MS = 1_000;
 
 export async function addGroups(series: ExporterSeries, sources: GroupSources, scrape: Scrape): Promise<void> {
@@ -68,7 +68,7 @@ export async function addGroups(series: ExporterSeries, sources: GroupSources, s
   }
 }
 
-/** Adds the members, and returns the offsets. A shard that is loading would show old ones. */
+/** Adds the member counts, and returns the committed offsets. A shard that is loading is skipped, because its offsets would be stale. */
 async function collectGroups(series: ExporterSeries, { listShards }: GroupSources, { image, turns }: Scrape): Promise<Commits[]> {
   const commits: Commits[] = [];
   const topics = new Map<string, TopicView | undefined>();
@@ -92,7 +92,10 @@ async function collectGroups(series: ExporterSeries, { listShards }: GroupSource
   return commits;
 }
 
-/** By topic id, for the partitions that have a leader. A slow leader does not cost the responses of the others. */
+/**
+ * Returns the end offsets of the partitions that have a leader, by topic id. A slow leader does not cause the responses of the others to be
+ * lost.
+ */
 async function readEnds(topics: Iterable<TopicView>, { clock, sampler }: GroupSources, { image, replicas, turns }: Scrape) {
   const byTopic = new Map<string, End[]>();
   const byLeader = new Map<number, End[]>();

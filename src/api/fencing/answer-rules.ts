@@ -19,7 +19,7 @@ import * as elsewhere from "./ask-elsewhere.ts";
 import { isAboutBrokers, isCutOff } from "./cut-off.ts";
 import { beginsAsRefusal, isSameAsRefusal } from "./same-as-refusal.ts";
 
-/** Makes the retriable answer that sends the client to look for the leader or coordinator again. */
+/** Builds the retriable response that makes the client look up the leader or coordinator again. */
 type Refuse = (request: never, apiVersion: number) => object;
 
 type AnswerRule =
@@ -27,13 +27,22 @@ type AnswerRule =
   | { readonly kind: "confirmed"; readonly refuse: Refuse }
   /** A member's regular request. It needs the lease, and an error that the member acts on needs a confirmation too. */
   | { readonly kind: "leased"; readonly refuse: Refuse }
-  /** As "leased". Without the lease it is still handled before it is refused, so that sessions outlast an outage of the bucket. */
+  /**
+   * Like "leased", but without the lease the request is still handled before it is rejected, so that sessions survive an outage of the
+   * bucket.
+   */
   | { readonly kind: "heartbeat"; readonly refuse: Refuse }
-  /** It tells clients where to go. A broker that is cut off from the bucket and from all others closes the connection instead (`cut-off.ts`). */
+  /**
+   * The response directs clients to brokers. A broker that is cut off from the bucket and from all other brokers closes the connection
+   * instead (`cut-off.ts`).
+   */
   | { readonly kind: "directions" }
   /** The handler applies the rules to each partition. */
   | { readonly kind: "own" }
-  /** It is about the connection, or reads the image, which may lag on any broker, or sends a change, which the controller fences. */
+  /**
+   * No check is needed. The request is about the connection, or reads the image, which may lag on any broker, or sends a change, which the
+   * controller fences.
+   */
   | { readonly kind: "free" };
 
 const confirmed = (refuse: Refuse): AnswerRule => ({ kind: "confirmed", refuse });
@@ -125,7 +134,7 @@ export const ANSWER_RULES: Readonly<Record<string, AnswerRule>> = {
   UnregisterController: FREE,
 };
 
-/** With these a member keeps its partitions and asks again. */
+/** After these error codes, a member keeps its partitions and retries. */
 const HARMLESS_CODES: ReadonlySet<number> = new Set([
   ErrorCodes.NONE,
   ErrorCodes.REBALANCE_IN_PROGRESS,
@@ -135,7 +144,7 @@ const HARMLESS_CODES: ReadonlySet<number> = new Set([
   ErrorCodes.COORDINATOR_NOT_AVAILABLE,
 ]);
 
-/** The handlers as they are served. Without `fencing` they stay the same objects. */
+/** Wraps the handlers in their fencing checks. Without `fencing` they are returned unchanged. */
 export function fenceHandlers(
   { fencing, clock }: Pick<ApiServices, "fencing" | "clock">,
   handlers: readonly ApiHandler[],

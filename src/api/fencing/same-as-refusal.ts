@@ -12,7 +12,10 @@ const REFUSAL_CODES: readonly unknown[] = [
   ErrorCodes.COORDINATOR_LOAD_IN_PROGRESS,
 ];
 
-/** Looks only at the first entry of each list. So a successful response is told from a refusal at a fixed cost, without making one. */
+/**
+ * Checks only the first entry of each list. This distinguishes a successful response from a rejection in constant time, without building
+ * the rejection.
+ */
 export function beginsAsRefusal(response: object): boolean {
   if (response instanceof EncodedResponse) return REFUSAL_CODES.includes(response.errors?.[0]?.code);
   const fields = response as Readonly<Record<string, unknown>>;

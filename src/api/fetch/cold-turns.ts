@@ -8,9 +8,15 @@ import { Turns } from "../../base/turns.ts";
 import type { PartitionLog } from "../../partition/partition-log.ts";
 import type { ConnectionView } from "../handler.ts";
 
-/** Those of four answers, which take about as long as an index and a block from the object store. */
+/**
+ * The maximum number of partitions that are prefetched. They fill four responses, which take about as long as reading an index and a block
+ * from the object store.
+ */
 const ANNOUNCED_PARTITIONS = 64;
-/** A consumer that wants one record sends a second fetch before it leaves. */
+/**
+ * The number of a consumer's first fetches that trigger no prefetch. A consumer that wants one record sends a second fetch before it
+ * leaves.
+ */
 const UNANNOUNCED_FETCHES = 2;
 /** The maximum time for which storage may lack room for the request's first partition. After it, the response waits for that partition. */
 const STARVING_MS = 500;
@@ -24,13 +30,13 @@ interface ColdRead {
 }
 
 export interface ColdFetch<Read> {
-  /** In the order of the request. */
+  /** The partitions whose records are not in memory, in the order of the request. */
   readonly cold: readonly Read[];
-  /** The most that one partition gets of a full answer. */
+  /** The maximum number of bytes that one partition gets in a full response. */
   readonly shareBytes: number;
-  /** The answer has the bytes that the client waits for. */
+  /** Returns whether the response has the minimum bytes that the client waits for. */
   hasEnough(): boolean;
-  /** Reads as many as fit into the answer, and removes them from `reads`. */
+  /** Reads as many partitions as fit into the response, and removes them from `reads`. */
   read(reads: Read[]): Promise<void>;
 }
 
@@ -47,7 +53,7 @@ export function findColdTurns(connection: ConnectionView, clock: Clock): ColdTur
 class ColdTurns {
   fetchCount = 0;
   readonly #clock: Clock;
-  /** When the first partition of a request was last read or on its way. */
+  /** The last time that the first partition of a request was read or being prefetched. */
   #firstServedMs: number;
 
   constructor(clock: Clock) {
@@ -66,7 +72,7 @@ class ColdTurns {
     };
     await read(cold.filter(isDue));
     for (const { log, target, fromOffset, seenEnd } of unread.values().take(ANNOUNCED_PARTITIONS)) {
-      // An announcement sends its requests in microtasks. The await lets them run, so that their time counts for this turn.
+      // An announcement sends its requests in microtasks. The await lets them run, so that their time counts for this event-loop iteration.
       await (turns.isOver ? turns.next() : undefined);
       const maxBytes = Math.min(target.maxBytes, shareBytes);
       log?.announceRead(fromOffset, { endOffset: seenEnd, maxBytes, atLeastOneBatch: false, streamsInTurn: cold.length });
@@ -77,7 +83,7 @@ class ColdTurns {
     if (!hasNoRoom) this.#firstServedMs = nowMs;
     if (hasEnough() && nowMs - this.#firstServedMs < STARVING_MS) return;
     this.#firstServedMs = nowMs;
-    // Without room to read ahead, the partitions are at least read side by side.
+    // Without memory for prefetching, the partitions are at least read concurrently.
     if (unread.has(first) && (hasEnough() || !hasNoRoom)) {
       await read([first]);
       await read([...unread].filter(isDue));
@@ -93,8 +99,9 @@ function isDue({ log, fromOffset }: ColdRead): boolean {
 }
 
 /**
- * Reads whose records are at hand only compute, and ask for the next ones. So they run one after the other, in short turns. Once a read
- * has to wait, the rest run side by side, but still begin in short turns. `begin` never rejects.
+ * Starts the reads, and yields to the event loop between them when needed. Reads of cached records only use the CPU and prefetch the next
+ * records, so they run sequentially. Once a read has to wait, the rest run concurrently, but their starts are still spread over event-loop
+ * iterations. `begin` never rejects.
  */
 export async function beginInTurns<Read>(
   reads: readonly Read[],

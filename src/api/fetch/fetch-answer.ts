@@ -1,4 +1,4 @@
-/** From the reads of partitions to the topics and partitions of a Fetch response. */
+/** Converts partition reads to the topics and partitions of a Fetch response. */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import {
   type AbortedTransaction,
@@ -12,18 +12,18 @@ import { attachReasonText } from "../applications/error-notes.ts";
 import { type AbortedStart, isSameTopic, type TargetRead } from "./fetch-read.ts";
 
 const NO_RECORDS = new Uint8Array(0);
-/** The partitions of all responses share the parts of this one, so a part is replaced and never changed. */
+/** The partitions of all responses share the nested objects of this template, so these must be replaced and never mutated. */
 const BLANK = newPartitionData();
 const NONE_ABORTED: AbortedTransaction[] = [];
 
-/** As Kafka, which refuses these before it looks into a log. */
+/** The errors that Kafka returns before it accesses a log. */
 const EARLY_CODES: readonly number[] = [
   ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCodes.UNKNOWN_TOPIC_ID,
   ErrorCodes.TOPIC_AUTHORIZATION_FAILED,
 ];
 
-/** Neighbours of one topic share an entry, in the order asked for. */
+/** Groups consecutive partitions of one topic into one entry, in the order of the request. */
 export function groupByTopic(reads: readonly TargetRead[], partitions: readonly PartitionData[]): FetchableTopicResponse[] {
   const topics: FetchableTopicResponse[] = [];
   let start = 0;
@@ -76,7 +76,7 @@ export function describePartition(one: TargetRead, apiVersion: number, isReadCom
   data.lastStableOffset = lastStableOffset === highWatermark ? data.highWatermark : BigInt(lastStableOffset);
   data.logStartOffset = BigInt(logStartOffset);
   data.preferredReadReplica = one.replica ?? -1;
-  // As Kafka, which reads no record of a log that diverges.
+  // Kafka reads no records from a diverging log either.
   if (isReadCommitted && divergingEpoch === undefined)
     data.abortedTransactions = one.aborted.length === 0 ? NONE_ABORTED : one.aborted.map(describeAborted);
   if (slice !== undefined) data.records = slice;

@@ -15,7 +15,7 @@ import { type FetchRead, isInLastGap } from "./fetch-read.ts";
 
 /** Clients of this Fetch version or a later one get the empty batch without waiting. */
 export const PASSES_GAPS_FROM_VERSION = 12;
-/** Added to the wait of the others. kafka-go rounds the wait that it asks for down from its deadline. */
+/** The time that is added to the wait of older clients. kafka-go derives its maximum wait from its deadline by rounding down. */
 export const GAP_DELAY_MS = 5;
 
 /** Gives each reader in the last gap of its log the empty batch, within the limits of the fetch. */

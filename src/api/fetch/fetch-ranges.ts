@@ -14,7 +14,10 @@ export interface NamedRanges extends Omit<ReadLimits, "emptyBatchBytes"> {
 }
 
 const RANGES_MAX = 4;
-/** A range may have thousands of aborted transactions, and one answer takes only its first records. */
+/**
+ * The maximum number of aborted transactions that may begin within the named ranges. A range may have thousands, and one response takes
+ * only its first records.
+ */
 const ABORTED_MAX = 64;
 
 /** Undefined: no committed record lies between `fromOffset` and the limit, or a page must be read first. `sizeBytes` is an estimate. */

@@ -2,9 +2,10 @@
  * Reads the partitions of a Fetch once, without waiting for new records. Slices are references: the caller releases a FetchRead, or hands
  * its slices to a response, exactly once.
  *
- * Partitions are read in the order asked for, within `maxBytes` for all; the first batch found is whole even above the limits (KIP-74). What is
- * in memory is read at once; of the rest up to MAX_COLD_READS partitions are read side by side, each within its share of what is left. The next ones follow
- * as long as these were small and cached. A consumer that stays gets those first whose records are at hand (`cold-turns.ts`).
+ * Partitions are read in the order asked for, within `maxBytes` for all; the first batch found is returned complete even above the limits
+ * (KIP-74). What is in memory is read at once; of the rest up to MAX_COLD_READS partitions are read concurrently, each within its share of
+ * what is left. The next ones follow as long as these were small and cached. A long-running consumer first gets the partitions whose
+ * records are cached (`cold-turns.ts`).
  *
  * Batches without records (from log compaction or an abandoned WAL) are left out, because several client libraries fail on them. Where no
  * record follows them, the read notes the end of the gap, and `fetch-gaps.ts` takes the reader there.
@@ -32,7 +33,10 @@ type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "logger" |
 
 const NONE_ABORTED: readonly AbortedStart[] = [];
 const MAX_COLD_READS = 16;
-/** Further cold reads begin only below both: less time than a request to an object store takes, and a small part of the memory for such reads. */
+/**
+ * The time and byte limits below which a fetch starts further cold reads. The time is less than a request to an object store takes, and the
+ * bytes are a small part of the memory for such reads.
+ */
 const MORE_COLD_READS = { withinMs: 10, belowBytes: 2 * 1024 * 1024 };
 
 /** A partition as one fetch asks for it. */
@@ -43,7 +47,7 @@ export interface FetchTarget {
   readonly partition: number;
   readonly fetchOffset: number;
   readonly maxBytes: number;
-  /** -1: not checked. */
+  /** The value -1 disables the epoch check. */
   readonly currentLeaderEpoch: number;
   readonly lastFetchedEpoch: number;
 }
@@ -54,46 +58,49 @@ export type AbortedStart = Pick<AbortedTransaction, "producerId" | "firstOffset"
 export interface TargetRead {
   readonly target: FetchTarget;
   errorCode: number;
-  /** The request is answered at once because of it (an unknown topic alone makes a fetch wait like an empty one, as in Kafka). */
+  /** Whether this partition makes the fetch return at once. As in Kafka, a fetch with only an unknown topic waits like an empty one. */
   isUrgent: boolean;
   /** This broker may have been taken over, so the answer names no leader. */
   isUnverified: boolean;
   log: PartitionLog | undefined;
-  /** At a relay, in place of `log`: what the owner has said. */
+  /** The log's offsets as the leader reported them. A relay has them in place of `log`. */
   ends: LogEnds | undefined;
   slice: RecordsSlice | undefined;
-  /** For a relay, in place of `slice`. The size is an estimate. */
+  /** The object ranges for a relay to read, in place of `slice`. The size is an estimate. */
   named: { readonly records: NamedRanges; readonly sizeBytes: number } | undefined;
   /** The relay that the client should read from. */
   replica: number | undefined;
-  /** Where the read goes on: the fetch offset, or a later one if no record lies between them. */
+  /** The offset at which the read continues. It is the fetch offset, or a later offset if no record lies between them. */
   fromOffset: number;
   /** Aborted transactions that the slice may hold records of; for read_committed. */
   aborted: readonly AbortedStart[];
   divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
   topic: TopicView | undefined;
-  /** Where this reader's log ended at this look (high watermark or last stable offset): a waiter that begins when it has risen would miss the release. */
+  /**
+   * The end of the log for this reader (high watermark or last stable offset) at the time of this read. A wait that began after the end had
+   * advanced would miss those records.
+   */
   seenEnd: number;
 }
 
 export interface FetchRead {
   readonly reads: readonly TargetRead[];
   bytes: number;
-  /** Some partition has an answer that does not wait for bytes. */
+  /** Whether some partition has a result that must be returned without waiting for `minBytes`. */
   isUrgent: boolean;
 }
 
 export interface FetchReadOptions {
-  /** Who reads. */
+  /** The context of the request that reads. */
   readonly context: RequestContext;
   readonly usesTopicIds: boolean;
   readonly isReadCommitted: boolean;
   readonly maxBytes: number;
-  /** With fewer bytes the answer would wait. */
+  /** The number of bytes below which the fetch would wait. */
   readonly minBytes?: number;
   /** The relay that the client should read this topic from. */
   readonly findReplica?: ((topic: TopicView) => number | undefined) | undefined;
-  /** Committed records of this partition are only named (`fetch-ranges.ts`). */
+  /** Returns whether the partition's committed records are returned as object ranges instead of bytes (`fetch-ranges.ts`). */
   readonly namesRanges?: (target: FetchTarget) => boolean;
 }
 
@@ -163,8 +170,8 @@ async function openAndRead(
 }
 
 /**
- * Looks once more at a read that has found every reader at the end of its log, without looking up each partition again. Undefined: it has
- * found something else, or the look-ups would end differently now.
+ * Repeats a read that found every fetch offset at the end of its log, without looking up each partition again. Returns undefined if that
+ * read found something else, or if the lookups would now give other results.
  */
 export function tryReadAgain(services: Services, read: FetchRead, options: FetchReadOptions): FetchRead | Promise<FetchRead> | undefined {
   let checked: TopicView | undefined;
@@ -217,7 +224,10 @@ function isUnopened({ log, errorCode }: TargetRead): boolean {
   return log === undefined && errorCode === ErrorCodes.NONE;
 }
 
-/** A reader asks for a topic or an offset that does not exist here: another broker, which knows more, may have told it. */
+/**
+ * Returns whether the client asks for a topic or an offset that does not exist here. It may have learned of it from a broker with newer
+ * metadata.
+ */
 function mayBeBehind({ topic, log, target }: TargetRead): boolean {
   return topic === undefined || (log !== undefined && isBeyondEnd(log, target.fetchOffset));
 }
@@ -230,7 +240,7 @@ function isBeyondEnd(log: PartitionLog, offset: number): boolean {
 function startRead(services: Services, targets: readonly FetchTarget[], options: FetchReadOptions): FetchRead {
   const { image } = services.metadata;
   const reads: TargetRead[] = [];
-  /** The topic of the partition before, if the client may read it. Neighbours share the look-up and the check of the ACLs. */
+  /** The topic of the previous partition, if the client may read it. Consecutive partitions share the lookup and the ACL check. */
   let topic: TopicView | undefined;
   for (const target of targets) {
     const one = newTargetRead(target);
@@ -261,7 +271,7 @@ export function newTargetRead(target: FetchTarget): TargetRead {
   };
 }
 
-/** Undefined: `one` has got its error. */
+/** Returns undefined after setting the error code in `one`. */
 function findReadableTopic(services: Services, image: ImageView, one: TargetRead, options: FetchReadOptions): TopicView | undefined {
   const { target } = one;
   const topic = findTargetTopic(image, target, options.usesTopicIds);
@@ -290,7 +300,7 @@ function findLog(services: Services, image: ImageView, one: TargetRead, topic: T
   }
 }
 
-/** `name` is empty for an id that has never stood for anything. */
+/** `name` is empty if the topic id has never been resolved to a name. */
 export function mayRead(
   services: Pick<ApiServices, "authorizer">,
   context: RequestContext,
@@ -307,8 +317,9 @@ export function findTargetTopic(image: ImageView, { topicName, topicId }: FetchT
 }
 
 /**
- * As Kafka, which remembers the name of a topic id for as long as a session or a long poll lasts: when the topic was deleted meanwhile the name is
- * unknown, and when it was created again the id is the wrong one. The latter makes clients drop the old id from their session.
+ * Like Kafka, this remembers the name of a topic id for as long as a session or a long poll lasts. If the topic was deleted meanwhile, the
+ * error is UNKNOWN_TOPIC_OR_PARTITION. If it was recreated, the error is INCONSISTENT_TOPIC_ID, which makes clients drop the old id from
+ * their session.
  */
 function failUnknownId(image: ImageView, one: TargetRead): void {
   const { topicName, partition } = one.target;
@@ -343,7 +354,7 @@ function isReadable(one: TargetRead): one is TargetRead & { log: PartitionLog } 
   return one.log !== undefined && one.errorCode === ErrorCodes.NONE;
 }
 
-/** Leader epoch, divergence, offset range. False when there is nothing to read. */
+/** Checks the leader epoch, log divergence and the offset range. Returns false if there is nothing to read. */
 function checkPosition(one: TargetRead & { log: PartitionLog }, isReadCommitted: boolean): boolean {
   const { log, target } = one;
   one.seenEnd = log.getVisibleEnd(isReadCommitted);
@@ -378,7 +389,7 @@ function checkLogStart(one: TargetRead, log: PartitionLog): boolean {
   return true;
 }
 
-/** KIP-595's check of what the reader read last; false when it diverges or is unknown. */
+/** Checks the last fetched epoch (KIP-595). Returns false if the log diverges or the epoch is unknown. */
 function checkDivergence(one: TargetRead & { log: PartitionLog }): boolean {
   const { log, target } = one;
   const end = log.endOfEpoch(target.lastFetchedEpoch);
@@ -398,7 +409,10 @@ export function checkLeaderEpoch(requested: number, current: number): number {
   return requested < current ? ErrorCodes.FENCED_LEADER_EPOCH : ErrorCodes.UNKNOWN_LEADER_EPOCH;
 }
 
-/** As in Kafka, only for a position that is valid. A client whose replica has refused its offset comes back here for the error. */
+/**
+ * Sets the preferred read replica. As in Kafka, this happens only for a valid position, because a client whose replica has rejected its
+ * offset returns to the leader for the error.
+ */
 function trySendToReplica(one: TargetRead, { findReplica }: FetchReadOptions): boolean {
   if (findReplica === undefined || one.isUrgent || one.topic === undefined) return false;
   one.replica = findReplica(one.topic);
@@ -457,7 +471,7 @@ function readCold(
   first: TargetRead | undefined,
   asked: FetchReadOptions,
 ): Promise<void> {
-  // Cold records have half of that memory. An answer that took more would wait for what it holds itself.
+  // Cold records get half of the catch-up memory. A larger response would wait for memory that it holds itself.
   const coldBytes = Math.floor(services.config.catchUpMemoryBytes / 2);
   const maxBytes = Math.min(asked.maxBytes, read.bytes + coldBytes);
   const options = { ...asked, maxBytes };
@@ -474,7 +488,7 @@ function readCold(
 
 type ColdOptions = FetchReadOptions & Pick<ReadLimits, "streamsInTurn">;
 
-/** Removes those from `cold` that it has read. */
+/** Reads cold partitions in groups, and removes from `cold` those that it has read. */
 async function readGroups(
   services: Services,
   read: FetchRead,
@@ -494,13 +508,16 @@ async function readGroups(
     const begin = (one: TargetRead, index: number) => readColdOne(services, read, one, share, hasNothing && index === 0, options);
     await (options.streamsInTurn === undefined ? Promise.all(now.map(begin)) : beginInTurns(now, begin, clock));
     if (read.bytes === 0 && isInLastGap(now[0]!)) {
-      // The permission to a whole batch passes to the next partition. Some readers stay in a gap until a record is appended behind it.
+      // The right to exceed the limits by one batch passes to the next partition. Some readers stay in a gap until a record is appended
+      // after it.
       cold.unshift(...now.filter((one) => isReadable(one) && !isInLastGap(one)));
     } else if (clock.monotonicMs() > endMs || read.bytes >= endBytes) return;
   }
 }
 
-/** Later partitions were read from memory before `first` got its whole batch. */
+/**
+ * Drops records of later partitions until the response fits `maxBytes`. They were read from memory before `first` got its complete batch.
+ */
 function makeRoomFor(first: TargetRead, read: FetchRead, maxBytes: number): void {
   if ((first.slice ?? first.named) === undefined) return;
   for (const one of read.reads.toReversed()) {

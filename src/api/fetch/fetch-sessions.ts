@@ -29,7 +29,7 @@ export interface SessionFetch {
   readonly epoch: number;
 }
 
-/** "full": a complete request that may found a session. "sessionless": complete, founds none. */
+/** A "full" fetch lists all partitions and may create a session. A "sessionless" fetch lists all partitions and creates none. */
 export type FetchContext =
   | { readonly kind: "full"; readonly targets: readonly FetchTarget[] }
   | { readonly kind: "sessionless"; readonly targets: readonly FetchTarget[] }
@@ -50,12 +50,12 @@ export interface FetchSessionRequest {
 export const NO_SESSION = 0;
 /** A session younger than this is not evicted for a larger one; one unused for longer is evicted for any. */
 export const MIN_EVICTION_AGE_MS = 120_000;
-/** A session that has shrunk is noticed after this time at the latest. */
+/** The maximum time for which a failed search for a session to evict is cached. A session that has shrunk is noticed after it. */
 const REFUSAL_MS = 1_000;
 
 /**
- * For `mayHaveDuplicates`: by the low bits of a partition's number, its place in the list. What earlier requests have left there does no
- * harm.
+ * Scratch space for `mayHaveDuplicates`. It maps the low bits of a partition number to its index in the list. Entries left by earlier
+ * requests are harmless.
  */
 const lastPlaces = new Int32Array(4096);
 
@@ -70,7 +70,9 @@ export class FetchSessions {
   /** Least recently used first. */
   readonly #sessions = new Map<number, FetchSession>();
   #evictions = 0;
-  /** What the last search for a session to evict has found. Each consumer without a session asks for one with every request. */
+  /**
+   * The cached result of the last failed search for a session to evict. Each consumer without a session asks for one with every request.
+   */
   #refusal = { untilMs: 0, upToSize: 0 };
 
   constructor(clock: Clock, random: Random, maxSessions: number) {
@@ -87,7 +89,7 @@ export class FetchSessions {
     return this.#evictions;
   }
 
-  /** What a request is about; an incremental one changes its session. */
+  /** Determines the kind of a fetch and its partitions. An incremental fetch updates its session. */
   open(request: FetchSessionRequest): FetchContext {
     const known = this.#sessions.get(request.sessionId);
     const session = known?.principal === request.principal ? known : undefined;
@@ -120,7 +122,7 @@ export class FetchSessions {
     this.#sessions.set(session.id, session);
   }
 
-  /** Founds a session on a full request's answer; answers its id, or NO_SESSION when there is no room. */
+  /** Creates a session from the response to a full fetch. Returns its id, or NO_SESSION if there is no room. */
   create(
     { principal, usesTopicIds }: Pick<FetchSession, "principal" | "usesTopicIds">,
     targets: readonly FetchTarget[],
@@ -158,7 +160,10 @@ export class FetchSessions {
     return true;
   }
 
-  /** The longest unused when it is stale, else the smallest that is old enough and smaller than the newcomer. */
+  /**
+   * Picks the least recently used session if it is stale. Otherwise it picks the smallest session that is old enough and smaller than the
+   * new one.
+   */
   #findVictim(newSize: number, nowMs: number): FetchSession | undefined {
     if (nowMs < this.#refusal.untilMs && newSize <= this.#refusal.upToSize) return undefined;
     const oldest = this.#sessions.values().next().value;
@@ -174,8 +179,9 @@ export class FetchSessions {
   }
 
   /**
-   * Which of an incremental answer's partitions the client has to see; remembers what the client receives. Undefined when another request has used the session
-   * meanwhile (INVALID_FETCH_SESSION_EPOCH). `results` are those of the partitions that were listed last, in order.
+   * Returns which partitions an incremental response must include, and remembers what the client receives. Returns undefined if another
+   * request has used the session meanwhile (INVALID_FETCH_SESSION_EPOCH). `results` are those of the partitions that were listed last, in
+   * order.
    */
   select(session: FetchSession, epoch: number, results: readonly PartitionResult[]): boolean[] | undefined {
     return session.epoch === epoch ? session.partitions.select(results) : undefined;
@@ -205,7 +211,7 @@ export function mayHaveDuplicates(targets: readonly FetchTarget[]): boolean {
   return false;
 }
 
-/** A partition named twice counts once: the last one, at the first one's place. */
+/** Removes duplicate partitions. The last entry for a partition wins, at the position of the first. */
 function dropRepeated(request: FetchSessionRequest): readonly FetchTarget[] {
   if (!mayHaveDuplicates(request.targets)) return request.targets;
   const byKey = new Map<string, FetchTarget>();

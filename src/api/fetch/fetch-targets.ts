@@ -13,7 +13,7 @@ export function listTargets(request: FetchRequest): FetchTarget[] {
         partition: partition.partition,
         fetchOffset: toOffset(partition.fetchOffset),
         maxBytes: partition.partitionMaxBytes,
-        // As Kafka: in a Fetch every negative epoch is none.
+        // As in Kafka, every negative epoch in a Fetch means that no epoch is given.
         currentLeaderEpoch: Math.max(-1, partition.currentLeaderEpoch),
         lastFetchedEpoch: partition.lastFetchedEpoch,
       });

@@ -50,14 +50,14 @@ export async function readWhenEnough(
   const minBytes = Math.min(options.minBytes, options.maxBytes);
   const deadlineMs = clock.monotonicMs() + maxWaitMs - (options.waitedMs ?? 0);
   let targets = "session" in wanted ? [] : wanted;
-  /** The last look of a fetch without a session. */
+  /** The previous read of a fetch without a session. */
   let former: FetchRead | undefined;
   for (;;) {
     let session = findSession(wanted);
     if (session !== undefined) targets = listAwake(services, session, options);
     const reading = (former && tryReadAgain(services, former, options)) ?? readTargets(services, targets, options);
     const read: FetchRead = reading instanceof Promise ? await reading : reading;
-    // An answer without the lease is about every partition.
+    // Without the lease, the response must include every partition.
     const needsAll = session?.hasSleepers === true && read.bytes === 0 && fencing?.hasLease() === false;
     if (needsAll) continue;
     const hasWoken = session?.hasWoken === true;
@@ -71,7 +71,7 @@ export async function readWhenEnough(
       if (fencing !== undefined && read.isUrgent) await confirmResets(fencing, read);
       if (read.bytes === 0 && fencing?.hasLease() === false)
         for (const one of read.reads) if (one.log !== undefined) rejectUnverifiedLeader(one);
-      // Readers of older versions must have waited their whole time.
+      // Clients of older Fetch versions get the empty batch only after their full wait time.
       if (!waiters.isDraining && (!stopWaiting.aborted || context.apiVersion >= PASSES_GAPS_FROM_VERSION))
         coverGaps(read, options.maxBytes, services.crc32c);
       return read;

@@ -16,7 +16,7 @@ import { SharedResponse, writeResponse } from "./shared-response.ts";
 
 type Services = FetchWaitServices & Pick<ApiServices, "metrics" | "quotas" | "storage">;
 
-/** Only the newest responses with records are kept. Their consumers go on at other offsets. */
+/** The maximum number of cached responses with records. Only the newest are kept, because their consumers move on to other offsets. */
 const RESPONSES_WITH_RECORDS = 64;
 
 export type RepeatedFetch = RepeatedRequest<SharedResponse>;
@@ -31,7 +31,9 @@ export interface RepeatedFetchesOptions {
 
 type Resolve = (answer: FetchResponse | undefined | Promise<FetchResponse | undefined>) => void;
 
-/** One request until it is answered. Thousands of them outlive each garbage collection, and a suspended async function is much larger. */
+/**
+ * The state of one pending request. Thousands of them survive each garbage collection, and a suspended async function would be much larger.
+ */
 class Poll {
   readonly #owner: RepeatedFetches;
   readonly repeated: RepeatedFetch;
@@ -39,7 +41,7 @@ class Poll {
   readonly maxBytes: number;
   readonly beganMs: number;
   readonly resolve: Resolve;
-  /** What it would have got when its last wait began. */
+  /** The response that the request would have received when its last wait began. */
   awaited: SharedResponse | undefined;
 
   constructor(
@@ -90,11 +92,11 @@ export class RepeatedFetches {
     return new Promise((resolve) => this.look(new Poll(this, repeated, context, maxBytes, beganMs, resolve), beganMs));
   }
 
-  /** For `Poll`. Answers it, or lets it wait. */
+  /** Completes the request, or lets it wait. It is public only for `Poll`. */
   look(poll: Poll, nowMs = this.#options.services.clock.monotonicMs()): void {
     const { repeated, context, beganMs, awaited } = poll;
     if (this.#tryShare(poll, nowMs)) return;
-    // The targets of an earlier look know the names of their topic ids, which decides the error for a topic that was deleted meanwhile.
+    // The targets of an earlier read know the names of their topic ids, which decides the error for a topic that was deleted meanwhile.
     const targets = awaited?.copyTargets() ?? listTargets(repeated.request);
     poll.resolve(hasClosed(context.connection) ? undefined : this.#options.serve(repeated.request, context, targets, nowMs - beganMs));
   }

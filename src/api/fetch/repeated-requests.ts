@@ -15,13 +15,13 @@ import { Reader } from "../../protocol/reader.ts";
  * saves.
  */
 export const REPEATS = 8;
-/** About 120 partitions. */
+/** The maximum size of a cached request, which is about 120 partitions. */
 const MAX_REQUEST_BYTES = 4096;
 /** The limit for all kept requests. Decoded, and with its response, a request takes about 20 times its bytes. */
 export const MAX_KEPT_BYTES = 2 * 1024 * 1024;
-/** A request is forgotten if it has not arrived for one to two such times. */
+/** The interval of the cache sweep. A request is evicted if it has not arrived for one to two intervals. */
 export const UNUSED_MS = 10_000;
-/** A power of two. */
+/** The number of repeat counters. It must be a power of two. */
 const COUNTERS = 32_768;
 
 export interface RepeatedRequest<Kept> {
@@ -31,7 +31,7 @@ export interface RepeatedRequest<Kept> {
   readonly bytes: Uint8Array;
   readonly hash: number;
   isUsed: boolean;
-  /** It belongs to the caller. */
+  /** A value that the caller caches with the request. */
   kept: Kept | undefined;
 }
 
@@ -62,7 +62,7 @@ export class RepeatedRequests<Kept> {
     return this.#last.request;
   };
 
-  /** For the request that was read last. Undefined: it does not repeat. */
+  /** Returns the cache entry of the request that was read last, or undefined if that request does not repeat. */
   find(request: FetchRequest): RepeatedRequest<Kept> | undefined {
     return this.#last?.request === request ? this.#last : undefined;
   }

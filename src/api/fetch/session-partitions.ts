@@ -1,5 +1,6 @@
 /**
- * The partitions of one fetch session. A fetch looks only at those that are *awake*, so its cost follows the news and not the session's size.
+ * The partitions of one fetch session. A fetch reads only those that are *awake*, so its cost depends on the changes and not on the
+ * session's size.
  *
  * A partition *sleeps* when its reader is at the high watermark and knows both ends of the log. It wakes when its log releases records,
  * moves its start, is handed over or closes, when a request names it, and when the client may no longer read its topic.
@@ -14,10 +15,10 @@ import type { FetchTarget, TargetRead } from "./fetch-read.ts";
 
 export type PartitionName = Pick<FetchTarget, "topicName" | "topicId" | "partition">;
 
-/** What the answer's comparison needs of a partition's result. */
+/** The fields of a partition's result that decide whether an incremental response includes it. */
 export interface PartitionResult {
   readonly errorCode: number;
-  /** -1 with an error: so what follows the error is news. */
+  /** It is -1 with an error, so the first result after the error counts as a change. */
   readonly highWatermark: number;
   readonly logStartOffset: number;
   readonly recordsBytes: number;
@@ -37,9 +38,9 @@ class Member implements FetchWaiter {
   #log: PartitionLog | undefined;
   #place: WaiterPlace | undefined;
   target: FetchTarget;
-  /** Partitions are served in this order. */
+  /** The partition's position in the order in which partitions are served. */
   turn: number;
-  /** What the client was told. */
+  /** The high watermark and log start offset that the client last received. */
   highWatermark = -1;
   logStartOffset = -1;
   isAwake = false;
@@ -76,7 +77,7 @@ class Member implements FetchWaiter {
 
   noteChange(): void {
     if (!this.isAwake) this.#session.wakeMember(this);
-    // The session of a client that has gone stays until it is evicted. It must not cost something at every release.
+    // The session of a client that has gone stays until it is evicted. It must not add work each time that the log releases records.
     else if (this.#session.waiters.size === 0) this.follow(undefined);
   }
 }
@@ -88,9 +89,9 @@ export class SessionPartitions {
   isReadCommitted = false;
   readonly #usesTopicIds: boolean;
   readonly #topics = new Map<string, SessionTopic>();
-  /** All that are awake, and some that were. */
+  /** All awake partitions, and some that have gone to sleep since. */
   #awake: Member[] = [];
-  /** What `listAwake` has answered last. */
+  /** The partitions that `listAwake` returned last. */
   #listed: readonly Member[] = [];
   #size = 0;
   #awakeCount = 0;
@@ -115,7 +116,7 @@ export class SessionPartitions {
     return this.#hasWoken;
   }
 
-  /** Adds a partition, or replaces what is asked of it. */
+  /** Adds a partition, or replaces its fetch parameters. */
   put(target: FetchTarget): void {
     const key = this.#keyOf(target);
     let topic = this.#topics.get(key);
@@ -145,7 +146,9 @@ export class SessionPartitions {
     if (topic.members.size === 0) this.#topics.delete(this.#keyOf(name));
   }
 
-  /** In the order in which they are served. `settle`, `remember` and `select` take what was found for these, in this order. */
+  /**
+   * Lists the awake partitions in the order in which they are served. `settle`, `remember` and `select` take their results in this order.
+   */
   listAwake(): FetchTarget[] {
     const listed: Member[] = [];
     for (const member of this.#awake) {
@@ -159,7 +162,10 @@ export class SessionPartitions {
     return listed.map(({ target }) => target);
   }
 
-  /** Follows the logs that a look has found, and lets partitions without news sleep. False: the session has ended, and follows nothing. */
+  /**
+   * Subscribes to the logs that a read has found, and lets unchanged partitions sleep. Returns false, without subscribing, if the session
+   * has ended.
+   */
   settle(reads: readonly TargetRead[]): boolean {
     if (this.#isClosed) return false;
     for (let index = 0; index < reads.length; index++) {
@@ -176,7 +182,7 @@ export class SessionPartitions {
     return true;
   }
 
-  /** The client receives these results. */
+  /** Records the offsets of these results as those that the client has received. */
   remember(results: readonly PartitionResult[]): void {
     results.forEach(({ highWatermark, logStartOffset }, index) => {
       const member = this.#listed[index] as Member;
@@ -196,7 +202,7 @@ export class SessionPartitions {
         known.highWatermark !== result.highWatermark ||
         known.logStartOffset !== result.logStartOffset;
       if (result.recordsBytes > 0) known.turn = this.#nextTurn++;
-      // An error can be found after the look, and what follows it is news.
+      // An error can be found after the read, and the first result after it counts as a change.
       if (result.errorCode !== 0 && !this.#isClosed) this.wakeMember(known);
       return isNews;
     });
@@ -212,7 +218,7 @@ export class SessionPartitions {
     if (this.hasSleepers) for (const topic of this.#topics.values()) this.#wakeTopic(topic);
   }
 
-  /** Leaves all logs. A fetch that is under way looks at all partitions from now on. */
+  /** Unsubscribes from all logs. A fetch in progress reads all partitions from now on. */
   close(): void {
     this.#isClosed = true;
     for (const { members } of this.#topics.values()) for (const member of members.values()) member.wake();

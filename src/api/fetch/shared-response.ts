@@ -17,9 +17,12 @@ import { type FetchRead, type FetchReadOptions, type FetchTarget, findTargetTopi
 
 type Services = Pick<ApiServices, "authorizer" | "metadata" | "partitions" | "quotas">;
 
-/** With more records, sending them costs far more than reading and encoding them. */
+/** The maximum size of the records in a shared response. Above it, sending them costs far more than reading and encoding them. */
 const MAX_RECORDS_BYTES = 32 * 1024;
-/** Log compaction removes records without changing the ends of their log, so a response with records is used for only this long. */
+/**
+ * The time for which a response with records is reused. It is limited because log compaction removes records without changing the log's
+ * start and end offsets.
+ */
 const RECORDS_VALID_MS = 100;
 /** A response begins with its throttle time, which differs from client to client. */
 const THROTTLE_BYTES = 4;

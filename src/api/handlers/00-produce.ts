@@ -85,7 +85,7 @@ type Services = OtherRouteServices &
 
 const NOT_OWNER: AppendOutcome = { kind: "not-owner" };
 
-/** The one client that Kafka lets write to internal topics: what lies there is the coordinators' state. */
+/** The only client id that Kafka allows to write to internal topics, which hold the coordinators' state. */
 const ADMIN_CLIENT_ID = "__admin_client";
 
 interface Begun {
@@ -219,7 +219,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
     return transactionalId !== null && isAllowed(this.#services, context, PERMISSIONS[0].transaction, transactionalId);
   }
 
-  /** `name` is empty when the request gives an id. An id that stands for nothing is told as such. */
+  /** `name` is empty if the request has a topic id. An unknown id passes this check, so that it is reported as unknown. */
   #mayWrite(topic: TopicView | undefined, name: string, context: RequestContext): boolean {
     if (topic !== undefined) return mayUseRecords(this.#services, context, PERMISSIONS[0], topic.name, topic.isInternal);
     return name === "" || isAllowed(this.#services, context, PERMISSIONS[0].topic, name);
@@ -314,7 +314,7 @@ function unknownTopicCode(apiVersion: number): number {
   return apiVersion >= 13 ? ErrorCodes.UNKNOWN_TOPIC_ID : ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-/** As Kafka, whose first look at a request ends at a transactional batch, or at bytes that are no batch. */
+/** Scans the request's batches as Kafka does first. The scan stops at a transactional batch, or at bytes that are not a batch. */
 function lookAtBatches(request: ProduceRequest): "transactional" | "plain" | BatchRefusal {
   for (const topic of request.topicData) {
     for (const { records } of topic.partitionData) {

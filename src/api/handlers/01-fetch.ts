@@ -1,9 +1,10 @@
 /**
  * Fetch (key 1), versions 4-18.
  *
- * Behaviour: long poll on events (no polling, no timer per fetch); incremental sessions (KIP-227); topic ids from v13; leader epochs (KIP-320);
- * min and max bytes with the first batch whole (KIP-74); a partition that cannot be read answers KAFKA_STORAGE_ERROR alone. Only durable records are
- * visible; read_committed sees up to the last stable offset, with the aborted transactions among what it gets (KIP-98).
+ * Behaviour: long poll on events (no polling, no timer per fetch); incremental sessions (KIP-227); topic ids from v13; leader epochs
+ * (KIP-320); min and max bytes with the first batch whole (KIP-74); a partition that cannot be read gets KAFKA_STORAGE_ERROR without
+ * affecting the others. Only durable records are visible; read_committed sees up to the last stable offset, with the aborted transactions
+ * that overlap the returned records (KIP-98).
  *
  * A partition that cannot be opened gets KAFKA_STORAGE_ERROR too, but does not end the long poll. The others are served meanwhile.
  *
@@ -17,9 +18,9 @@
  *
  * A client that names a replica id is served like a consumer: Weir has no followers.
  *
- * ACLs are checked for every topic of a session, and again each time that a waiting fetch looks.
- * On a full network, a consumer that is behind gets its share (`flow/catch-up-share.ts`). Only bytes that are sent count for it.
- * A client above its quota gets an empty answer with the throttle time, before anything is read.
+ * ACLs are checked for every topic of a session, and again each time that a waiting fetch reads. On a full network, a consumer that is
+ * behind gets its share (`flow/catch-up-share.ts`). Only bytes that are sent count for it. A client above its quota gets an empty response
+ * with the throttle time, before anything is read.
  *
  * For a relayed topic, the leader sends a client of another zone to the relay there (KIP-392), which asks the leader
  * (`relay/relayed-fetch.ts`).
@@ -156,7 +157,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
   #read(fetch: OpenFetch, options: FetchWaitOptions): Promise<FetchRead> {
     const services = this.services;
     if (fetch.kind === "incremental") {
-      // Where a partition is read can change without an event of its log, so with relays every fetch looks at all of them.
+      // The broker that serves a partition's reads can change without an event of its log, so with relays every fetch reads all partitions.
       if (services.relay?.routes.isInUse !== true) return readWhenEnough(services, fetch, options);
       fetch.session.partitions.wakeAll();
     }
@@ -164,7 +165,7 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     return this.#relayed?.tryRead(targets, options) ?? readWhenEnough(services, targets, options);
   }
 
-  /** Notes whom this owner sends to a relay, and sends those back for whom this broker no longer relays. */
+  /** Records the clients that this leader redirects to a relay, and redirects clients back if this broker no longer relays for them. */
   #followReplicas({ reads }: FetchRead, context: RequestContext, rackId: string): void {
     const { relay } = this.services;
     // A client without a zone was never sent to a relay.
@@ -216,13 +217,13 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     if (context.apiVersion >= 16) this.#addLeaders(response, told, partitions, context);
     this.#bytesOut.add(read.bytes);
     for (const { log, slice, topic } of read.reads) {
-      // The owner counts what this broker relays.
+      // The leader counts the records that this broker relays.
       if (slice !== undefined && log !== undefined) this.#counts.countFetched(context, topic, log, measureRead(slice));
     }
     return response;
   }
 
-  /** KIP-951: who leads now, for partitions that this broker does not serve or not under that epoch. */
+  /** Adds the current leader (KIP-951) for partitions that this broker does not lead, or leads in another epoch. */
   #addLeaders(response: FetchResponse, reads: readonly TargetRead[], partitions: readonly PartitionData[], context: RequestContext): void {
     const { image } = this.services.metadata;
     const leaders: number[] = [];

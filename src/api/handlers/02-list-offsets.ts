@@ -41,7 +41,7 @@ const EARLIEST_LOCAL = -4n;
 const LATEST_TIERED = -5n;
 const EARLIEST_PENDING_UPLOAD = -6n;
 
-/** First version that knows a special timestamp; below it, it is UNSUPPORTED_VERSION. */
+/** The first version that supports each special timestamp. Earlier versions get UNSUPPORTED_VERSION. */
 const KNOWN_FROM: ReadonlyMap<bigint, number> = new Map([
   [MAX_TIMESTAMP, 7],
   [EARLIEST_LOCAL, 8],
@@ -49,7 +49,7 @@ const KNOWN_FROM: ReadonlyMap<bigint, number> = new Map([
   [EARLIEST_PENDING_UPLOAD, 11],
 ]);
 
-/** The answer has no leader epoch below it. */
+/** The first version whose response has a leader epoch. */
 const LEADER_EPOCH_FROM = 4;
 
 type Answer = ListOffsetsPartitionResponse | Promise<ListOffsetsPartitionResponse>;
@@ -78,7 +78,7 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
           const found = this.#findOffset(topic, partition, request.isolationLevel === 1, context);
           return context.apiVersion < LEADER_EPOCH_FROM ? whenDone(found, removeEpoch) : found;
         }
-        // As Kafka: a partition that is asked for twice is refused once.
+        // As in Kafka, a partition that is requested twice gets one error.
         refused ??= new Set();
         if (refused.has(partitionIndex)) return undefined;
         refused.add(partitionIndex);
@@ -129,7 +129,7 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
   ): Promise<ListOffsetsPartitionResponse> {
     try {
       const record = await this.#findRecord(log, timestamp, isReadCommitted);
-      // A deleted topic has no ranges any more, so a search that was under way has passed over them.
+      // A deleted topic has no ranges any more, so a search that was in progress has skipped them.
       const isDeleted = this.services.metadata.image.getTopicById(topic.topicId) === undefined;
       return isDeleted ? describeError(partitionIndex, ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION) : describeRecord(partitionIndex, record);
     } catch (error) {
@@ -141,17 +141,18 @@ export class ListOffsetsHandler extends BaseHandler<Services, ListOffsetsRequest
 
   async #findRecord(log: PartitionLog, timestamp: bigint, isReadCommitted: boolean): Promise<FoundRecord | undefined> {
     if (timestamp === MAX_TIMESTAMP) {
-      // As Kafka: the greatest of all; one that this reader may not see yet is not replaced by a lesser one. It may have come while the search went on.
+      // As in Kafka, this is the maximum of the whole log. If this consumer may not see that record yet, no lower timestamp is returned
+      // instead. The record may have been appended during the search.
       const found = await findMaxTimestamp(log, this.services.decompress);
       return found !== undefined && found.offset < log.getVisibleEnd(isReadCommitted) ? found : undefined;
     }
-    // Beyond 2^53 ms no record can be.
+    // No record can have a timestamp above 2^53 ms.
     if (timestamp > BigInt(Number.MAX_SAFE_INTEGER)) return undefined;
     return findByTimestamp(log, Number(timestamp), log.getVisibleEnd(isReadCommitted), this.services.decompress);
   }
 }
 
-/** The special timestamps that mean a place in the log whatever its records say; -1: there is no such place. */
+/** Resolves the special timestamps that mean a position in the log, independent of the records. Returns -1 if there is no such position. */
 function findPlace(log: PartitionLog, timestamp: bigint): number | undefined {
   const { logStartOffset, stream } = log;
   switch (timestamp) {

@@ -62,7 +62,8 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
     const { image } = this.services.metadata;
     let answers = isAll ? this.#describeAll(request, image, context) : this.#describeNamed(request, image, context);
     if (apiVersion >= 8 && request.includeTopicAuthorizedOperations) {
-      // As Kafka: also for names that are unknown or wrong, since it asks about the name; not for an unknown id, and not for what is refused.
+      // As in Kafka, the operations are also listed for unknown or invalid names, because ACLs are checked by name. They are not listed for
+      // an unknown id or an unauthorized topic.
       answers = editEntries(answers, (answer) => {
         if (answer.name === null || answer.errorCode === ErrorCodes.TOPIC_AUTHORIZATION_FAILED) return;
         answer.topicAuthorizedOperations = listAuthorized(this.services, context, AclResource.TOPIC, answer.name);
@@ -71,7 +72,9 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
     return { ...this.#describeCluster(image, context, request.includeClusterAuthorizedOperations), topics: answers };
   }
 
-  /** Another broker may have created a topic a moment ago. A name counts only where there is no id. */
+  /**
+   * Catches up with the metadata log, because another broker may just have created a topic. A topic's name is used only if it has no id.
+   */
   async #awaitUnknown(request: MetadataRequest, context: RequestContext): Promise<void> {
     const { clock, metadata } = this.services;
     const unknown: MetadataRequestTopic[] = [];
@@ -113,7 +116,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
     const requested = request.topics ?? [];
     const replicas = new Replicas(image, this.services);
     const seen = new Set<string>();
-    // As in Kafka: where any topic is asked for by id, only those are answered.
+    // As in Kafka, if any topic is requested by id, the topics that are requested by name are ignored.
     const usesIds = requested.some((topic) => topic.topicId !== ZERO_UUID);
     return lazyList(requested, ({ name, topicId }): TopicAnswer | undefined => {
       if (usesIds && topicId === ZERO_UUID) return undefined;
@@ -123,7 +126,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
       const topic = usesIds ? image.getTopicById(topicId) : image.getTopic(name ?? "");
       const asked = topic?.name ?? name;
       const isRefused = asked !== null && !isAllowed(this.services, context, PERMISSIONS[3].topic, asked);
-      // The client gets back what it has said itself.
+      // The response repeats only the name or id that the client sent.
       if (isRefused) return newMetadataResponseTopic({ errorCode: PERMISSIONS[3].topic.refusal, name: usesIds ? null : asked, topicId });
       if (topic !== undefined) return this.#describeTopic(request, replicas, topic, context);
       if (usesIds) return newMetadataResponseTopic({ errorCode: ErrorCodes.UNKNOWN_TOPIC_ID, name: null, topicId });
@@ -134,7 +137,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
 
   #describeTopic(request: MetadataRequest, replicas: Replicas, topic: TopicView, context: RequestContext): TopicAnswer {
     const route = OWNER_LISTING.read(request) === undefined ? routeReplicas(this.services, context, topic) : undefined;
-    // Without a leader, producers and consumers wait with their usual pauses.
+    // Without a leader, producers and consumers retry with their usual backoff.
     const isWithheld = isRestoring(topic) && OWNER_LISTING.read(request) === undefined;
     const partitions = indexedList(topic.partitionCount, (partitionIndex): MetadataResponsePartition => {
       const usual = replicas.describe(topic, partitionIndex);
@@ -150,7 +153,7 @@ export class MetadataHandler extends BaseHandler<Services, MetadataRequest, Lazy
     return answer;
   }
 
-  /** Topic names that are unknown and valid are created; whatever goes wrong shows as an unknown topic, and the client asks again. */
+  /** Auto-creates the unknown topics that have valid names. After any failure the topic is reported as unknown, and the client retries. */
   async #createUnknown(unknown: readonly MetadataRequestTopic[], context: RequestContext): Promise<void> {
     const { config, metadata, logger } = this.services;
     const plans = new Map<string, NewTopic>();

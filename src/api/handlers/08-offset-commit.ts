@@ -62,7 +62,7 @@ export function refuseCommit({ topics }: OffsetCommitRequest, errorCode: number)
   return newOffsetCommitResponse({ topics: topics.map((topic) => refuseTopic(topic, errorCode)) });
 }
 
-/** Kafka's words for a commit that its log refuses. */
+/** Maps an error to the code that Kafka returns for a commit that its log rejects. */
 function commitErrorCode(error: GroupError | undefined): number {
   return error === "record-too-large" ? ErrorCodes.INVALID_COMMIT_OFFSET_SIZE : groupErrorCode(error);
 }

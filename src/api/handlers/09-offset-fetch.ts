@@ -31,12 +31,12 @@ import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "clock" | "groups" | "metadata">;
 
-/** From here on a group's error stands above its topics. */
+/** The first version that has a group's error at the top level, instead of in each partition. */
 const FIRST_WITH_TOP_LEVEL_ERROR = 2;
 const FIRST_WITH_GROUPS = 8;
 const FIRST_WITH_TOPIC_IDS = 10;
 
-/** These three fit all versions. */
+/** These three types fit all versions. */
 type AskedTopic = OffsetFetchRequestTopic & { readonly topicId?: string };
 type AskedGroup = Omit<OffsetFetchRequestGroup, "topics"> & { readonly topics: readonly AskedTopic[] | null };
 type TopicAnswer = Lazy<OffsetFetchResponseTopics>;
@@ -60,7 +60,7 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
       if (typeof found === "number") return { groupId: group.groupId, topics: [], errorCode: found };
       return { groupId: group.groupId, topics: found, errorCode: ErrorCodes.NONE };
     };
-    // A consumer asks for one group. To wait for it here costs less than a wait within the list.
+    // A consumer asks for one group. Awaiting it here costs less than awaiting it inside the lazy list.
     const only = request.groups.length === 1 ? await describe(request.groups[0]!) : undefined;
     return { ...newOffsetFetchResponse(), groups: lazyList(request.groups, (group) => only ?? describe(group)) };
   }
@@ -97,7 +97,7 @@ export class OffsetFetchHandler extends BaseHandler<Services, OffsetFetchRequest
       const { topic, partitions } = each;
       if (topics === null && !isAllowed(services, context, rights.topic, topic, true)) return undefined;
       const topicId = byId ? image.getTopic(topic)?.topicId : ZERO_UUID;
-      // A topic that is gone has no id to be named by.
+      // A deleted topic has no id by which the response could name it.
       if (topicId === undefined) return undefined;
       return { name: byId ? "" : topic, topicId, partitions: indexedList(partitions.length, (at) => describePartition(partitions[at]!)) };
     });
@@ -115,7 +115,7 @@ export function refuseOffsetFetch(
   return { ...newOffsetFetchResponse(), groups: lazyList(groups, ({ groupId }) => newOffsetFetchResponseGroup({ groupId, errorCode })) };
 }
 
-/** A client without a member id is an administrator, or one from before KIP-848: it may read. */
+/** A client without a member id is an admin client, or a consumer from before KIP-848. It may read the offsets. */
 function fetcherOf(memberId: string | null, memberEpoch: number): OffsetFetcher | undefined {
   return memberId === null && memberEpoch < 0 ? undefined : { memberId: memberId ?? "", memberEpoch };
 }
@@ -143,7 +143,7 @@ function refuseTopic({ name, topicId = ZERO_UUID, partitionIndexes }: AskedTopic
   return { name, topicId, partitions: refusePartitions(partitionIndexes, errorCode) };
 }
 
-/** As Kafka: consumers before 3.9 take COORDINATOR_NOT_AVAILABLE here for fatal. */
+/** As in Kafka, COORDINATOR_NOT_AVAILABLE is avoided, because consumers before 3.9 treat it as fatal here. */
 function fetchErrorCode(error: GroupError): number {
   return error === "not-available" ? ErrorCodes.NOT_COORDINATOR : groupErrorCode(error);
 }

@@ -25,7 +25,7 @@ export class JoinGroupHandler extends BaseHandler<Services, JoinGroupRequest, Jo
   async handle(request: JoinGroupRequest, context: RequestContext): Promise<JoinGroupResponse> {
     const { groupId, memberId, sessionTimeoutMs, protocolType, protocols } = request;
     const { apiVersion } = context;
-    // Below v7 a name must be there.
+    // Below v7 the protocol name must not be null.
     const noName = apiVersion >= 7 ? null : "";
     if (!isAllowed(this.services, context, PERMISSIONS[11].group, groupId))
       return newJoinGroupResponse({ errorCode: PERMISSIONS[11].group.refusal, protocolName: noName });

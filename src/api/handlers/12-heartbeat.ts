@@ -1,8 +1,8 @@
 /**
  * Heartbeat (key 12), versions 0-4.
  *
- * Behaviour: Kafka's classic group. While the group's partition is being read, a heartbeat is taken blindly, as in Kafka: the members cannot be known yet,
- * and the sender gets a whole session after the load.
+ * Behaviour: Kafka's classic group. While the group's partition is loading, a heartbeat is accepted without checks, as in Kafka. The
+ * members cannot be known yet, and the sender gets a full session timeout after the load.
  *
  * A group of the consumer protocol answers its classic members too (KIP-848 migration).
  */
@@ -22,7 +22,7 @@ export class HeartbeatHandler extends BaseHandler<Services, HeartbeatRequest, He
   readonly maxVersion = 4;
   /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
-  /** It travels between asynchronous commits, which would otherwise wait for the write of those before it. */
+  /** Heartbeats arrive between asynchronous commits. Without overlap, later commits would wait for the write of earlier ones. */
   readonly mayOverlap = true;
 
   async handle(request: HeartbeatRequest, context: RequestContext): Promise<HeartbeatResponse> {

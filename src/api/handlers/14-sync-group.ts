@@ -1,8 +1,8 @@
 /**
  * SyncGroup (key 14), versions 0-5.
  *
- * Behaviour: Kafka's classic group. The leader's assignment is answered, to all, when it is durable; protocol type and name are checked from v5
- * (KIP-559).
+ * Behaviour: Kafka's classic group. The leader's assignment is sent to all members when it is durable; protocol type and name are checked
+ * from v5 (KIP-559).
  *
  * A group of the consumer protocol answers its classic members too (KIP-848 migration).
  */

@@ -1,12 +1,12 @@
 /**
  * ApiVersions (key 18), versions 0-5.
  *
- * Behaviour: lists what is served, and only that (Produce from 0: KAFKA-18659). A version that is not served gets UNSUPPORTED_VERSION and the
- * range, coded as v0 by the dispatcher (KIP-511). Client software names are checked as in Kafka. A v5 client that expects another cluster or node is told to
- * bootstrap again (KIP-1242). Features are those of 4.4, each only once it is served.
+ * Behaviour: lists what is served, and only that (Produce from 0: KAFKA-18659). A version that is not served gets UNSUPPORTED_VERSION and
+ * the range, coded as v0 by the dispatcher (KIP-511). Client software names are checked as in Kafka. A v5 client that expects another
+ * cluster or node is told to bootstrap again (KIP-1242). Features are those of 4.4, each only once it is served.
  *
- * A broker without `node.id` often has the address of one that has ended. A client that expects that one is served, and learns from its
- * next request where the partition or the coordinator is now. A new bootstrap would cost it all its connections.
+ * A broker without `node.id` often has the address of a broker that has stopped. A client that expects the stopped broker is served, and
+ * learns from its next request where the partition or the coordinator is now. A new bootstrap would cost it all its connections.
  */
 import { isRunning } from "../../metadata/broker-status.ts";
 import { SUPPORTED_FEATURES } from "../../metadata/features.ts";
@@ -25,10 +25,13 @@ import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "config" | "fencing" | "metadata">;
 
-/** Other processes of Weir ask under this name whether a certain broker is alive (`broker/start/peer-check.ts`). */
+/** The client id with which other Weir processes check whether a certain broker is alive (`broker/start/peer-check.ts`). */
 export const IDENTITY_CHECK_CLIENT_ID = "weir-start";
 
-/** The expected id may return at another address, and a client keeps using the connection that it has for that id. */
+/**
+ * The time after which a connection that was meant for a stopped broker is closed. The expected node id may return at another address, and
+ * a client keeps using the connection that it has for that id.
+ */
 const STAND_IN_MS = 5_000;
 const PRODUCE_KEY = 0;
 const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
@@ -62,7 +65,7 @@ export class ApiVersionsHandler extends BaseHandler<Services, ApiVersionsRequest
       if (STORED_NAMES.read(request) !== undefined) connection.usesStoredNames = true;
     }
     if (apiVersion >= 5) {
-      // Both or neither.
+      // The cluster id and the node id must be set together or not at all.
       if ((request.clusterId === null) !== (request.nodeId === -1))
         return newApiVersionsResponse({ errorCode: ErrorCodes.INVALID_REQUEST });
       if (this.#isMeantForAnother(request)) {

@@ -56,11 +56,11 @@ type Services = Pick<
   "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "partitions" | "quotas" | "storage"
 >;
 
-/** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
+/** The first version whose clients know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 6;
 
 interface Plan extends NewTopic {
-  /** A fork that has not taken over the settings of its source. */
+  /** Whether the topic is a fork that has not inherited the configs of its source. */
   readonly isWithheld?: boolean;
   /** As in `PlannedFork`. */
   readonly leftTable?: string | undefined;
@@ -102,7 +102,7 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
     return newCreateTopicsResponse({ topics: [...results.values()], throttleTimeMs: quota.throttle() });
   }
 
-  /** As Kafka: names that are wrong in any request are reported as such. */
+  /** Lists the topics that the client may not create. As in Kafka, a name that is invalid in any request gets that error instead. */
   #listRefused({ topics }: CreateTopicsRequest, repeated: ReadonlySet<string>, context: RequestContext): ReadonlySet<string> {
     const { topic, any } = PERMISSIONS[19];
     if (isAllowedOnCluster(this.services, context, any, true)) return new Set();
@@ -143,7 +143,7 @@ export class CreateTopicsHandler extends BaseHandler<Services, CreateTopicsReque
       mayAdopt: () => mayAdoptSchemas(this.services, context, topic.name),
     };
     if (!isFork(wanted) && !isUndelete(wanted)) return planTopic(this.services, wanted, permissions);
-    // A coordinator would take the records for its own state.
+    // A coordinator would mistake the records for its own state.
     if (isInternalTopicName(topic.name)) {
       return {
         code: ErrorCodes.INVALID_TOPIC_EXCEPTION,

@@ -37,7 +37,7 @@ interface TopicRef {
   readonly topicId: string;
 }
 
-/** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
+/** The first version whose clients know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 5;
 
 const TOPIC_DELETION_DISABLED: ApiError = { code: ErrorCodes.TOPIC_DELETION_DISABLED, message: "Topic deletion is disabled." };
@@ -68,7 +68,7 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
     return newDeleteTopicsResponse({ responses, throttleTimeMs: quota.throttle() });
   }
 
-  /** The topics to delete; what is wrong goes to `responses`. */
+  /** Returns the topics to delete, and adds the errors to `responses`. */
   #resolve(refs: readonly TopicRef[], isPurged: boolean, responses: DeletableTopicResult[], context: RequestContext): TopicView[] {
     const { image } = this.services.metadata;
     const repeatedNames = findRepeated(refs.flatMap((ref) => (ref.name !== null && ref.topicId === ZERO_UUID ? [ref.name] : [])));
@@ -107,7 +107,7 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
     return [...resolved.values()];
   }
 
-  /** Undefined: it may be deleted, or it does not exist and the client may know that. */
+  /** Returns undefined if the client may delete the topic, or if the topic does not exist and the client may know that. */
   #refuse(ref: TopicRef, topic: TopicView | undefined, context: RequestContext): DeletableTopicResult | undefined {
     const name = topic?.name ?? ref.name;
     if (name === null) return undefined;
@@ -118,7 +118,7 @@ export class DeleteTopicsHandler extends BaseHandler<Services, DeleteTopicsReque
     return describe(told, refusalOf(deleteRight));
   }
 
-  /** `purged`: the names in the request, if it purges. */
+  /** `purged` holds the topic names of the request, if it is a purge. */
   async #delete(
     topics: readonly TopicView[],
     purged: ReadonlySet<string> | undefined,

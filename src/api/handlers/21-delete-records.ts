@@ -1,10 +1,11 @@
 /**
- * DeleteRecords (key 21), versions 0-2: a partition's log begins later from now on. Responds when the metadata log holds the new start, so
- * no restart and no other leader brings the records back; the objects that held only them are deleted after their grace period.
+ * DeleteRecords (key 21), versions 0-2: advances a partition's log start offset. Responds when the metadata log holds the new start, so no
+ * restart and no other leader brings the records back; the objects that held only them are deleted after their grace period.
  *
- * Offset -1 stands for the high watermark. An offset below the present start changes nothing and is answered with it, as in Kafka. Codes in Kafka's
- * order: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION (internal topics), NOT_LEADER_OR_FOLLOWER, POLICY_VIOLATION (compacted only, or a copy),
- * OFFSET_OUT_OF_RANGE. With the tag `EVEN_COMPACTED`, a compacted topic passes, except that of the schema registry.
+ * Offset -1 stands for the high watermark. An offset below the present start changes nothing and is answered with it, as in Kafka. Codes in
+ * Kafka's order: TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION (internal topics), NOT_LEADER_OR_FOLLOWER,
+ * POLICY_VIOLATION (compacted only, or a copy), OFFSET_OUT_OF_RANGE. With the tag `EVEN_COMPACTED`, a compacted topic passes, except that
+ * of the schema registry.
  */
 
 import { messageOf } from "../../base/trouble.ts";
@@ -58,7 +59,7 @@ export class DeleteRecordsHandler extends BaseHandler<Services, DeleteRecordsReq
     return newDeleteRecordsResponse({ topics });
   }
 
-  /** Checks one partition; what passes is added to `deletions`, and its answer filled in later. */
+  /** Checks one partition. A valid one is added to `deletions`, and its result is filled in later. */
   async #prepare(
     topic: TopicView | undefined,
     asked: DeleteRecordsPartition,
@@ -77,7 +78,7 @@ export class DeleteRecordsHandler extends BaseHandler<Services, DeleteRecordsReq
     return answer;
   }
 
-  /** The open log, or why there is none as Kafka's code. */
+  /** Returns the open log, or a Kafka error code. */
   async #open(topic: TopicView, partition: number, evenCompacted: boolean): Promise<PartitionLog | number> {
     if (topic.isInternal) return ErrorCodes.INVALID_TOPIC_EXCEPTION;
     const found = await findServedLog(this.services, topic, partition);

@@ -37,7 +37,7 @@ export class InitProducerIdHandler extends BaseHandler<Services, InitProducerIdR
   async handle(request: InitProducerIdRequest, context: RequestContext): Promise<InitProducerIdResponse> {
     const { apiVersion } = context;
     const { transactionalId, producerId, producerEpoch } = request;
-    // Both of id and epoch or neither (InitProducerIdRequest).
+    // The producer id and epoch must be set together or not at all (InitProducerIdRequest).
     if ((producerId === -1n) !== (producerEpoch === -1)) return refuse(ErrorCodes.INVALID_REQUEST);
     const refusal = this.#findRefusal(request, context);
     if (refusal !== undefined) return refuse(refusal);

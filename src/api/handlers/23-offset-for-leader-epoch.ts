@@ -1,6 +1,7 @@
 /**
- * OffsetForLeaderEpoch (key 23), versions 2-4: where the largest leader epoch not above the one asked for ends. The latest epoch ends at the high
- * watermark: nothing is said of records that are not durable. An epoch that nothing is known of answers -1 and -1 without an error.
+ * OffsetForLeaderEpoch (key 23), versions 2-4. Returns the end offset of the largest leader epoch that is not above the requested one. The
+ * latest epoch ends at the high watermark, so records that are not durable are left out. An unknown epoch gets epoch -1 and offset -1
+ * without an error.
  */
 
 import { whenDone } from "../../base/work/steps.ts";

@@ -36,7 +36,7 @@ export class AddOffsetsToTxnHandler extends BaseHandler<Services, AddOffsetsToTx
     if (!isAllowed(this.services, context, transaction, transactionalId))
       return newAddOffsetsToTxnResponse({ errorCode: transaction.refusal });
     if (!isAllowed(this.services, context, group, groupId)) return newAddOffsetsToTxnResponse({ errorCode: group.refusal });
-    // The topic is created when the first client asks for the group's coordinator; one that does not is early.
+    // The topic is created by the first FindCoordinator for a group. A client that has not sent one may arrive before that.
     if (groups.partitionOf(groupId) === undefined) await groups.findCoordinator(groupId);
     const partition = groups.partitionOf(groupId);
     const error =

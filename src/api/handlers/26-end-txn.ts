@@ -2,7 +2,7 @@
  * EndTxn (key 26), versions 0-5.
  *
  * Behaviour: answered when the decision is durable; the markers follow. From v5 (transaction.version 2) the response names the producer id
- * and epoch of the next transaction, and an abort of nothing is done too; a repeated request gets the response of the first time.
+ * and epoch of the next transaction, and an empty transaction can be aborted too. A retried request gets the same response as the first.
  */
 
 import { type EndTxnRequest, type EndTxnResponse, endTxnApi, newEndTxnResponse } from "../../protocol/messages/end-txn.ts";

@@ -63,7 +63,7 @@ export class WriteTxnMarkersHandler extends BaseHandler<Services, WriteTxnMarker
     const partitions = wanted.topics.flatMap(({ name, partitionIndexes }) =>
       partitionIndexes.map((partition) => ({ topic: name, partition })),
     );
-    // No producer has such an id: there is nothing to end.
+    // No producer has a negative id, so there is no transaction to end.
     const results = marker.producerId < 0 ? [] : await this.services.markers.write(marker, partitions, closed);
     let next = 0;
     return describeMarker(wanted, () => {

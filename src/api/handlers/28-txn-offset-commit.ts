@@ -128,7 +128,8 @@ function codeOf(result: TransactionalCommitResult, index: number, apiVersion: nu
 function rawCodeOf(result: TransactionalCommitResult, index: number): number {
   if (typeof result === "string") return result === "record-too-large" ? ErrorCodes.INVALID_COMMIT_OFFSET_SIZE : groupErrorCode(result);
   if (!("gateCode" in result)) return groupErrorCode(result[index]);
-  // The transaction coordinator's words in those that a group's clients know (AddPartitionsToTxnManager, CoordinatorOperationExceptionHelper).
+  // Maps the transaction coordinator's errors to those that group clients know (AddPartitionsToTxnManager,
+  // CoordinatorOperationExceptionHelper).
   switch (result.gateCode) {
     case ErrorCodes.PRODUCER_FENCED:
       return ErrorCodes.INVALID_PRODUCER_EPOCH;

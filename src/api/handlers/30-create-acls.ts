@@ -57,7 +57,7 @@ function toAcl({ resourceType, resourceName, resourcePatternType, principal, hos
   return { resourceType, resourceName, patternType: resourcePatternType, principal, host, operation, permission: permissionType };
 }
 
-/** In Kafka's words and order (AclApis, AclControlManager). */
+/** Validates an ACL with Kafka's messages and order of checks (AclApis, AclControlManager). */
 function findAclError(acl: Acl): ApiError | undefined {
   const { resourceType, resourceName, patternType, operation, permission, principal, host } = acl;
   if (resourceType === AclResource.CLUSTER && resourceName !== CLUSTER_NAME)
@@ -70,7 +70,7 @@ function findAclError(acl: Acl): ApiError | undefined {
   if (!isKnown(Operation, operation)) return invalidRequest(`Invalid operation ${nameOf(Operation, operation)}`);
   if (permission !== Permission.DENY && permission !== Permission.ALLOW)
     return invalidRequest(`Invalid permissionType ${nameOf(Permission, permission)}`);
-  // Kafka takes these, and fails when it has to compare them.
+  // Kafka accepts such principals, and fails later when it compares them.
   if (!/^[^:]+:./s.test(principal)) return invalidRequest(`Invalid principal ${principal}: it must be TYPE:NAME, as in User:alice`);
   const hostError = findAclHostError(host);
   return hostError === undefined ? undefined : invalidRequest(hostError);

@@ -35,7 +35,7 @@ export class DeleteAclsHandler extends BaseHandler<Services, DeleteAclsRequest, 
       return { filter, error: findFilterError(filter), matching: new Map<string, Acl>() };
     });
     await this.services.metadata.readOn();
-    // It may be asked again, when others have changed ACLs meanwhile: what was deleted before is reported too.
+    // After a concurrent ACL change, the callback runs again. ACLs that an earlier attempt deleted are reported too.
     const failure = await changeAcls(this.services, context, async (present) => {
       // The deletion goes on if its client leaves meanwhile.
       await runSteps(

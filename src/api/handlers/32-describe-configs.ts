@@ -56,7 +56,7 @@ interface Listing {
   readonly request: DescribeConfigsRequest;
   readonly context: RequestContext;
   readonly image: ImageView;
-  /** Made for the first topic. */
+  /** Computed when the first topic is described. */
   defaults?: TopicDefaults;
   readonly topicLists: TopicConfigLists<DescribeConfigsResourceResult>;
 }

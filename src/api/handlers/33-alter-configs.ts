@@ -1,5 +1,6 @@
 /**
- * AlterConfigs (key 33), versions 0-2: replaces all settings of a resource, so what is not named goes back to its default. Older clients; see 44.
+ * AlterConfigs (key 33), versions 0-2: replaces all settings of a resource, so each config that the request omits returns to its default.
+ * Older clients use it. See IncrementalAlterConfigs (key 44).
  */
 import {
   type AlterConfigsRequest,

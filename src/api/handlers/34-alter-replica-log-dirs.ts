@@ -1,6 +1,6 @@
 /**
- * AlterReplicaLogDirs (key 34), versions 1-2. There is one log directory, the object store, so a replica is always where it can be. Kafka's tool for reassignments asks
- * for it when it is given back the file that `--execute` printed for a rollback.
+ * AlterReplicaLogDirs (key 34), versions 1-2. The object store is the only log directory, so there is never a replica to move. Kafka's
+ * reassignment tool sends this request when it is given the rollback file that `--execute` printed.
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -1,6 +1,6 @@
 /**
  * DescribeLogDirs (key 35), versions 1-5: the partitions that list this broker as a replica. The object store is the one log directory, and
- * has no size that could be told. Only the leader reports the bytes of a partition, so that the sum over all brokers is what is stored.
+ * has no size that could be reported. Only the leader reports the bytes of a partition, so that the sum over all brokers is what is stored.
  * Records that lie only in the WAL are not counted.
  */
 

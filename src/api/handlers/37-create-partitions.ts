@@ -39,7 +39,7 @@ import {
 
 type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "logger" | "metadata" | "quotas">;
 
-/** Clients of this version know THROTTLING_QUOTA_EXCEEDED. */
+/** The first version whose clients know THROTTLING_QUOTA_EXCEEDED. */
 const STRICT_SINCE = 3;
 const MAX_UPLOAD_WAIT_MS = 5_000;
 
@@ -123,7 +123,8 @@ export class CreatePartitionsHandler extends BaseHandler<Services, CreatePartiti
     const listed = new Replicas(image, this.services).describe(topic, 0).replicaNodes.length;
     const owners: number[] = [];
     for (const { brokerIds } of assignments) {
-      // A list has as many brokers as were granted, or as Metadata lists in a smaller cluster, or names only the owner.
+      // An assignment has as many brokers as the replication factor, or as Metadata lists in a smaller cluster, or it names only the
+      // leader.
       const error = findAssignmentError(image, brokerIds, [1, factor].includes(brokerIds.length) ? undefined : listed);
       if (error !== undefined) return error;
       const owner = findOwner(image, brokerIds);

@@ -26,7 +26,7 @@ import type { ApiServices } from "../services.ts";
 type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "logger" | "metadata" | "random" | "tokens">;
 
 const MAX_TOKENS = 10_000;
-/** The names of owner and renewers together. */
+/** The maximum total length of the names of the owner and the renewers. */
 const MAX_NAMES_LENGTH = 10_000;
 
 export class CreateDelegationTokenHandler extends BaseHandler<Services, CreateDelegationTokenRequest, CreateDelegationTokenResponse> {

@@ -37,7 +37,7 @@ export class ElectLeadersHandler extends BaseHandler<Services, ElectLeadersReque
       const partitionResult = indexedList(count, (at) => {
         const partitionId = indexes?.[at] ?? at;
         const error = elect(topic, partitionId);
-        // Asked about everything, Kafka leaves out the partitions that are as they should be.
+        // If all partitions are requested, Kafka leaves out those that need no election.
         if (indexes === undefined && error.code === ErrorCodes.ELECTION_NOT_NEEDED) return undefined;
         return { partitionId, errorCode: error.code, errorMessage: error.message };
       });
@@ -55,7 +55,7 @@ export class ElectLeadersHandler extends BaseHandler<Services, ElectLeadersReque
       topic,
       partitionResult: lazyList(partitions, (partitionId) => ({ partitionId, ...errorFieldsOf(error) })),
     }));
-    // The first version has no place for it.
+    // Version 0 has no top-level error code.
     return { ...newElectLeadersResponse({ errorCode: apiVersion === 0 ? ErrorCodes.NONE : error.code }), replicaElectionResults };
   }
 }

@@ -75,7 +75,7 @@ export class IncrementalAlterConfigsHandler extends BaseHandler<Services, Increm
   }
 }
 
-/** Only lists are appended to; brokers and the others have words of their own for it. */
+/** APPEND and SUBTRACT apply only to list configs. Broker configs have other error messages than the other resources. */
 function findListError(type: number, name: string, isAppend: boolean): ApiError | undefined {
   if (type === ConfigResourceType.BROKER) {
     const setting = SETTINGS.get(name);

@@ -36,7 +36,7 @@ import { findAssignmentError } from "../topics/topic-creation.ts";
 type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "metadata">;
 
 interface Reassignment extends MoveRequest {
-  /** Null: the one that is under way is cancelled. */
+  /** Null cancels the ongoing reassignment. */
   readonly replicas: readonly number[] | null;
 }
 
@@ -58,7 +58,7 @@ export class AlterPartitionReassignmentsHandler extends BaseHandler<
     }
     if (request.topics.length === 0) return newAlterPartitionReassignmentsResponse({ errorMessage: "" });
     await readOnIfUnknown(metadata, request.topics);
-    // The broker may have begun to serve a moment ago, before this one has read that slot.
+    // The target broker may just have begun to serve, and this broker may not have read that metadata log entry yet.
     if (namesAbsentBroker(metadata.image, request)) await metadata.readOn();
     const { allowReplicationFactorChange } = request;
     const { image } = metadata;
@@ -84,8 +84,8 @@ export class AlterPartitionReassignmentsHandler extends BaseHandler<
   }
 
   /**
-   * A list is stored before its move begins, so that the move puts it in force. A cancelled list is removed after its move has stopped, because a move that is being
-   * handed over ends all the same.
+   * A replica list is stored before its move begins, so that the move makes it effective. A cancelled list is removed after its move has
+   * stopped, because a move whose handover has begun completes anyway.
    */
   async #reassign(
     plans: readonly Reassignment[],
@@ -139,7 +139,10 @@ function planReassignment(
   return error ?? { topicId, partition, toNodeId: replicas[0], replicas };
 }
 
-/** A client knows the factor that was granted or the number of replicas that is listed. They differ in a small cluster. */
+/**
+ * A client knows either the replication factor or the number of replicas that Metadata lists. They differ in a small cluster, so both are
+ * accepted.
+ */
 function findFactorChange(image: ImageView, replicas: Replicas, topic: TopicView, partition: number, factor: number): ApiError | undefined {
   const listed = replicas.describe(topic, partition).replicaNodes.length;
   if (factor === listed || factor === getReplicationFactor(image, topic, partition)) return undefined;

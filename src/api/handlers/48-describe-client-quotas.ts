@@ -1,4 +1,7 @@
-/** DescribeClientQuotas (key 48), versions 0-1 (KIP-546): the quotas whose users, client ids or addresses match a filter. Checks and words are those of ClientQuotasImage. */
+/**
+ * DescribeClientQuotas (key 48), versions 0-1 (KIP-546): the quotas whose users, client ids or addresses match a filter. Checks and
+ * messages are those of ClientQuotasImage.
+ */
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import { type Lazy, lazyList } from "../../protocol/lists/lazy-list.ts";
 import {
@@ -18,7 +21,7 @@ type Services = Pick<ApiServices, "metadata">;
 
 const MatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
 
-/** A name, null for the default, "any" for both. */
+/** Matches one name, or the default entity (null), or all entities ("any"). */
 type Match = { readonly name: string | null } | "any";
 type Filter = ReadonlyMap<QuotaEntityType, Match>;
 

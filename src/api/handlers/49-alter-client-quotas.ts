@@ -1,8 +1,8 @@
 /**
  * AlterClientQuotas (key 49), versions 0-1 (KIP-546): sets and removes quotas of users, client ids and addresses. Responds when the
- * metadata log holds it. Checks and words are those of ClientQuotaControlManager.
+ * metadata log holds it. Checks and messages are those of ClientQuotaControlManager.
  *
- * An address must be one: a host's name is not resolved.
+ * An address must be an IP address. Host names are not resolved.
  */
 import { canonicalAddressOrLocalhost } from "../../base/ip-address.ts";
 import {
@@ -35,7 +35,7 @@ const MAX_INT = 2 ** 31 - 1;
 /** Kafka's tolerance for whole numbers. */
 const WHOLE_WITHIN = 1e-6;
 
-/** Largest whole number; undefined: any number. */
+/** The maximum of each quota that must be an integer. A quota with undefined can be any number. */
 const CLIENT_KEYS: ReadonlyMap<string, number | undefined> = new Map([
   [QuotaKey.PRODUCER_BYTE_RATE, MAX_LONG],
   [QuotaKey.CONSUMER_BYTE_RATE, MAX_LONG],
@@ -52,7 +52,7 @@ export class AlterClientQuotasHandler extends BaseHandler<Services, AlterClientQ
   async handle({ entries, validateOnly }: AlterClientQuotasRequest): Promise<AlterClientQuotasResponse> {
     const answers = new Map<string, AlterClientQuotasResponseEntryData>();
     for (const { entity: parts, ops } of entries) {
-      // A type that is named twice: the last one counts.
+      // If an entity type is named twice, the last one counts.
       const entity = new Map(parts.map(({ entityType, entityName }) => [entityType, entityName]));
       const key = JSON.stringify([...entity].sort());
       const isRepeated = answers.has(key) || new Set(ops.map((op) => op.key)).size < ops.length;
@@ -115,7 +115,7 @@ function checkEntity(named: ReadonlyMap<string, string | null>): Map<QuotaEntity
 function findValueError(keys: ReadonlyMap<string, number | undefined>, { key, value, remove }: OpData): ApiError | undefined {
   if (remove) return undefined;
   if (!keys.has(key)) return invalidRequest(`Invalid configuration key ${key}`);
-  // Not a number, too.
+  // This also rejects NaN.
   if (!(value > 0)) return invalidRequest(`Quota ${key} must be greater than 0`);
   const max = keys.get(key);
   if (max === undefined) return undefined;
@@ -123,7 +123,7 @@ function findValueError(keys: ReadonlyMap<string, number | undefined>, { key, va
   return Math.abs(value - Math.round(value)) > WHOLE_WITHIN ? invalidRequest(`${key} cannot be a fractional value.`) : undefined;
 }
 
-/** As Java writes a map. */
+/** Formats the entity as Java formats a map. */
 function describeEntity(entity: ReadonlyMap<string, string | null>): string {
   return `{${Array.from(entity, ([type, name]) => `${type}=${name}`).join(", ")}}`;
 }

@@ -28,7 +28,7 @@ import { AccessScope } from "../tenants/access-scope.ts";
 
 type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "credentials" | "logger" | "metadata" | "tokens">;
 
-/** A salt is stored, and a tenant's administrator must not fill the image. */
+/** The maximum size of a salt from a tenant's administrator. Salts are stored, and a tenant must not fill the metadata image. */
 const MAX_TENANT_SALT_BYTES = 512;
 
 type Planned = CredentialChange | (ApiError & { readonly user: string });
@@ -117,7 +117,7 @@ export class AlterUserScramCredentialsHandler extends BaseHandler<
   }
 }
 
-/** As Kafka: an error of the user's first change is answered, else that there are two. */
+/** As in Kafka, returns the error of the user's first change, or else the error for a duplicate. */
 function firstError(planned: readonly Planned[], user: string): ApiError {
   const first = planned.find((each) => each.user === user);
   if (first !== undefined && "code" in first) return first;

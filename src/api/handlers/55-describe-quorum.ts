@@ -66,7 +66,7 @@ export class DescribeQuorumHandler extends BaseHandler<Services, DescribeQuorumR
   }
 }
 
-/** Kafka refuses all of them when anything but the one partition of the metadata log is asked for. */
+/** Kafka rejects all partitions if anything but the one partition of the metadata log is requested. */
 function refuse(topics: DescribeQuorumRequest["topics"]): DescribeQuorumResponse {
   const errorMessage = "This server does not host this topic-partition.";
   const errorCode = ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION;

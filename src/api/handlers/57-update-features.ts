@@ -1,15 +1,15 @@
 /**
  * UpdateFeatures (key 57), versions 0-2 (KIP-584, KIP-778): raises and lowers the finalised feature levels of the cluster, all that are
- * named or none. Responds when the metadata log holds it; what a level stands for acts with the next request, on groups and transactions
- * that are there too. Checks and words are those of FeatureControlManager of 4.4, which never answers FEATURE_UPDATE_FAILED, and takes a
+ * named or none. Responds when the metadata log holds it; a new level takes effect with the next request, also for existing groups and
+ * transactions. Checks and messages are those of FeatureControlManager of 4.4, which never answers FEATURE_UPDATE_FAILED, and takes a
  * downgrade of v0 (`allowDowngrade`) for an upgrade.
  *
  * Levels of features that Weir does not serve are stored and have no effect (`RECORDED_FEATURES`). `share.version` and `streams.version`
  * are stored at any format, because tools raise all features at once. If the format keeps them off, the response has no error and a message
  * that says so.
  *
- * `weir.format` is Weir's own: it lets an upgraded cluster store newer formats. Kafka's clients do not see it (`own/format-report.ts`).
- * The response to its raise names the stored ACLs and settings that get another effect (`format-effects.ts`).
+ * `weir.format` is Weir's own: it lets an upgraded cluster store newer formats. Kafka's clients do not see it (`own/format-report.ts`). The
+ * response to its raise names the stored ACLs and settings that get another effect (`format-effects.ts`).
  *
  * Where several features of one request are wrong, the first one named is reported (Kafka: the first of a hash table).
  */
@@ -46,7 +46,7 @@ type Services = Pick<ApiServices, "admin" | "clock" | "config" | "logger" | "met
 
 const ASK_BROKERS_WITHIN_MS = 2_000;
 const MAX_LOGGED_ITEMS = 100;
-/** The message must fit into a string of the protocol. */
+/** The maximum number of items that the message lists for an effect. The message must fit into a protocol string. */
 const MAX_NOTED_ITEMS = 5;
 const ATTEMPTS = { subject: "features", failedEvent: "feature.update-failed" } as const;
 
@@ -93,7 +93,7 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
     if (format !== undefined) return this.#raiseFormat(format, featureUpdates.length, validateOnly, timeoutMs);
     const { metadata, admin, logger } = this.services;
     const brokers = await admin.describeBrokers(ASK_BROKERS_WITHIN_MS);
-    // A feature that is named twice: the last one counts.
+    // If a feature is named twice, the last update counts.
     const wanted = [...new Map(featureUpdates.map((update) => [update.feature, update])).values()];
     return retryConflicts(this.services, { ...ATTEMPTS, timeoutMs }, async ({ deadlineMs }) => {
       const updates = this.#plan(wanted, brokers);
@@ -108,7 +108,7 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
     });
   }
 
-  /** Kafka has no such feature; its tools can name any. */
+  /** Raises `weir.format`. Kafka has no such feature, but its tools can name any feature. */
   async #raiseFormat(update: FeatureUpdateKey, count: number, validateOnly: boolean, timeoutMs: number): Promise<ApiError | undefined> {
     const { maxVersionLevel: level, upgradeType } = update;
     const invalid = (reason: string): ApiError => ({
@@ -150,7 +150,7 @@ export class UpdateFeaturesHandler extends BaseHandler<Services, UpdateFeaturesR
   }
 }
 
-/** A broker of another release, which would not know what the level means. One that does not answer is not waited for. */
+/** Returns an error if a broker of another release does not support the level. A broker that does not respond is ignored. */
 function findOldBroker({ feature, maxVersionLevel: level }: FeatureUpdateKey, brokers: readonly BrokerReport[]): string | undefined {
   if (needsQueuesFormat(feature) || !SUPPORTED_FEATURES.some(({ name }) => name === feature)) return undefined;
   for (const { nodeId, features } of brokers) {

@@ -63,11 +63,11 @@ export class DescribeProducersHandler extends BaseHandler<Services, DescribeProd
 
 function describePartition(topic: TopicView | undefined, partitionIndex: number, found: PartitionLog | NotServed): Lazy<PartitionResponse> {
   if (!(found instanceof PartitionLog)) {
-    // As Kafka: a topic that is not there has a message, a partition of one that is there has none.
+    // As in Kafka, an unknown topic has an error message, but an unknown partition of an existing topic has none.
     const errorMessage = topic === undefined ? (errorInfo(found.errorCode)?.message ?? null) : null;
     return newPartitionResponse({ partitionIndex, errorCode: found.errorCode, errorMessage });
   }
-  // Producers come and go between turns, so the list is taken now.
+  // The producers can change between event-loop iterations, so the list is copied now.
   const producers = [...found.listProducers()];
   const activeProducers = indexedList(producers.length, (index) => describeProducer(producers[index]!));
   return { partitionIndex, errorCode: ErrorCodes.NONE, errorMessage: null, activeProducers };

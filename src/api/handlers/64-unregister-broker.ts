@@ -19,7 +19,7 @@ import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "admin" | "logger" | "metadata">;
 
-/** The request names no deadline; clients wait for 30 s by default. */
+/** The deadline of the operation. The request has no timeout field, and clients wait for 30 s by default. */
 const DEADLINE_MS = 20_000;
 
 export class UnregisterBrokerHandler extends BaseHandler<Services, UnregisterBrokerRequest, UnregisterBrokerResponse> {

@@ -2,7 +2,8 @@
  * ConsumerGroupHeartbeat (key 68), versions 0-1 (KIP-848).
  *
  * Behaviour: joins (epoch 0), keeps alive, reports what is owned, receives its assignment, leaves (-1, and -2 for static members that will
- * be back). Responds when what it tells is durable. From v1 the client makes the member id, and may subscribe by a pattern in RE2's syntax.
+ * be back). Responds when the state in the response is durable. From v1 the client generates the member id, and may subscribe by a pattern
+ * in RE2's syntax.
  */
 
 import { readConsumerAssignors } from "../../config/checks/group-checks.ts";
@@ -22,7 +23,7 @@ import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "config" | "groups" | "metadata" | "zoneTraffic">;
 
-/** From here on the client makes the member id. */
+/** The first version in which the client generates the member id. */
 const FIRST_WITH_CLIENT_MEMBER_ID = 1;
 const STATIC_LEAVE_EPOCH = -2;
 
@@ -32,7 +33,7 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
   readonly maxVersion = 1;
   /** Only the unknown tagged fields of a request are views of its frame, and nothing reads them. */
   readonly isFrameFreeAfterAnswer = true;
-  /** It travels between asynchronous commits, which would otherwise wait for the write of those before it. */
+  /** Heartbeats arrive between asynchronous commits. Without overlap, later commits would wait for the write of earlier ones. */
   readonly mayOverlap = true;
   readonly #assignors = readConsumerAssignors(this.services.config.get("group.consumer.assignors"));
 
@@ -81,7 +82,7 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
 
   #describeViewer(context: RequestContext): Viewer {
     const { principal, host, groups } = context.connection;
-    // The group keeps it for longer than the connection lives.
+    // These fields are copied, because the group keeps the result for longer than the connection lives.
     const asker = { connection: { principal, host, groups }, apiName: context.apiName };
     return {
       key: JSON.stringify([principal, host, groups]),
@@ -100,7 +101,7 @@ export class ConsumerGroupHeartbeatHandler extends BaseHandler<Services, Consume
   }
 }
 
-/** In Kafka's words and order; undefined when there is nothing to say. */
+/** Validates the request with Kafka's messages and order of checks. Returns undefined if it is valid. */
 function findInvalid(request: ConsumerGroupHeartbeatRequest, needsMemberId: boolean): string | undefined {
   const { memberEpoch } = request;
   if (needsMemberId && isBlank(request.memberId)) return "MemberId can't be empty.";

@@ -1,8 +1,8 @@
 /**
  * ConsumerGroupDescribe (key 69), versions 0-1 (KIP-848).
  *
- * Behaviour: groups of the consumer protocol with their members, what each has and what it shall have; from v1 which protocol a member uses. A classic group is
- * GROUP_ID_NOT_FOUND, as in Kafka: tools ask DescribeGroups then.
+ * Behaviour: groups of the consumer protocol with their members, the current and the target assignment of each; from v1 which protocol a
+ * member uses. A classic group is GROUP_ID_NOT_FOUND, as in Kafka: tools ask DescribeGroups then.
  */
 
 import { collectSteps, everyInSteps, type Steps } from "../../base/work/steps.ts";

@@ -90,7 +90,7 @@ export class DescribeTopicPartitionsHandler extends BaseHandler<
   }
 }
 
-/** The cursor's topic is not in the list, or its partition cannot be. */
+/** Rejects the request, because the cursor's topic is not in the list or its partition is invalid. */
 function refuseAll(request: DescribeTopicPartitionsRequest): DescribeTopicPartitionsResponse {
   const topics = request.topics.map(({ name }) => newDescribeTopicPartitionsResponseTopic({ name, errorCode: ErrorCodes.INVALID_REQUEST }));
   return newDescribeTopicPartitionsResponse({ topics });

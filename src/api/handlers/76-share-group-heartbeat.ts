@@ -1,8 +1,8 @@
 /**
  * ShareGroupHeartbeat (key 76), version 1 (KIP-932).
  *
- * Behaviour: joins (epoch 0), keeps alive, receives its assignment, leaves (-1). Responds when what it tells is durable. As in Kafka,
- * partitions that are new to the group are assigned with a later heartbeat, when they have their state.
+ * Behaviour: joins (epoch 0), keeps alive, receives its assignment, leaves (-1). Responds when the state in the response is durable. As in
+ * Kafka, partitions that are new to the group are assigned with a later heartbeat, when they have their state.
  */
 import { isRefusal, LEAVE_EPOCH } from "../../group/members/member-types.ts";
 import { findQueuesFormatError, getShareLevel } from "../../metadata/features.ts";
@@ -21,7 +21,7 @@ import type { ApiServices } from "../services.ts";
 
 type Services = Pick<ApiServices, "authorizer" | "groups" | "metadata" | "zoneTraffic">;
 
-/** A UUID in its usual form. */
+/** The maximum length of a member id, which is that of a UUID in its usual form. */
 const LONGEST_MEMBER_ID = 36;
 
 export class ShareGroupHeartbeatHandler extends BaseHandler<Services, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse> {
@@ -67,7 +67,7 @@ export class ShareGroupHeartbeatHandler extends BaseHandler<Services, ShareGroup
     });
   }
 
-  /** In Kafka's order. These have no message. */
+  /** Runs the checks in Kafka's order. These errors have no message. */
   #findRefusal({ groupId, memberId, subscribedTopicNames }: ShareGroupHeartbeatRequest, context: RequestContext): number | undefined {
     const { group, topic } = PERMISSIONS[76];
     if (!isAllowed(this.services, context, group, groupId)) return group.refusal;
@@ -76,7 +76,7 @@ export class ShareGroupHeartbeatHandler extends BaseHandler<Services, ShareGroup
   }
 }
 
-/** In Kafka's words and order. */
+/** Validates the request with Kafka's messages and order of checks. */
 function findInvalid({ groupId, memberId, memberEpoch, rackId, subscribedTopicNames }: ShareGroupHeartbeatRequest): string | undefined {
   if (isBlank(memberId)) return "MemberId can't be empty.";
   if (isBlank(groupId)) return "GroupId can't be empty.";

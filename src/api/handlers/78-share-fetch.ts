@@ -42,10 +42,10 @@ import { type RecordCountServices, RecordCounts } from "../topics/record-counts.
 
 type Services = RecordCountServices & ShareRequestServices & Pick<ApiServices, "clock" | "logger" | "quotas" | "waiters">;
 
-/** A session keeps partitions that this broker does not know, because they may just have been created. */
+/** The maximum number of unknown partitions in a session. A session keeps them, because they may just have been created. */
 const MAX_UNKNOWN_PARTITIONS = 1_000;
 
-/** Only codes that the Java client survives in a partition's answer. */
+/** Maps failures only to partition error codes that are not fatal for the Java client. */
 const FAILURES: Readonly<Record<ShareFailure | "forbidden" | "loading", ApiError>> = {
   ended: NOT_LEADER,
   loading: { code: ErrorCodes.NOT_LEADER_OR_FOLLOWER, message: "The state of the share-partition is not available yet." },
@@ -84,7 +84,7 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
     const acknowledges = request.topics.some(({ partitions }) => partitions.some((one) => one.acknowledgementBatches.length > 0));
     if (isMalformedRenewal(request) || (epoch === OPENING_EPOCH && acknowledges)) return refuse(errorOf(ErrorCodes.INVALID_REQUEST));
     const session = shares.sessions.enter(member.groupId, member.memberId, epoch, context.connection);
-    // As Kafka: a client that asks again at once would not find a place either.
+    // The error is delayed, as in Kafka, because an immediate retry would not find room for a session either.
     if (session === "too-many") await services.waiters.wait([], 1, Math.max(0, request.maxWaitMs), context.connection.closed);
     if (typeof session === "string") return refuse(SESSION_ERRORS[session]);
     if (epoch !== CLOSING_EPOCH && !this.#update(session, request)) {
@@ -105,7 +105,7 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
     return answer.build(fetch.throttleMs, shares.getSettings(member.groupId).lockMs);
   }
 
-  /** False: the session has grown too much. */
+  /** Adds and removes the session's partitions. Returns false if it has too many unknown partitions. */
   #update(session: ShareSession, { topics, forgottenTopicsData }: ShareFetchRequest): boolean {
     for (const { topicId, partitions } of topics) for (const { partitionIndex } of partitions) session.add(topicId, partitionIndex);
     for (const { topicId, partitions } of forgottenTopicsData) for (const partition of partitions) session.remove(topicId, partition);
@@ -132,7 +132,7 @@ export class ShareFetchHandler extends BaseHandler<Services, ShareFetchRequest, 
     if (session.turn !== fetch.turn) return;
     const served = listed.filter((one) => !errors.has(one));
     const isNoneServed = served.length === 0;
-    // Partitions that clients cannot do anything about at once do not end the wait for the others.
+    // A partition error that the client cannot act on at once does not end the wait for the other partitions.
     const isUrgent = answer.hasMoved || errors.values().some(({ code }) => code === ErrorCodes.NOT_LEADER_OR_FOLLOWER);
     if (served.length > 0 && this.#getMaxBytes(fetch) !== undefined) {
       const results = await services.shares.fetch(session, {

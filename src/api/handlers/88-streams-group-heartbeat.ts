@@ -38,7 +38,7 @@ export class StreamsGroupHeartbeatHandler extends BaseHandler<Services, StreamsG
   readonly api = streamsGroupHeartbeatApi;
   readonly minVersion = 0;
   readonly maxVersion = 1;
-  /** It travels between the commits of its consumer, which would otherwise wait for its write. */
+  /** Heartbeats arrive between the consumer's commits, which would otherwise wait for the heartbeat's write. */
   readonly mayOverlap = true;
   readonly #topics = new StreamsTopics(this.services);
 
@@ -118,7 +118,7 @@ function findInvalid(request: StreamsGroupHeartbeatRequest): ErrorFields | undef
   return flaw === undefined ? undefined : invalidTopology(flaw);
 }
 
-/** In Kafka's words and order. */
+/** Validates the request with Kafka's messages and order of checks. */
 function findInvalidField(request: StreamsGroupHeartbeatRequest): string | undefined {
   const { memberEpoch, topology } = request;
   if (topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0) === true)

@@ -23,7 +23,7 @@ type Services = Pick<ApiServices, "authorizer" | "config" | "groups" | "metadata
 const SOURCE = 1;
 const PROCESSOR = 2;
 const SINK = 3;
-/** As JSON. It bounds the memory of a group. */
+/** The maximum length of a description as JSON. It bounds the memory of a group. */
 const MAX_DESCRIPTION_LENGTH = 2 ** 21;
 
 export class StreamsGroupTopologyDescriptionUpdateHandler extends BaseHandler<Services, UpdateRequest, UpdateResponse> {

@@ -1,6 +1,6 @@
 /**
- * Makes and encodes a response with lazy or long lists, in turns. The dispatcher does that last. A wrapper that must act after the entries
- * are made does it earlier, and returns the result as its response.
+ * Builds and encodes a response with lazy or long lists, over several event-loop iterations. The dispatcher does that last. A wrapper that
+ * must act after the entries are made does it earlier, and returns the result as its response.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { AnyApiDefinition, ApiDefinition } from "../../protocol/api-definition.ts";
@@ -26,11 +26,11 @@ export class EncodedResponse implements WrittenMessage {
   }
 }
 
-/** A writer of responses is reused up to this size. */
+/** The maximum size of a response writer that is reused. */
 export const KEPT_WRITER_BYTES = 256 * 1024;
 const scratch = new ScratchWriter(KEPT_WRITER_BYTES);
 
-/** Not for responses with records. */
+/** Encodes a response, which must not contain records. */
 export function encodeResponse(
   clock: Clock,
   api: AnyApiDefinition,
@@ -48,7 +48,7 @@ export function encodeResponse(
   const finish = (written: WrittenMessage): EncodedResponse => {
     const throttleTimeMs = countSplitTime(context);
     if (throttleTimeMs > ((response as { throttleTimeMs?: number }).throttleTimeMs ?? Number.POSITIVE_INFINITY)) {
-      // The field has a fixed size, and stands before the lists.
+      // The throttle time has a fixed size and precedes the lists, so it can be overwritten in place.
       writeTop({ ...response, throttleTimeMs });
       written.pieces[0]!.set(writer.cutFrom(0).subarray(0, writer.deferred?.[0]?.at));
     }
@@ -79,7 +79,7 @@ export function isListing(response: unknown): response is object {
   return response instanceof EncodedResponse || isLazy(response as object);
 }
 
-/** What a handler has returned, with arrays and stored names. */
+/** Converts a handler's result to a response with plain arrays and stored names. */
 export async function toPlainResponse<Response>(
   clock: Clock,
   api: ApiDefinition<unknown, Response>,

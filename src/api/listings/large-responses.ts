@@ -1,13 +1,13 @@
 /**
- * Limits how many large responses are encoded at once. They share the event loop, so a hundred of them side by side would all end late,
- * and hold their memory until then. The others wait in their order, each with its first pieces. A connection has one of them at most.
+ * Limits how many large responses are encoded at once. They share the event loop, so a hundred concurrent ones would all finish late, and
+ * hold their memory until then. The others wait in a queue, each with its first pieces. A connection has at most one of them.
  *
- * A response gives its place up when an entry waits, for example for the bucket. So none waits for more than processor time.
+ * A response releases its permit when an entry waits, for example for the bucket. So a queued response waits only for CPU time.
  */
 import type { PieceGate } from "../../protocol/lists/write-lists.ts";
 
 export const MAX_LARGE_RESPONSES = 4;
-/** A response is large from 256 KiB on. */
+/** The number of encoded pieces from which a response counts as large. That is 256 KiB. */
 const LARGE_FROM_PIECES = 4;
 
 export class LargeResponses {

@@ -2,7 +2,7 @@
 import { ELEMENTS_IN_STEP, type Steps, visitInSteps } from "../../base/work/steps.ts";
 import type { ListOffsetsTopic } from "../../protocol/messages/list-offsets.ts";
 
-/** To look at a partition costs much less than to make an entry. */
+/** The number of partitions that are checked in one step. Checking a partition costs much less than building a response entry. */
 const PARTITIONS_IN_STEP = 8 * ELEMENTS_IN_STEP;
 
 /** By topic name. A topic without such partitions is absent. */

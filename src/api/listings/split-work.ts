@@ -1,4 +1,7 @@
-/** Runs the long parts of a request in turns. They end when the connection closes, and their time counts for `request_percentage`. */
+/**
+ * Spreads the long parts of a request over event-loop iterations. They stop when the connection closes, and their time counts for
+ * `request_percentage`.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { runSteps, type Steps, visitInSteps } from "../../base/work/steps.ts";
 import { type LazyList, lazyList, type Made, SHORT_LENGTH } from "../../protocol/lists/lazy-list.ts";

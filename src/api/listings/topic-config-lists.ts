@@ -1,7 +1,7 @@
 /** The settings of the topics in one DescribeConfigs response. Most topics have the same few, so each combination is described and encoded once. */
 import { RepeatedList } from "../../protocol/lists/lazy-list.ts";
 
-/** Further combinations are described for each topic. */
+/** The maximum number of cached combinations. Further ones are described for each topic. */
 const MAX_COMBINATIONS = 64;
 
 export class TopicConfigLists<Entry> {

@@ -12,9 +12,9 @@ import { startReport } from "./own-service.ts";
 
 type Services = Pick<ApiServices, "admin" | "clock" | "metadata">;
 
-/** A broker that does not answer within this time is shown as silent. */
+/** The time to wait for a broker's report. A broker that does not respond within it is shown as silent. */
 const REPORT_WITHIN_MS = 1_000;
-/** An image never changes, and an open console asks every two seconds. */
+/** Caches the partition counts of each image. An image never changes, and an open console polls every two seconds. */
 const countsOfImage = new WeakMap<ImageView, Promise<ReadonlyMap<number, number>>>();
 
 export const BROKERS_SERVICE: OwnService<Services, null, readonly BrokerReportFields[]> = {
@@ -50,7 +50,7 @@ async function reportBrokers({ metadata, admin, clock }: Services): Promise<read
   }));
 }
 
-/** By the node id of their owner. */
+/** Counts the partitions by the node id of their leader. */
 async function countPartitions(image: ImageView, turns: Turns): Promise<ReadonlyMap<number, number>> {
   const counts = new Map<number, number>();
   for (const { topicId, partitionCount } of image.topics()) {

@@ -21,10 +21,10 @@ import { getVisibility, type OwnService, startReport } from "./own-service.ts";
 
 type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "decompress" | "metadata" | "partitions">;
 
-/** How a shared topic is written is its owner's business, and not its readers'. */
+/** Only the owner of a shared topic may see how it is written. Its readers may not. */
 const DESCRIBE_OWN_TOPIC: Right = { ...PERMISSIONS[60].topic, isNeverShared: true };
 const WRITERS_MAX = 5;
-/** For all samples of a request. A sample that takes longer is there for the next request. */
+/** The time limit for all key samples of a request. A sample that takes longer is cached for the next request. */
 const SAMPLES_WITHIN_MS = 500;
 
 const takeFirst = <Item>(items: readonly Item[]): Item[] => items.slice(0, CLIENT_FINDINGS_MAX);

@@ -28,7 +28,7 @@ import type { OwnService } from "./own-service.ts";
 
 type Services = Pick<ApiServices, "applications" | "authorizer" | "clock" | "metadata">;
 
-/** Of JSON. An application without errors takes about 500. */
+/** The maximum length of the response's JSON. An application without errors takes about 500 characters. */
 export const ANSWER_CHARACTERS_MAX = 1_000_000;
 const ABORTS_MAX = 50;
 const HIDDEN_REASON = "the reason names a topic, group or transactional id that you may not describe";
@@ -82,7 +82,7 @@ function pickOwn(services: Services, context: RequestContext, all: readonly Appl
   });
 }
 
-/** The owner of shared topics sees who reads them and how much, and nothing of what the application does besides. */
+/** The owner of shared topics sees who reads them and how much, but nothing else that the application does. */
 function showReader(
   { principal, clientId, software, firstMs, connections }: ApplicationFields,
   topics: ApplicationFields["topics"],

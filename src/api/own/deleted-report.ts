@@ -45,5 +45,5 @@ export const DELETED_TOPICS_SERVICE: OwnService<Services, null, DeletedTopics> =
 const hasLostRecords = ({ logStartOffset, compactedEndOffset = 0 }: HiddenTopic["partitions"][number]): boolean =>
   logStartOffset > 0 || compactedEndOffset > 0;
 
-/** The setting may be longer than a Date can hold. */
+/** The latest date that is reported. The configured time may be longer than a Date can hold. */
 const LAST_DATE_MS = Date.UTC(9999, 0);

@@ -88,7 +88,7 @@ export const LAG_FINDINGS_SERVICE: OwnService<Services, FindingsRequest, LagFind
       .filter((each) => (group ?? each.group) === each.group && isWanted("topic" in each ? each.topic : undefined))
       .filter((each) => isAllowed(services, context, PERMISSIONS[60].group, each.group, true));
     const groups = [...Map.groupBy(visible, ({ kind }) => kind)].flatMap(([kind, ofKind]) => cut(kind, ofKind));
-    // With a topic, the history of its groups is still needed to tell which of two findings says more.
+    // With a topic filter, the history of its groups is still needed to decide which of two findings is more informative.
     const named = new Set(group === undefined ? visible.map((each) => each.group) : [group]);
     const ofHistory = listHistoryFindings(services, context).filter((each) => (group ?? topic) === undefined || named.has(each.group));
     const history = [...Map.groupBy(ofHistory, toFindingKind)].flatMap(([kind, all]) => cut(kind, all));
@@ -100,7 +100,7 @@ export const LAG_FINDINGS_SERVICE: OwnService<Services, FindingsRequest, LagFind
   },
 };
 
-/** By the permissions of DescribeTransactions and DescribeProducers. */
+/** Hides the producer's details according to the permissions of DescribeTransactions and DescribeProducers. */
 function hideProducer(services: Services, context: RequestContext, open: OpenTransactionFields): OpenTransactionFields {
   const { transactionalId, topic } = open;
   if (transactionalId !== null && isAllowed(services, context, PERMISSIONS[65].transaction, transactionalId, true)) return open;

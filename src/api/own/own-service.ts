@@ -26,7 +26,7 @@ export interface OwnHandler extends Omit<OwnService<never, unknown, object>, "an
   answer(request: unknown, context: RequestContext): Outcome<object> | Promise<Outcome<object>>;
 }
 
-/** For work that grows with the cluster. */
+/** Returns a helper that spreads a report over event-loop iterations. Use it for work that grows with the cluster's size. */
 export const startReport = ({ clock }: Pick<ApiServices, "clock">): Turns => new Turns(clock, "a report");
 
 /** Stands for the topics that the client may not describe. No topic can have this name. */

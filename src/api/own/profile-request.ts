@@ -18,7 +18,10 @@ import type { OwnService } from "./own-service.ts";
 
 type Services = Pick<ApiServices, "clock" | "config" | "draining" | "logger" | "profiler">;
 
-/** This bounds the memory of the samples, and the pause in which they are collected. A profile of 60 s takes a sample every 30 ms. */
+/**
+ * The maximum number of samples. It bounds their memory, and the pause in which they are collected. A profile of 60 s takes a sample every
+ * 30 ms.
+ */
 const MAX_SAMPLES = 2_000;
 const MIN_INTERVAL_MICROS = 1_000;
 export const MAX_PROFILE_BYTES = 16 * 1024 * 1024;
@@ -32,7 +35,7 @@ export const PROFILE_SERVICE: OwnService<Services, ProfileRequest, ProfileRespon
     if (profiler === undefined) return undefined;
     const error = findError(profiler, seconds);
     const result = errorInfo(error?.code ?? ErrorCodes.NONE)!.name;
-    // The line comes first, so that it explains the slower seconds that follow.
+    // The audit line is logged first, so that it explains the slower seconds that follow.
     logAction(logger, context.connection, `broker ${config.nodeId} for ${seconds} s`, { api: "ProfileBroker", count: 1, result });
     return error ?? takeProfile(services, profiler, seconds, context);
   },

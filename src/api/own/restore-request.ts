@@ -1,9 +1,9 @@
 /**
  * Serves `weir restore --topic` (decision 0055). It needs ALTER on the cluster, and CREATE and WRITE on the topic.
  *
- * The topic is created with a mark (`metadata/topics/restoring-topics.ts`), and its leaders append batches as those of a link do. The end of
- * each log is the only record of progress. At last one slot replaces the topic by a fork of itself. So the restored topic knows no
- * producer, and aborts the transactions that were open (`partition/forking.ts`).
+ * The topic is created with a mark (`metadata/topics/restoring-topics.ts`), and its leaders append batches as those of a link do. The end
+ * of each log is the only record of progress. Finally, one metadata log entry replaces the topic by a fork of itself. So the restored topic
+ * knows no producer, and aborts the transactions that were open (`partition/forking.ts`).
  */
 import { codeOf, Trouble } from "../../base/trouble.ts";
 import { isTableSetting } from "../../config/tables/topic-table.ts";
@@ -34,7 +34,7 @@ type Services = Pick<
 type Verb<Name> = Extract<RestoreRequest, { readonly verb: Name }>;
 type Outcome = RestoreAnswer | ApiError;
 
-/** Shorter than the patience of clients. */
+/** The deadline of one step of a restore. It is shorter than the clients' timeout. */
 const WITHIN_MS = 20_000;
 const NOT_OWNER: ApiError = { code: ErrorCodes.NOT_LEADER_OR_FOLLOWER, message: null };
 const GONE: ApiError = {
@@ -85,7 +85,7 @@ function describe(topic: TopicView | undefined): RestoreAnswer {
   return { ...(topic && { topicId: topic.topicId }), ...(mark && { source: mark.source }) };
 }
 
-/** A table and the registry reach beyond the topic, so they are turned on afterwards, with the checks of a change of settings. */
+/** Table and registry configs have effects outside the topic, so they are set after the restore, with the checks of a config change. */
 function planSettings(services: Services, name: string, settings: RestoredSettings): ReadonlyMap<string, string> | ApiError {
   const foreign = Object.keys(settings).find((setting) => isTableSetting(setting) || setting === REGISTRY_SETTING);
   if (foreign !== undefined) return { code: ErrorCodes.INVALID_CONFIG, message: `Set ${foreign} after the restore.` };
@@ -135,7 +135,7 @@ async function finish(services: Services, { endOffsets, settings }: Verb<"finish
   const { name, topicId, partitionCount, replicationFactor } = topic;
   const configs = planSettings(services, name, settings);
   if ("code" in configs) return configs;
-  // A checkpoint lies behind the end, and an empty partition needs none.
+  // A checkpoint follows the end offset, and an empty partition needs none.
   const lacking = endOffsets.findIndex(
     (end, at) => end > 0 && (services.metadata.image.getPartition(topicId, at)?.committedEndOffset ?? 0) <= end,
   );

@@ -1,6 +1,6 @@
 /**
- * Serves the `weir table` commands, which manage the Iceberg tables of topics. A table's state needs DESCRIBE on its topic, and what tells
- * of the records needs READ. A drop destroys rows that the topic may no longer have, so it needs the permission to delete the topic.
+ * Serves the `weir table` commands, which manage the Iceberg tables of topics. A table's state needs DESCRIBE on its topic, and anything
+ * that reveals records needs READ. A drop destroys rows that the topic may no longer have, so it needs the permission to delete the topic.
  */
 
 import { filterInTurns } from "../../base/collections/in-turns.ts";
@@ -35,7 +35,7 @@ export const TABLES_SERVICE: OwnService<Services, TablesRequest, TablesAnswer> =
   isBare: true,
   async answer(services, { topics, hasDetail, isForHealth }, context) {
     const { metadata, tables } = services;
-    // The overview asks for all tables every few seconds. Who names a topic may have changed it at another broker just now.
+    // The overview polls all tables every few seconds. A client that names a topic may just have changed it at another broker.
     if (topics !== null) await metadata.readOn();
     const { image } = metadata;
     const isVisible = getVisibility(services, context, DESCRIBE_UNSHARED);

@@ -15,7 +15,7 @@ export function refuse(reason: string, message: string, remedy: string): TenantA
   return { kind: "refused", reason, message, remedy };
 }
 
-/** For a request that changes a tenant. Undefined: it has the type that it claims. */
+/** Validates a request that changes a tenant. Returns undefined if it is well-formed. */
 export function findRequestError(request: unknown): TenantAnswer | undefined {
   const invalid = (what: string) => refuse("tenant-question-invalid", `The request has ${what}.`, "Use a client of the broker's release.");
   const isDeletion = (request as { verb?: unknown }).verb === "delete";

@@ -32,7 +32,7 @@ export const TENANT_COSTS_SERVICE: OwnService<Services, null, TenantCostReport> 
   },
 };
 
-/** `hasRest`: `tenants` are all, and everything else gets a row. */
+/** With `hasRest`, `tenants` lists all tenants, and usage that belongs to none of them gets its own row. */
 async function report(services: Services, tenants: readonly Tenant[], hasRest: boolean): Promise<TenantCostReport> {
   const { storeUsage } = services;
   const names = [...tenants.map(({ name }) => name), ...(hasRest ? [null] : [])];
@@ -66,7 +66,7 @@ async function report(services: Services, tenants: readonly Tenant[], hasRest: b
   return { elapsedMs: usage.elapsedMs, tenants: priced };
 }
 
-/** What `client/admin/costs.ts` shows kind by kind. */
+/** Returns the total of the costs that `client/admin/costs.ts` shows by kind. */
 function priceRequests({ requests, prices, zoneBuckets }: Omit<CostReportFields, "topics">): number {
   const ofBucket = (requests.writes * prices.writes + requests.reads * prices.reads) / 1_000;
   if (zoneBuckets === undefined) return ofBucket;

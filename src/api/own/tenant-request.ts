@@ -46,9 +46,9 @@ type Services = Pick<
 type TenantChange = Exclude<TenantRequest, { readonly verb: "list" | "delete" }>;
 type TenantDeletion = Extract<TenantRequest, { readonly verb: "delete" }>;
 
-/** Deleted tenants count until their names are released, so that they cannot fill the image. */
+/** The maximum number of tenants. Deleted tenants count until their names are released, so that they cannot fill the image. */
 const MAX_TENANTS = 10_000;
-/** Shorter than the patience of clients, so that they receive UNCONFIRMED. */
+/** The deadline of a change. It is shorter than the clients' timeout, so that they receive UNCONFIRMED. */
 const CHANGE_WITHIN_MS = 10_000;
 const UNCONFIRMED: ApiError = {
   code: ErrorCodes.REQUEST_TIMED_OUT,
@@ -121,7 +121,7 @@ function change(services: Services, request: TenantChange, asker: string): Promi
   });
 }
 
-/** Undefined: the tenant may be stored. */
+/** Returns undefined if the tenant may be stored. */
 async function checkAdoption(services: Services, request: TenantCreation, tenant: Tenant): Promise<TenantAnswer | undefined> {
   const { adopts, isDryRun, acceptsConflicts } = request;
   if (isDryRun) return { kind: "plan", plan: adopts ? await planAdoption(services, tenant) : joinPlans([]) };
@@ -131,7 +131,9 @@ async function checkAdoption(services: Services, request: TenantCreation, tenant
   return refuse(CONFLICTS_CODE, message, remedy);
 }
 
-/** The tenant is closed on all brokers before the check that decides, so no member adds anything after that check. */
+/**
+ * Deletes a tenant. It is closed on all brokers before the final check that it is empty, so no member can add anything after that check.
+ */
 function remove(services: Services, { name, releases }: TenantDeletion, asker: string): Promise<TenantAnswer | ApiError> {
   const { metadata, logger } = services;
   return retryConflicts(services, planAttempts(name), async ({ deadlineMs, endMs }) => {
@@ -198,7 +200,7 @@ function findAdminError(image: ImageView, before: Tenant, after: Tenant, setting
   return after.admins.length > MAX_ADMINS ? invalid(`A tenant has at most ${MAX_ADMINS} administrators.`, "Name a group.") : undefined;
 }
 
-/** For the groups, the OAuth clients and the connection limit. */
+/** Validates the tenant's groups, OAuth clients and connection limit. */
 function findLoginError(image: ImageView, before: Tenant, after: Tenant, settings: TenantSettings): TenantAnswer | undefined {
   if ((after.groups ?? after.clients ?? after.limits.connections) !== undefined && !allows(image, "tenantLogins"))
     return refuse("cluster-format-old", describeFormatNeed("tenantLogins", "A tenant's group, client or connection limit"), "");

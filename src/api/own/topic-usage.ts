@@ -1,8 +1,9 @@
 /**
- * What each topic name uses of the object store, as far as this broker answers for it. The sum over all brokers counts each stored byte once:
+ * What each topic name uses of the object store, as far as this broker is responsible for it.
+ * The sum over all brokers counts each stored byte once:
  *
  * - A partition counts at its owner. Offline partitions and hidden forks have none, and count at the controller.
- * - Records that a fork shares count for the oldest topic of its line that still has them, and for a hidden fork only if no topic has them.
+ * - Records that a fork shares count for the oldest topic of its lineage that still has them, and for a hidden fork only if no topic has them.
  * - A table counts where its topic's first partition does.
  */
 
@@ -46,7 +47,7 @@ export async function readTableSizes(services: Services): Promise<TableSizes> {
   return new Map(tables.map(({ topic, bytes }) => [topic, bytes]));
 }
 
-/** Also for the names of deleted topics. */
+/** Measures the usage of each topic name, including the names of deleted topics. */
 export async function measureTopics(services: Services, tables: TableSizes): Promise<ReadonlyMap<string, TopicUsage>> {
   const { storeUsage, metadata, config } = services;
   const { image } = metadata;
@@ -71,8 +72,9 @@ function countsHere({ metadata: { image }, partitions, config }: Services, topic
 }
 
 /**
- * Pages and merged objects have known sizes, which neither a restart nor a neighbour changes. A part of a shared object is taken to compress
- * as they do, or else as this broker's uploads. A range never costs more than its batches, because the rest may be a neighbour's garbage.
+ * Adds the sizes of stored ranges. Pages and merged objects have known sizes, which neither a restart nor another topic changes. A part of
+ * a shared object is assumed to compress like them, or else like this broker's uploads. A range never costs more than its batches, because
+ * the rest may be another topic's garbage.
  */
 function addStored({ ranges, storeUsage }: Services, usage: TopicUsage, stored: Iterable<Stored>): void {
   let [allBytes, knownBytes, knownObjectBytes] = [0, 0, 0];
@@ -133,7 +135,10 @@ class Sharing {
     return [...new Set(topicIds.flatMap((id) => [id, ...(this.#forks.get(id) ?? [])]))];
   }
 
-  /** Pages are not read. So a page of one topic is taken to list the other's object, if that was stored for a source. */
+  /**
+   * Returns whether one of the topics holds the range. Pages are not read, so a topic's page is assumed to list the range's object if that
+   * object was stored for this topic.
+   */
   #isHeld(topicIds: readonly string[], partition: number, range: Stored & Pick<CommittedRange, "storedAs">): boolean {
     return topicIds.some((topicId) => {
       const found = this.#services.ranges.findRange({ topicId, partition }, range.endOffset - 1);

@@ -28,14 +28,19 @@ import type { VerifiedAppend } from "./produce-verification.ts";
 
 type Services = Pick<ApiServices, "clock" | "relay">;
 
-/** Batches in flight have arrived by then. The refused one may never be retried here, because the topic may be created on another broker. */
+/**
+ * The time for which a batch that was rejected for an unknown partition is remembered. The batches in flight arrive within it. The rejected
+ * one may never be retried here, because the topic may be created on another broker.
+ */
 const EARLY_REMEMBERED_MS = 30_000;
 
 export class FirstBatchGuard {
   readonly #services: Services;
   readonly #routes: OtherRoutes;
   readonly #refused = new RefusedSequences();
-  /** These arrived before this broker knew their partition. Their topic is remembered as the request names it, by name or by id. */
+  /**
+   * The batches that arrived before this broker knew their partition. Their topic is remembered as the request names it, by name or by id.
+   */
   readonly #early = new RefusedSequences(EARLY_REMEMBERED_MS);
 
   constructor(services: Services, routes: OtherRoutes) {
@@ -77,7 +82,7 @@ export class FirstBatchGuard {
     this.#early.note(place, this.#services.clock.monotonicMs());
   }
 
-  /** Remembers those that will be retried. It must be called before the next request of the connection begins. */
+  /** Remembers the rejected batches that will be retried. It must be called before the next request of the connection begins. */
   noteRefused(appends: readonly VerifiedAppend[]): void {
     const nowMs = this.#services.clock.monotonicMs();
     for (const append of appends) {

@@ -38,7 +38,7 @@ import type { ProducedBatch } from "./schema-demands.ts";
 
 type Services = Pick<ApiServices, "clock" | "crc32c" | "metadata" | "partitions">;
 
-/** A promotion takes 10 s at most. */
+/** The maximum time for which a request is held. A promotion takes at most 10 s. */
 const HOLD_MS = 12_000;
 /**
  * The maximum time for which batches wait until their partition follows the source. A partition that has just been opened follows only
@@ -46,15 +46,15 @@ const HOLD_MS = 12_000;
  */
 const FOLLOWING_WAIT_MS = 1_000;
 const POLL_MS = 20;
-/** Batches that were in flight behind a failed one have arrived by then. */
+/** The time for which a failed batch is remembered. The batches that were in flight after it arrive within this time. */
 const FAILURE_REMEMBERED_MS = 30_000;
-/** Nobody waits for an answer with acks=0, so the client's timeout says nothing. */
+/** The timeout of a request with acks=0. The client waits for no response, so the request's own timeout is meaningless. */
 const UNACKNOWLEDGED_MS = 30_000;
-/** With any real offset, and with -1, Java's transactional producer retries the batch instead of aborting. */
+/** The log start offset that makes Java's transactional producer abort. With any real offset, and with -1, it retries the batch instead. */
 const NO_RETRY_LOG_START = -2n;
 const EARLIER_FAILED = "an earlier batch of this connection has failed";
 
-/** What one connection has sent to one partition. */
+/** The state of the batches that one connection has sent to one partition. */
 interface Line {
   unanswered: number;
   /** Resolves when the newest forwarded batch has its outcome. */
@@ -62,7 +62,7 @@ interface Line {
   /** By the monotonic clock. */
   failedMs: number;
   hasWritten: boolean;
-  /** A forwarded batch was answered with a code that is retried. */
+  /** Whether a forwarded batch has failed with a retriable error. */
   isBroken: boolean;
 }
 
@@ -81,14 +81,14 @@ export class LinkedProduce {
     this.#counts = counts;
   }
 
-  /** The leader epoch stays high when the link is deleted. */
+  /** Returns whether a link has ever written the partition. Its leader epoch stays high after the link is deleted. */
   wasLinked({ topicId }: TopicView, partition: number, log: PartitionLog | undefined): boolean {
     return ((log ?? this.#services.metadata.image.getPartition(topicId, partition))?.leaderEpoch ?? 0) >= LEADER_EPOCH_DISTANCE;
   }
 
   // --- holds ---
 
-  /** `first` is from `findWait`. Calls `begin` when nothing more is to wait for, or when the request has waited long enough. */
+  /** Holds a request. `first` comes from `findWait`. Calls `begin` when there is nothing more to wait for, or when the hold times out. */
   async hold<Begun>(request: ProduceRequest, context: RequestContext, first: Promise<unknown>, begin: () => Begun): Promise<Begun> {
     const { clock } = this.#services;
     const untilMs = clock.monotonicMs() + Math.min(timeoutOf(request), HOLD_MS);
@@ -141,7 +141,9 @@ export class LinkedProduce {
 
   // --- checks ---
 
-  /** Undefined: the batch is refused. The source compresses and stamps what is forwarded. */
+  /**
+   * Returns the validation rules, or undefined if the batch is rejected. The source cluster compresses and timestamps forwarded batches.
+   */
   chooseRules(topic: TopicView, records: Uint8Array, rules: BatchRules, answer: PartitionProduceResponse): BatchRules | undefined {
     const { image } = this.#services.metadata;
     const { producerId, isTransactional } = readBatchProducer(records);
@@ -167,7 +169,7 @@ export class LinkedProduce {
 
   // --- forwarding ---
 
-  /** Forwards or refuses. What remains without an error and is marked "append" is for the caller. */
+  /** Forwards or rejects the batches of linked topics. The caller appends those that have no error and are marked "append". */
   send(produce: Produce): void {
     if (produce.appends.some(isLinked)) this.#send(produce);
   }
@@ -257,7 +259,10 @@ export class LinkedProduce {
     }
   }
 
-  /** The client gets its answers first. A relay can only be told by the end of its lane, and then closes the client's connection. */
+  /**
+   * Closes the connection after the client has received its responses. A relay can only be told by ending its lane, and then closes the
+   * client's connection.
+   */
   #end(produce: Produce): void {
     const { connection } = produce.context;
     if (connection.endAfter !== undefined) connection.endAfter(0);
@@ -309,6 +314,6 @@ function describeFailure({ metadata }: Services, { name }: TopicView, reason: st
 const timeoutOf = ({ acks, timeoutMs }: Pick<Produce, "acks" | "timeoutMs">): number =>
   acks === 0 ? UNACKNOWLEDGED_MS : clampDeadline(timeoutMs);
 
-/** The client retries on another connection. A producer with acks=0 does not. */
+/** Returns whether the client has disconnected and will retry on another connection. A producer with acks=0 does not retry. */
 const isAbandoned = ({ acks }: { readonly acks: number }, { connection }: RequestContext): boolean =>
   acks !== 0 && connection.closed.aborted;

@@ -16,7 +16,7 @@ import type { PendingAppend } from "./produce-answers.ts";
 
 export type OtherRouteServices = Pick<ApiServices, "clock" | "config" | "relay">;
 
-/** A batch that is forgotten too early is only retried once more. */
+/** The maximum number of remembered batches. A batch that is forgotten too early only causes one more retry. */
 const MAX_EARLY_BATCHES = 10_000;
 
 export class OtherRoutes {

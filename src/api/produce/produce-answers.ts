@@ -46,10 +46,10 @@ export const isTemporaryRejection = (errorCode: number): boolean => TEMPORARY_RE
 /** `log` is undefined until the partition is open. What is refused meanwhile has an error code in its answer. */
 export type PendingAppend = VerifiedAppend & { readonly batch: ProducedBatch; log: PartitionLog | undefined };
 
-/** A transactional batch that will not be appended, but whose transaction is asked about all the same. */
+/** A transactional batch that will not be appended, but whose transaction is still verified. */
 export type RefusedAppend = VerifiedAppend & { readonly refusal: BatchRefusal; log: PartitionLog | undefined };
 
-/** One request on its way. */
+/** The state of one Produce request in progress. */
 export interface Produce {
   readonly request: ProduceRequest;
   readonly context: RequestContext;
@@ -62,13 +62,13 @@ export interface Produce {
   readonly appends: PendingAppend[];
   readonly refused: RefusedAppend[];
   bytes: number;
-  /** Something was appended, or was before and may not be durable yet. */
+  /** Whether a batch was appended, or is a duplicate of one that may not be durable yet. */
   needsDurability: boolean;
-  /** Answers that the state of a producer or transaction has decided, and no write. */
+  /** The partition responses that were decided from producer or transaction state in memory, without a write. */
   fromMemory: PartitionProduceResponse[] | undefined;
   /** Resolves when the batches that were forwarded to a link's source have their answers. */
   forwarding?: Promise<unknown> | undefined;
-  /** It ends the connection instead of the answer. */
+  /** An error that closes the connection instead of a response being sent. */
   failure?: Trouble;
 }
 
@@ -95,7 +95,7 @@ export function refuseUnavailable(
   answer.currentLeader = { leaderId: view.ownerNodeId, leaderEpoch: view.leaderEpoch };
 }
 
-/** As Kafka: the whole request. */
+/** Rejects the whole request, as Kafka does. */
 export function refuseSeveralProducers(produce: Produce): Produce {
   for (const topic of produce.response.responses) {
     for (const answer of topic.partitionResponses) {

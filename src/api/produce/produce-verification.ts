@@ -25,7 +25,7 @@ export interface VerifiedAppend {
   readonly answer: PartitionProduceResponse;
   readonly batch: BatchProducer;
   readonly log: PartitionLog | undefined;
-  /** For the append: what the verification gave. */
+  /** The guard that the verification returned, which the append needs. */
   guard: number;
 }
 
@@ -40,9 +40,12 @@ export interface VerificationServices {
   readonly config: Config;
 }
 
-/** Produce from here on adds its partitions to the transaction: the producer's epoch rises with each transaction. */
+/**
+ * The first Produce version that adds its partitions to the transaction. From this version on, the producer epoch is bumped with each
+ * transaction.
+ */
 const ADDS_PARTITIONS_FROM = 12;
-/** Produce from here on knows TRANSACTION_ABORTABLE. */
+/** The first Produce version that knows TRANSACTION_ABORTABLE. */
 const KNOWS_ABORTABLE_FROM = 11;
 
 /** An error that clients may misread is replaced by one that makes all of them retry, without looking for another leader. */
@@ -57,7 +60,7 @@ function isTransactional(append: VerifiedAppend): boolean {
   return append.batch.isTransactional && append.batch.producerId >= 0;
 }
 
-/** Batches of more than one producer in one request (INVALID_PRODUCER_ID_MAPPING for all of it). */
+/** Returns whether one request has transactional batches of several producers. The whole request then gets INVALID_PRODUCER_ID_MAPPING. */
 export function hasSeveralProducers(appends: readonly VerifiedAppend[]): boolean {
   const first = appends.find(isTransactional)?.batch;
   return appends.some(
@@ -69,7 +72,7 @@ export function hasSeveralProducers(appends: readonly VerifiedAppend[]): boolean
   );
 }
 
-/** False: nothing has to be asked, because no batch begins a transaction in its partition. */
+/** Returns false if no batch begins a transaction in its partition, so that the coordinator need not be asked. */
 export function needsVerification(appends: readonly VerifiedAppend[]): boolean {
   return appends.some(
     (append) => isTransactional(append) && append.log?.hasOpenTransaction(append.batch.producerId, append.batch.producerEpoch) !== true,
@@ -95,7 +98,7 @@ export async function verifyAppends(
       codes[index] === ErrorCodes.NONE && append.guard !== NO_GUARD && startVerification(append, adds, clock) !== append.guard;
     if (adds && concerned.some(isVoided) && ++voidedCount < MAX_VERIFICATIONS) continue;
     if (adds && codes.includes(ErrorCodes.CONCURRENT_TRANSACTIONS) && clock.monotonicMs() < deadlineMs) {
-      // A coordinator of release 0.2 does not hold the request. Waiting here is cheaper than the client's sending all of it again.
+      // A coordinator of release 0.2 does not hold the request. Waiting here is cheaper than making the client resend it.
       await clock.sleep(config.getNumber("add.partitions.to.txn.retry.backoff.ms"));
       continue;
     }
@@ -112,7 +115,7 @@ function startVerification({ log, batch }: VerifiedAppend, supportsEpochBump: bo
   return log?.startVerification({ producerId, producerEpoch, baseSequence, supportsEpochBump }, clock.latestWallMs());
 }
 
-/** A code for each append. */
+/** Asks the coordinator once, and returns an error code for each append. */
 async function askOnce(
   services: VerificationServices,
   transaction: ProduceTransaction,
@@ -166,10 +169,11 @@ function describe(append: VerifiedAppend) {
   return { topicName: append.topic.name, topicId: append.topic.topicId, partition: append.answer.index };
 }
 
-/** From the coordinator's code to one that producers of this version know. */
+/** Maps the coordinator's error code to one that producers of this version know. */
 function refuse(answer: PartitionProduceResponse, code: number, apiVersion: number): void {
   if (code === ErrorCodes.NONE) return;
-  // What the coordinator cannot write down (a transaction of more partitions than a record names) ends the transaction; it is never unknown to a producer (R7).
+  // A change that the coordinator cannot store, such as a transaction with more partitions than fit in a record, makes the transaction
+  // abortable. A producer never gets UNKNOWN_SERVER_ERROR (R7).
   let known = code === ErrorCodes.UNKNOWN_SERVER_ERROR ? ErrorCodes.TRANSACTION_ABORTABLE : code;
   if (code === ErrorCodes.PRODUCER_FENCED) known = ErrorCodes.INVALID_PRODUCER_EPOCH;
   else if (code === ErrorCodes.CLUSTER_AUTHORIZATION_FAILED) known = ErrorCodes.INVALID_TXN_STATE;

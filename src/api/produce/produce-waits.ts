@@ -46,13 +46,13 @@ export class ProduceWaits {
     this.#appendAll = appendAll;
   }
 
-  /** Never rejects: what fails becomes the partitions' answers. */
+  /** Never rejects. Failures become the error codes of the partitions. */
   async appendWhenPossible(produce: Produce, timeoutMs: number): Promise<void> {
     await this.#openAndAppend(produce, timeoutMs);
     this.#order.noteRefused(produce.appends);
   }
 
-  /** Opens the partitions, asks about transactions and schemas, waits for room. */
+  /** Opens the partitions, verifies transactions and schemas, and waits for WAL buffer space. */
   async #openAndAppend(produce: Produce, timeoutMs: number): Promise<void> {
     const asked = listAsked(produce);
     await Promise.all(asked.map((append) => this.#openFor(produce, append)));
@@ -74,7 +74,7 @@ export class ProduceWaits {
       const reservation = await this.#reserve(produce, ready, timeoutMs);
       if (reservation === undefined) return;
       if (!hasLease(this.#services)) for (const { answer } of ready) answer.errorCode = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
-      // A hand-over that has begun meanwhile may be given up. A refusal would then let the next request overtake this one.
+      // A handover that has begun meanwhile may be abandoned. Rejecting the batch would then let the next request overtake this one.
       const frozen = ready.filter(isFrozen);
       if (frozen.length === 0) return this.#append(produce, reservation);
       reservation.release();
@@ -92,11 +92,14 @@ export class ProduceWaits {
     const former = append.log;
     append.log = undefined;
     await this.#openFor(produce, append);
-    // What was verified holds only for that log.
+    // The verification is valid only for the log for which it was made.
     if (append.log !== former || isFrozen(append)) append.answer.errorCode ||= ErrorCodes.NOT_LEADER_OR_FOLLOWER;
   }
 
-  /** After the verification, which keeps the order of a transaction's batches if this one has to come again. */
+  /**
+   * Checks the schemas. It runs after the transaction verification, which keeps a transaction's batches in order if this one must be
+   * retried.
+   */
   async #confirmSchemas(produce: Produce, timeoutMs: number): Promise<void> {
     const { appends } = produce;
     const confirm = async (append: PendingAppend): Promise<void> => {
@@ -116,11 +119,11 @@ export class ProduceWaits {
     else refuseUnavailable(produce, topic, answer, found.errorCode, this.#services.metadata.image);
   }
 
-  /** Waits for room as long as the client waits for its answer. */
+  /** Waits for WAL buffer space until the request's timeout. */
   async #reserve(produce: Produce, ready: readonly PendingAppend[], timeoutMs: number): Promise<Reservation | undefined> {
     const { storage, clock } = this.#services;
     const sizeBytes = ready.reduce(addBytes, 0);
-    // Each batch of a topic that checks values comes this way, and mostly finds room.
+    // Every batch of a topic that checks values takes this path, and usually finds space at once.
     const atOnce = ready.some(hasValueCheck) ? storage.tryReserve(sizeBytes, ready.length, produce.context.connection) : undefined;
     if (atOnce !== undefined) return atOnce;
     // A relay gives up by itself, and its client would not close this connection.
@@ -150,7 +153,7 @@ const hasValueCheck = ({ batch }: PendingAppend): boolean => batch.valueCheck !=
 const isWatched = ({ batch, log }: PendingAppend): boolean => batch.valueCheck?.mode === "warn" && log?.isDuplicate(batch) === false;
 const addBytes = (sum: number, { batch }: PendingAppend): number => sum + batch.bytes.length;
 
-/** All whose transactions are asked about. */
+/** Lists all batches whose transactions are verified, including rejected ones. */
 export function listAsked({ appends, refused }: Produce): readonly (PendingAppend | RefusedAppend)[] {
   return refused.length === 0 ? appends : [...appends, ...refused];
 }

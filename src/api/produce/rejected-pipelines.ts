@@ -32,8 +32,8 @@ type Handler = PipelinedHandler<ProduceRequest, ProduceResponse>;
 type Answer = Promise<ProduceResponse | undefined>;
 
 /**
- * An entry is needed until the next batch of its partition has arrived. This is enough for 1,000 producers that are rejected at once with
- * 100 partitions each.
+ * The maximum number of remembered rejections. An entry is needed until the next batch of its partition has arrived. This is enough for
+ * 1,000 producers that are rejected at once with 100 partitions each.
  */
 const MAX_REJECTED = 100_000;
 

@@ -85,7 +85,10 @@ export class SchemaDemands {
     return found === undefined ? batch : { ...batch, unverified: found };
   }
 
-  /** Asks the registry and the checker. A refusal is returned, and "try again" is written into the answer. Never rejects. */
+  /**
+   * Asks the registry and the checker. A rejection is returned, whereas a retriable error is written into the partition's response. The
+   * promise never rejects.
+   */
   async confirm({ context, response }: Request, { batch, answer, log }: Append, timeoutMs: number): Promise<BatchRefusal | undefined> {
     const { bytes, unverified, valueCheck } = batch;
     // A stored batch stays accepted, even if its schema has changed since.

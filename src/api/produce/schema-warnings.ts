@@ -5,7 +5,7 @@ import type { ValueChecks } from "../../registry/validation/value-checks.ts";
 import type { Counter } from "../../telemetry/telemetry.ts";
 import type { ApiServices } from "../services.ts";
 
-/** The copies that wait for the checker. Each counts as at least MIN_WATCHED_BYTES. */
+/** The maximum total size of the copies that wait for the checker. Each counts as at least MIN_WATCHED_BYTES. */
 const MAX_WATCHED_BYTES = 16 * 1024 ** 2;
 const MIN_WATCHED_BYTES = 4096;
 

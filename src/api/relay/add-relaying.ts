@@ -12,7 +12,7 @@ import { TailShipper } from "./tail-shipper.ts";
 
 type Services = PollServices & Pick<ApiServices, "quotas" | "random" | "shares">;
 
-/** `produce`: the handler that only appends. Produce and Fetch among `handlers` relay by themselves. */
+/** `produce` is the handler that only appends. The Produce and Fetch handlers in `handlers` do their own relaying. */
 export function addRelaying(
   services: Services,
   relay: Relay,

@@ -11,7 +11,7 @@ import type { PartitionReplicas } from "../topics/replicas.ts";
 
 type Services = Pick<ApiServices, "admin" | "config" | "metadata" | "relay" | "zoneTraffic">;
 
-/** `rack`: that of a Fetch. Undefined: the client should use the owner. */
+/** Returns the relay that the client should use, or undefined if it should use the leader. `rack` is the rack id of a Fetch. */
 export function findRelayFor(
   services: Pick<ApiServices, "metadata" | "relay" | "zoneTraffic">,
   context: RequestContext,
@@ -33,8 +33,8 @@ export function findLeaderFor(
 }
 
 /**
- * For a Fetch at a broker that neither owns the partition nor relays it any more: the owner, if the client may have come here as to its
- * preferred replica. franz-go and KafkaJS do not leave such a replica when it answers NOT_LEADER_OR_FOLLOWER.
+ * Returns the leader for a Fetch at a broker that neither leads nor relays the partition any more, if the client may have come here as its
+ * preferred read replica. franz-go and KafkaJS do not leave such a replica when it returns NOT_LEADER_OR_FOLLOWER.
  */
 export function findWayBack(services: Services, context: RequestContext, topic: TopicView, target: FetchTarget): number | undefined {
   const view = services.metadata.image.getPartition(topic.topicId, target.partition);

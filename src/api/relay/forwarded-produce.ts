@@ -63,7 +63,7 @@ export function decodeProduceAnswer(bytes: Uint8Array, apiVersion: number): Prod
   return response;
 }
 
-/** The partitions of a request, and who takes each: `keys` is in their order. */
+/** A split Produce request. `keys` has the destination of each partition, in the order of the request. */
 export interface SplitProduce<Key> {
   readonly keys: readonly Key[];
   readonly parts: ReadonlyMap<Key, ProduceRequest>;
@@ -86,7 +86,7 @@ export function splitProduce<Key>(request: ProduceRequest, keyOf: (topic: TopicP
   return { keys, parts };
 }
 
-/** Each answer has the partitions of its part, in order. The result has those of `request`. */
+/** Joins the responses to the parts of `request`. Each response has the partitions of its part, in order. */
 export function joinProduce<Key>(
   request: ProduceRequest,
   keys: readonly Key[],

@@ -24,7 +24,7 @@ interface Shape<Request, Response> {
   /** The request with only the partitions that are kept. */
   select(request: Request, keep: Keep): Steps<Request>;
   join(answers: readonly Response[]): Steps<Response>;
-  /** As from a broker that is not the leader. */
+  /** Builds the response of a broker that is not the leader. */
   refuse(request: Request): object;
 }
 
@@ -103,7 +103,7 @@ export function isForwarded(handler: ApiHandler): handler is SerialHandler<unkno
   return Object.hasOwn(SHAPES, handler.api.name);
 }
 
-/** `own`: as it is served, with its permissions and confirmations. The owner applies its own to what it is sent. */
+/** `own` is the local handler with its permission checks and confirmations. The leader applies its own checks to forwarded requests. */
 export function forwardRequests<Request, Response>(
   { clock, metadata }: Pick<ApiServices, "clock" | "metadata">,
   relay: Relay,
@@ -141,13 +141,13 @@ export function forwardRequests<Request, Response>(
   };
 }
 
-/** The owner `undefined` is this broker. The result is undefined if nothing is forwarded. */
+/** Splits a request by leader. The key `undefined` stands for this broker. Returns undefined if nothing is forwarded. */
 function* splitByOwner<Request>(
   { select }: Pick<Shape<Request, unknown>, "select">,
   request: Request,
   findOwner: (name: string, partition: number) => number | undefined,
 ): Steps<Map<number | undefined, Request> | undefined> {
-  // Each owner is looked up once. A partition that moves between two turns is then still in exactly one part.
+  // Each leader is looked up once. A partition that moves between two event-loop iterations is then still in exactly one part.
   const found: (number | undefined)[] = [];
   const owners = new Set<number | undefined>();
   yield* select(request, (name, partition) => {

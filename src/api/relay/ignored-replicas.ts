@@ -12,9 +12,12 @@ interface Redirects {
   isIgnoring: boolean;
 }
 
-/** A client that follows comes back for a partition only when its metadata expires or its relay fails. */
+/**
+ * The number of redirects for one partition after which a client counts as ignoring them. A client that follows them comes back only when
+ * its metadata expires or its relay fails.
+ */
 const REDIRECTS_MAX = 10;
-/** Then the client is tried again, because it may only have been unable to reach its relay. */
+/** The time after which the client is redirected again, because it may only have been unable to reach its relay. */
 const WINDOW_MS = 30_000;
 
 export class IgnoredReplicas {

@@ -33,7 +33,7 @@ export interface LaneServerParts {
   readonly services: PollServices;
   readonly relay: Relay;
   readonly shipper: TailShipper;
-  /** The two forward nothing themselves, so a request passes one relay at most. */
+  /** `produce` and `others` forward nothing themselves, so a request passes at most one relay. */
   readonly produce: PipelinedHandler<ProduceRequest, ProduceResponse>;
   readonly others: ReadonlyMap<number, SerialHandler<unknown, unknown>>;
 }

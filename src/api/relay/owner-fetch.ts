@@ -10,7 +10,7 @@ export interface RelayedTarget {
   readonly wanted: Wanted;
 }
 
-/** In one Fetch. An owner whose records cannot be loaded is not asked in a loop. */
+/** The maximum number of polls in one Fetch. It prevents a busy loop if a leader's records cannot be loaded. */
 const POLLS_MAX = 4;
 
 export class OwnerFetch {
@@ -21,9 +21,12 @@ export class OwnerFetch {
   #pollCount = 0;
   /** A poll that began in this Fetch has been answered. */
   #isFresh = false;
-  /** The owner has had nothing for as long as the client waits. */
+  /** Whether the leader has had no records for the client's whole wait time. */
   #isExhausted = false;
-  /** The owner is asked for new ends at most once in a Fetch. Otherwise two slow owners could outdate each other's ends for ever. */
+  /**
+   * The leader is asked for fresh end offsets at most once in a Fetch. Otherwise two slow leaders could make each other's offsets stale
+   * forever.
+   */
   #renewal: "none" | "asked" | "answered" = "none";
 
   constructor(client: PollClient | undefined, targets: readonly RelayedTarget[], limits: Omit<PollLimits, "maxWaitMs">) {
@@ -45,7 +48,7 @@ export class OwnerFetch {
     return this.#isExhausted || this.hasNews;
   }
 
-  /** The answer cannot leave yet, whatever others have. */
+  /** Whether the response must wait for this leader, whatever the other leaders have returned. */
   get isAwaited(): boolean {
     if (this.#hasFailed || this.#isFresh) return false;
     if (this.#client?.isOwed === true && !this.hasNews) return true;
@@ -59,7 +62,7 @@ export class OwnerFetch {
     const { isAwaited } = this;
     if (client.isPolling) {
       if (this.#pollCount > 0) return;
-      // An earlier Fetch began it.
+      // An earlier Fetch began this poll.
       client.onAnswered = onAnswered;
       if (isAwaited || leftMs <= 0 || this.#wanted.entries().some(([partition, wanted]) => !isAsked(partition, wanted))) client.endWait();
     } else if (isAwaited || !this.isDone) {
@@ -68,8 +71,9 @@ export class OwnerFetch {
   }
 
   /**
-   * Call it after `advance`, when the answer could leave. True: it must wait, because the owner is asked for new ends. A poll that waits
-   * proves nothing about them. Its answer may be on its way, and records of an open transaction do not end it.
+   * Asks the leader for fresh end offsets if the known ones are stale. Call it after `advance`, when the response could be sent. Returns
+   * true if the response must wait for them. A waiting poll does not prove that they are current, because its response may be in flight,
+   * and records of an open transaction do not end it.
    */
   renewOldEnds(nowMs: number, leftMs: number, onAnswered: () => void): boolean {
     const client = this.#client;
@@ -100,7 +104,7 @@ export class OwnerFetch {
     return one;
   }
 
-  /** The Fetch is answered. A poll that is under way goes on. */
+  /** Called when the Fetch is complete. A poll in progress continues. */
   end(): void {
     if (this.#client === undefined) return;
     this.#client.onAnswered = undefined;
@@ -131,7 +135,7 @@ function hasStorageError(partition: PolledPartition, wanted: Wanted): boolean {
   return partition.hasStorageError && isAsked(partition, wanted);
 }
 
-/** A partition without news is answered with its ends. */
+/** Returns whether usable log offsets are missing. The response needs them for a partition without a result. */
 function lacksEnds(partition: PolledPartition, wanted: Wanted): boolean {
   if (hasResult(partition, wanted) || hasStorageError(partition, wanted)) return false;
   return partition.ends === undefined || partition.ends.highWatermark < wanted.fetchOffset;

@@ -20,7 +20,7 @@ type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "storage">;
 
 /** A partition as the client's present Fetch asks for it. */
 export interface Wanted extends StreamId, Omit<PollPosition, "ownerReads"> {
-  /** In the relay's image. */
+  /** The leader epoch in the relay's metadata image. */
   readonly leaderEpoch: number;
   readonly isReadCommitted: boolean;
 }
@@ -40,7 +40,7 @@ export interface PolledPartition {
   readonly handle: number;
   readonly topicId: string;
   readonly reader: RangeReader;
-  /** What the owner's table has. */
+  /** The partition's entry in the leader's table for this lane. */
   asked: (Wanted & PollPosition) | undefined;
   isKnownToOwner: boolean;
   ownerReads: boolean;
@@ -52,7 +52,7 @@ export interface PolledPartition {
    * the owner cannot open the partition.
    */
   hasStorageError: boolean;
-  /** For `asked`. */
+  /** The result for the position in `asked`. */
   result: PollResult | undefined;
 }
 
@@ -71,7 +71,7 @@ export class PollClient {
   readonly #relay: Relay;
   readonly #partitions = new Map<string, PolledPartition>();
   readonly #byHandle: PolledPartition[] = [];
-  /** Those of deleted topics. The owner's table has no position for them, and takes another partition under the same handle. */
+  /** The handles of deleted topics. The leader's table has no position for them, and accepts another partition under the same handle. */
   readonly #freeHandles: number[] = [];
   #state: "idle" | "polling" | "ending" | "failed" = "idle";
   #expiry: TimerHandle | undefined;
@@ -114,7 +114,7 @@ export class PollClient {
     this.lane.endWait();
   }
 
-  /** Only while no poll is under way. Results that are left are dropped. */
+  /** Sends a poll, and drops unused results. It must not be called while a poll is in progress. */
   poll(wanted: ReadonlyMap<PolledPartition, Wanted>, { apiVersion, maxWaitMs, ...limits }: PollLimits): void {
     this.#dropResults();
     const changes = this.#byHandle.flatMap((partition) => change(partition, wanted.get(partition)) ?? []);
@@ -173,7 +173,7 @@ export class PollClient {
     return loadSent(this.#relay, records);
   }
 
-  /** True: there were any. */
+  /** Drops the unused results, and returns whether there were any. */
   #dropResults(): boolean {
     this.#expiry?.cancel();
     this.#expiry = undefined;

@@ -176,7 +176,7 @@ function readStream(r: ByteReader): StreamId {
   return { topicId: r.uuid(), partition: r.varint() };
 }
 
-/** Clients choose some of these numbers. Those beyond the limits mean the same as the limits. */
+/** Writes a number that a client may have chosen. It is clamped to the encodable range, which does not change its meaning. */
 function writeFromMinusOne(w: ByteWriter, value: number): void {
   w.varint(Math.min(Math.max(value, -1) + 1, Number.MAX_SAFE_INTEGER));
 }

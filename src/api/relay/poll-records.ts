@@ -31,7 +31,7 @@ export async function loadSent(relay: Relay, records: SentRecords): Promise<Reco
   return slice;
 }
 
-/** It lets go of the answer's memory when it is called. */
+/** Returns a read function that releases the memory of the leader's response when it is called. */
 function makeSingleRead(content: Uint8Array, offsets: Offsets): (target: Uint8Array) => Promise<boolean> {
   const pieces = [content];
   return async (target) => {
@@ -79,7 +79,10 @@ export async function loadNamed(
   }
 }
 
-/** Whole batches in rising order, from the first offset to the last. Their content is covered by the parcel's checksum or by TLS. */
+/**
+ * Checks that `bytes` holds complete batches in ascending order, from the first offset to the last. Their content is protected by the
+ * parcel's checksum or by TLS.
+ */
 function hasOffsets(bytes: Uint8Array, { firstOffset, nextOffset }: Offsets): boolean {
   let offset = firstOffset;
   let at = 0;

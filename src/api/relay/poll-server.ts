@@ -18,11 +18,11 @@ export type PollServices = FetchWaitServices & RecordCountServices;
 
 interface PolledTarget extends FetchTarget, PollPosition {
   readonly handle: number;
-  /** What the relay was last told for this position. */
+  /** The log offsets that the relay last received for this position. */
   told: LogEnds | undefined;
 }
 
-/** A larger answer would need several parcels, and gains nothing. */
+/** The maximum size of the records in one poll response. A larger one would need several parcels, and gains nothing. */
 const POLL_BYTES_MAX = 16 * 1024 * 1024;
 
 export class PollServer {
@@ -99,7 +99,7 @@ export class PollServer {
   }
 
   async #describe(read: FetchRead, isDirect: boolean, context: RequestContext): Promise<readonly PollNews[]> {
-    // The ends belong to the same look as the records, so they are taken before any wait.
+    // The log offsets must come from the same read as the records, so they are taken before any wait.
     const news = read.reads.flatMap((one) => this.#takeNews(one, context) ?? []);
     const bytes = read.reads.reduce((sum, { slice }) => sum + (slice?.sizeBytes ?? 0), 0);
     const lease = bytes === 0 ? undefined : await this.#relay.budgets.shipping.acquire(bytes, context.connection.closed);

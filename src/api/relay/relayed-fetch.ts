@@ -14,7 +14,7 @@ import { PollClient } from "./poll-client.ts";
 
 type Services = FetchWaitServices & Pick<ApiServices, "storage">;
 
-/** How long after the client's own time an answer is sent without the owners that are late. It covers a parcel that fails. */
+/** The time after the client's maximum wait at which the response is sent without the leaders that are late. It covers a failed parcel. */
 const LATE_MS = 5_000;
 
 export class RelayedFetch {
@@ -41,7 +41,7 @@ export class RelayedFetch {
     return this.#read(targets, owners, options);
   }
 
-  /** What the client may not read stays here, where it is refused. */
+  /** Groups the relayed partitions by leader. Partitions that the client may not read stay at this broker, which rejects them. */
   #listRelayed(
     targets: readonly FetchTarget[],
     { context, usesTopicIds, isReadCommitted }: FetchWaitOptions,

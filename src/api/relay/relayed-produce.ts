@@ -30,7 +30,7 @@ type Begun = ReturnType<Handler["begin"]>;
 
 /** The key of the partitions that are not forwarded. */
 const HERE = -1;
-/** Nobody waits for an answer with acks=0, so the client's timeout says nothing. */
+/** The timeout of a request with acks=0. The client waits for no response, so the request's own timeout is meaningless. */
 const UNACKNOWLEDGED_MS = 30_000;
 
 export class RelayedProduce implements Handler {
@@ -64,8 +64,8 @@ export class RelayedProduce implements Handler {
   }
 
   /**
-   * An own partition lacks the batch before this one. Another broker may have sent the producer here for a change that this one has not
-   * read yet, while that batch is still with a relay.
+   * Returns whether a partition that this broker leads lacks the previous batch. Another broker may have sent the producer here because of
+   * a change that this broker has not read yet, while that batch is still at a relay.
    */
   #mayHaveChangedRoute({ topicData }: ProduceRequest, context: RequestContext): boolean {
     const { routes } = this.#relay;
@@ -79,7 +79,7 @@ export class RelayedProduce implements Handler {
           const producer = tryReadIdempotentProducer(records);
           if (typeof log === "string" || producer === undefined || producer.baseSequence <= 0) return false;
           const { producerId, producerEpoch, baseSequence } = producer;
-          // A copy gets a forwarded batch only back from its source, so it always lacks those that are in flight.
+          // A linked copy receives a forwarded batch only when it copies it from the source, so it always lacks the batches in flight.
           if (log?.isCopy === true) return !log.knowsProducer(producerId);
           return log?.hasSequenceOf({ producerId, producerEpoch, lastSequence: baseSequence - 1 }) !== true;
         });
@@ -96,7 +96,7 @@ export class RelayedProduce implements Handler {
     if (isKnown && !(routes.isInUse && request.topicData.some(isRelayed))) return this.#own.begin(request, context);
     const mayForward = this.#mayForward(request, context);
     const { keys, parts } = splitProduce(request, (data, partition) => (mayForward ? this.#findOwner(data, partition, context) : HERE));
-    // Encoding can throw, so it comes before anything begins whose answer nobody would await.
+    // Encoding can throw, so it happens first. Otherwise requests could begin whose responses nobody awaits.
     const forwarded = [...parts].flatMap(([owner, part]) =>
       owner === HERE ? [] : { owner, part, body: encode(part, context, this.#relay.buffers) },
     );
@@ -147,7 +147,7 @@ export class RelayedProduce implements Handler {
     return { admitted: sent.then(() => {}), answer: this.#relay.track(sent.then(({ answer }) => answer)) };
   }
 
-  /** The request has its place in the lane when this returns. */
+  /** When this returns, the request has its position in the lane's queue. */
   async #ask(owner: number, part: ProduceRequest, body: Uint8Array, context: RequestContext): Promise<AskOutcome> {
     const { metadata, clock } = this.#services;
     const { routes, channels, writer, isDraining } = this.#relay;
@@ -199,7 +199,7 @@ export class RelayedProduce implements Handler {
     context: RequestContext,
   ): Promise<ProduceResponse | undefined> {
     const ofOwners = Promise.all([...all].map(async ([owner, { answer }]) => [owner, (await answer)!] as const));
-    // The own handler may use the request's frame until its answer has settled.
+    // The local handler may use the request's frame until its response has settled.
     const answers = await ofOwners.finally(() => Promise.allSettled([all.get(HERE)?.answer]));
     if (request.acks === 0) return undefined;
     const response = joinProduce(request, keys, new Map(answers));
@@ -207,7 +207,7 @@ export class RelayedProduce implements Handler {
     return response;
   }
 
-  /** KIP-951, with the leaders that Metadata would tell this client. */
+  /** Adds the current leaders (KIP-951), as Metadata would report them to this client. */
   #hintLeaders(request: ProduceRequest, response: ProduceResponse, context: RequestContext): void {
     const { image } = this.#services.metadata;
     const leaders: number[] = [];

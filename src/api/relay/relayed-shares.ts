@@ -29,7 +29,7 @@ type Response = fetching.ShareFetchResponse | acknowledging.ShareAcknowledgeResp
 
 /** The key of this broker's own part. */
 const HERE = -1;
-/** An owner that cannot be reached fails at once, and the client would ask again at once. */
+/** The delay after a failure. A request to an unreachable leader fails at once, and the client would retry at once. */
 const FAILURE_PAUSE_MS = 100;
 const NOT_LEADER = ErrorCodes.NOT_LEADER_OR_FOLLOWER;
 const NO_RECORDS = new Uint8Array(0);
@@ -57,7 +57,7 @@ export class RelayedShares {
     return this.#services.shares.sessions.find(groupId ?? "", memberId ?? "");
   }
 
-  /** Undefined: only this broker is concerned. Every owner with a leg has a part. */
+  /** Splits the request by leader. Every leader with a `ShareLeg` gets a part. Returns undefined if only this broker is involved. */
   #split(request: Request, context: RequestContext, wanted: Iterable<PartitionPlace>): Map<number, SharePart> | undefined {
     const session = this.#findSession(request);
     const parts = new Map<number, SharePart>();
@@ -74,7 +74,7 @@ export class RelayedShares {
     return owner !== undefined && checkPartition(this.#services, context, place) === undefined ? owner : HERE;
   }
 
-  /** Calls the own handler. Without `legs` it has refused the request, and nothing is forwarded. */
+  /** Calls the local handler. If `legs` is undefined, that handler has rejected the request, and nothing is forwarded. */
   #beginOwn<Answer>(request: Request, context: RequestContext, owners: Iterable<number>, begin: () => Answer) {
     const before = this.#findSession(request);
     const turn = before?.turn;
@@ -192,7 +192,7 @@ function divideLimits(request: fetching.ShareFetchRequest, room: FetchRoom, part
   };
 }
 
-/** Records, or the results of acknowledgements that failed, or a new leader. */
+/** Returns whether the response has records, failed acknowledgements, or a new leader. */
 function hasNews({ responses }: fetching.ShareFetchResponse): boolean {
   return responses.some(({ partitions }) =>
     partitions.some(

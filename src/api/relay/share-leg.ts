@@ -17,14 +17,14 @@ interface SessionFields {
   readonly maxWaitMs?: number;
 }
 
-/** For an acknowledgement to be stored, beyond the client's wait for records. */
+/** The time allowed for storing an acknowledgement, in addition to the client's wait for records. */
 const ANSWER_WITHIN_MS = 10_000;
 const NO_HEAD = new Uint8Array(0);
 
 export class ShareLeg {
   /** The partitions that the client wants of this owner, by `streamKey`. */
   wanted: ReadonlyMap<StreamKey, PartitionPlace> = new Map();
-  /** Those that the owner's session has. */
+  /** The partitions that the session at the leader has. */
   known: ReadonlyMap<StreamKey, PartitionPlace> = new Map();
   readonly #memberId: string;
   #lane: RelayLane | undefined;
@@ -39,7 +39,7 @@ export class ShareLeg {
     return this.#epoch !== OPENING_EPOCH;
   }
 
-  /** Before each request. A session ends with its lane. */
+  /** Sets the lane. Call it before each request, because a session ends with its lane. */
   use(lane: RelayLane | undefined): void {
     if (lane !== this.#lane) this.#forget();
     this.#lane = lane;

@@ -54,7 +54,10 @@ export function describeChange(
   return { topics: toTopics([...named, ...added]), forgottenTopicsData };
 }
 
-/** The `index`-th of `count` parts of a limit. `turn` decides who gets the remainder, so a limit of one record goes round. */
+/**
+ * Returns the `index`-th of `count` parts of a limit. `turn` decides which parts get the remainder, so a limit of one record is given out
+ * round-robin.
+ */
 export function divide(limit: number, count: number, index: number, turn: number): number {
   return limit <= 0 ? limit : Math.floor(limit / count) + ((index + turn) % count < limit % count ? 1 : 0);
 }

@@ -23,11 +23,14 @@ interface Piece {
   readonly key: string;
   /** The base offset of each batch, and the offset after the last. */
   readonly offsets: readonly number[];
-  /** The same for their bytes. */
+  /** The byte position of each batch, and the position after the last. */
   readonly positions: readonly number[];
   readonly place: Promise<ParcelPlace | undefined>;
   readonly expiresMs: number;
-  /** No offset of this piece or of an older one of its partition is as high. A partition may have thousands of pieces. */
+  /**
+   * An exclusive upper bound of the offsets in this piece and in all older pieces of its partition. A partition may have thousands of
+   * pieces.
+   */
   readonly reachOffset: number;
 }
 
@@ -42,7 +45,7 @@ interface ShipperParts {
   readonly buffers: RelayBuffers;
 }
 
-/** Well below the life of a parcel. */
+/** The time for which a piece is reused. It is well below the lifetime of a parcel. */
 const SHARED_MS = 10_000;
 
 export class TailShipper {
@@ -61,7 +64,10 @@ export class TailShipper {
     return this.#findShipped(log, slice).sizeBytes === slice.sizeBytes;
   }
 
-  /** The bytes themselves, if `isDirect` or if a parcel fails. Rejects with a Trouble when they cannot be read. */
+  /**
+   * Returns the records' places in parcels, or the bytes themselves if `isDirect` is set or a parcel fails. Rejects with a Trouble if the
+   * records cannot be read.
+   */
   async ship(log: PartitionLog, slice: RecordsSlice, isDirect: boolean): Promise<SentRecords> {
     const { firstOffset, nextOffset } = slice;
     const places = isDirect ? undefined : await Promise.all(await this.#place(log, slice));
@@ -75,7 +81,7 @@ export class TailShipper {
     const { places, sizeBytes } = this.#findShipped(log, slice);
     if (sizeBytes === slice.sizeBytes) return places;
     const { bytes: rest, giveBack } = this.#relay.buffers.take(slice.sizeBytes - sizeBytes);
-    // Without an await, the next consumer that was woken in this turn finds the piece.
+    // Without an await, the next consumer that was woken in this event-loop iteration finds the piece.
     if (!tryCopyEnd(slice, rest)) await loadAndCopyEnd(slice, rest);
     const place = this.#relay.writer.add(READERS_SECTION, rest);
     void place.then(giveBack);

@@ -60,7 +60,7 @@ const ACKNOWLEDGE_ERRORS: Readonly<Record<AcknowledgeResult, ApiError>> = {
   "renewal-disabled": { code: ErrorCodes.INVALID_RECORD_STATE, message: "Renewing acquisition locks is not enabled for the group." },
 };
 
-/** In Kafka's order. */
+/** Validates the group and the member, in Kafka's order of checks. */
 export function checkMember(
   services: ShareRequestServices,
   context: RequestContext,
@@ -125,11 +125,11 @@ async function acknowledgeOne(
     return partitions.find(place.topicId, place.partition) === "not-owner" ? NOT_LEADER : errorOf(ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION);
   }
   const result = await shared.acknowledge(memberId, runs);
-  // The stored state refuses a broker that was replaced, so a write confirms itself. Any other answer comes from memory.
+  // The share coordinator rejects writes from a replaced broker, so a stored result needs no lease. Any other result comes from memory.
   return result === "stored" || fencing?.hasLease() !== false ? ACKNOWLEDGE_ERRORS[result] : NOT_LEADER;
 }
 
-/** As runs of one type. Undefined: the batches are malformed. */
+/** Converts the batches to runs of one acknowledgement type. Returns undefined if they are malformed. */
 function readAcknowledgements(batches: readonly AcknowledgementBatch[], mayRenew: boolean): Acknowledgement[] | undefined {
   const maxType = mayRenew ? AcknowledgeType.RENEW : AcknowledgeType.REJECT;
   const runs: Acknowledgement[] = [];
@@ -150,7 +150,10 @@ function readAcknowledgements(batches: readonly AcknowledgementBatch[], mayRenew
   return runs;
 }
 
-/** Every error without a leader has it. The field's default is broker 0, where franz-go goes after any error, and then stays. */
+/**
+ * The leader hint of every error without a known leader. The field's default is broker 0, to which franz-go would go after any error, and
+ * then stay.
+ */
 export const NO_HINT: LeaderIdAndEpoch = { leaderId: -1, leaderEpoch: -1 };
 
 /** KIP-951: collects who leads the partitions that this broker does not. */

@@ -9,7 +9,7 @@ import { DAY_STEPS, type HistorySpan, type LagCell, type LagHistoryFields, STEP_
 import { FINE_STEPS, SWEEP_STEPS, TOPIC_TIERS } from "./stats-sampler.ts";
 import { StepTable } from "./step-table.ts";
 
-/** Both columns store one more than their value, because 0 stands for no sample. */
+/** The column indexes. Both columns store their value plus 1, because 0 stands for no sample. */
 const [RECORDS, MS] = [0, 1];
 const DELETIONS_MAX = 10_000;
 
@@ -25,7 +25,7 @@ export class LagHistory {
   readonly #rows = new Map<string, Map<string, number>>();
   /** By row: the step of its last sample. */
   readonly #lastSteps: number[] = [];
-  /** By group. An earlier coordinator may still have the past of a deleted group. */
+  /** The step in which each group was deleted. An earlier coordinator may still have the history of a deleted group. */
   readonly #deletionSteps = new BoundedMap<string, number>(DELETIONS_MAX);
   #sweptStep = 0;
 
@@ -69,7 +69,7 @@ export class LagHistory {
         lag += get(row, RECORDS) - 1;
         lagMs = Math.max(lagMs, get(row, MS) - 1);
       }
-      // Records wait, and only topics without lag have a known time.
+      // The time lag is unknown if there is lag in records, but only topics without lag have a known time.
       const isTimeKnown = lagMs > 0 || (lagMs === 0 && lag === 0);
       return isSampled ? [{ firstStep, endStep, lag, lagMs: isTimeKnown ? lagMs : null, isPartial }] : [];
     });

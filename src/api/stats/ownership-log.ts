@@ -42,7 +42,7 @@ export class OwnershipLog {
     });
   }
 
-  /** Nothing is known of earlier steps. */
+  /** The first step for which ownership is known. */
   get firstStep(): number {
     return this.#firstStep;
   }

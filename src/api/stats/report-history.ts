@@ -15,7 +15,7 @@ export async function reportTopicHistory(
   isTotal: boolean,
   asked: HistorySpan | undefined,
 ): Promise<HistoryFields> {
-  // An earlier release asks for no span, and takes each row for one step.
+  // An earlier release requests no span, and treats each row as one step.
   const span = asked ?? { endStep: Math.floor(clock.wallMs() / STEP_MS), steps: isTotal ? HISTORY_STEPS : FINE_STEPS };
   const { borders, rows } = isTotal ? sampler.readTotals(span) : sampler.readTopics(topicIds, span);
   // The changes must be those that have led to this image, so they are read before the first pause.

@@ -29,7 +29,7 @@ import { countUploadedBytes, surveyTopics, type TopicSurvey } from "./topic-surv
 type Services = Pick<ApiServices, "admin" | "authorizer" | "clock" | "config" | "metadata" | "partitions" | "ranges">;
 
 const BUSIEST_TOPICS = 20;
-/** A client that may not see all topics gets the sum of the histories of its own, if they are not more. */
+/** The maximum number of topics whose histories are summed for a client that may not see all topics. */
 const SUMMED_TOPICS_MAX = 1_000;
 const NAMED_PARTITIONS = 5;
 const NO_RATES = [0, 0, 0, 0] as const;

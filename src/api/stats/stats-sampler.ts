@@ -8,11 +8,11 @@ import { type Cell, StepTable, type Tier } from "./step-table.ts";
 
 const TICK_MS = 2_000;
 const TICKS_IN_STEP = STEP_MS / TICK_MS;
-/** Five minutes. */
+/** The number of steps that are kept at full resolution. That is five minutes. */
 export const FINE_STEPS = 30;
 const MINUTES: Tier = { cellSteps: 6, keptSteps: HISTORY_STEPS + FINE_STEPS };
 const HOURS: Tier = { cellSteps: HISTORY_STEPS, keptSteps: DAY_STEPS };
-/** A topic takes 1.1 kB. */
+/** The tiers of a topic's history, which takes 1.1 kB. */
 export const TOPIC_TIERS = [{ cellSteps: 1, keptSteps: FINE_STEPS }, MINUTES, HOURS];
 const TOTAL_TIERS = [
   { cellSteps: 1, keptSteps: HISTORY_STEPS },
@@ -108,14 +108,14 @@ export class StatsSampler {
     return Math.floor(this.#options.clock.wallMs() / TICK_MS);
   }
 
-  /** It goes on until the recent samples are gone, so that an idle broker keeps none. */
+  /** Sampling continues until the recent samples have expired, so that an idle broker keeps none. */
   #openNextTick(): number | undefined {
     if (this.#options.flows.isIdle && this.#recent.length === 0) return undefined;
     this.#openTick = this.#tick;
     return TICK_MS - (this.#options.clock.wallMs() % TICK_MS);
   }
 
-  /** A reader may come between the end of a tick and its timer. */
+  /** Takes an overdue sample first, because a read may come between the end of a tick and its timer. */
   #catchUp(): readonly Sample[] {
     const now = this.#tick;
     if (this.#openTick !== undefined && this.#openTick < now) {

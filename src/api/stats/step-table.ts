@@ -23,7 +23,7 @@ export interface Cell {
   readonly get: ((row: number, column: number) => number) | undefined;
 }
 
-/** For the cell that a span begins in, and for an asker whose clock is behind. */
+/** The number of extra cells in a ring. They cover the cell in which a span begins, and a client whose clock is behind. */
 const SPARE_CELLS = 2;
 
 // A packed value is a 32-bit float without its sign, with 6 bits of exponent and 10 of mantissa.

@@ -1,6 +1,6 @@
 /**
- * The partitions and stored bytes of each tenant on this broker. Summing them takes long in a large cluster, so a scrape begins it in short
- * turns, and shows the last complete result.
+ * The partitions and stored bytes of each tenant on this broker. Summing them takes long in a large cluster, so a scrape starts the sum in
+ * the background, spread over event-loop iterations, and shows the last complete result.
  */
 import { Turns } from "../../base/turns.ts";
 import { listLiveTenants, TENANTS } from "../../metadata/maps/tenants.ts";
@@ -12,7 +12,7 @@ type Services = Pick<ApiServices, "clock" | "config" | "metadata" | "metrics" | 
 
 type Sizes = ReadonlyMap<string, { partitions: number; storedBytes: number }>;
 
-/** Also keeps the two metrics of one scrape from summing twice. */
+/** The time for which a result is reused. It also keeps the two metrics of one scrape from summing twice. */
 const FRESH_MS = 5_000;
 
 export function declareTenantMetrics(services: Services): void {

@@ -21,7 +21,7 @@ export interface TopicSurvey {
 
 /** By the token of a partition's ranges. */
 const bytesOfRanges = new WeakMap<object, number>();
-/** By connection. ACLs are in the metadata log, so a survey ends with a change of them too. */
+/** The cached survey of each connection. ACLs are in the metadata log, so an ACL change invalidates a survey too. */
 const surveys = new WeakMap<object, TopicSurvey>();
 
 export function countUploadedBytes({ ranges }: Surveyed, { topicId, partitionCount }: TopicView): number {

@@ -96,7 +96,10 @@ export class AccessScope {
     return this.#refuse("cannot name the cluster or all users. The stored names of resource and principal must both begin with");
   }
 
-  /** For ACLs without a refusal. An operator speaks for both tenants of a share, and a repeated grant keeps its acceptance. */
+  /**
+   * Plans the addition of ACLs that have passed the checks. An operator acts for both tenants of a share, and a repeated grant stays
+   * accepted.
+   */
   planAdditions(acls: readonly Acl[]): (readonly [Acl, AclState])[] {
     const { image } = this.#services.metadata;
     return acls.flatMap((acl): (readonly [Acl, AclState])[] => {
@@ -111,7 +114,7 @@ export class AccessScope {
     });
   }
 
-  /** `add` receives an error if the entries that are new do not fit. They count as present until it has settled. */
+  /** Calls `add`, with an error if the new entries exceed the tenant's limit. They count as existing until `add` has settled. */
   async withRoom<Result>(
     { acls = [], users = [] }: { readonly acls?: readonly Acl[]; readonly users?: readonly string[] },
     add: (full: ApiError | undefined) => Promise<Result>,

@@ -31,7 +31,7 @@ function findTopicFilter({ authorizer, metadata }: Services, { connection }: Req
   return (topic) => topic.startsWith(toTenantPrefix(tenant)) || isSharedWith(metadata.image, tenant, topic);
 }
 
-/** For stored names. With short names, `short-names.ts` has called `hideForeignTopics` for the request. */
+/** Checks a client that uses stored names. For short names, `short-names.ts` has called `hideForeignTopics` for the request. */
 export function namesForeignTopic(services: Services, context: RequestContext, request: JoinGroupRequest | SyncGroupRequest): boolean {
   const isKnown = context.connection.namePrefix ? undefined : findTopicFilter(services, context);
   if (isKnown === undefined || (request.protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE) return false;
@@ -46,7 +46,7 @@ export function namesForeignTopic(services: Services, context: RequestContext, r
 
 const FILTERS = { subscription: filterSubscription, assignment: filterAssignment };
 
-/** For a member, the bytes lose the topics that its tenant neither has nor reads. */
+/** Returns a filter that removes the topics that a member's tenant neither owns nor reads from a subscription or an assignment. */
 export function hideForeignTopics(
   services: Services,
   context: RequestContext,

@@ -12,7 +12,7 @@ export const isPlacementSetting = (name: string): boolean => getTopicSetting(nam
 
 interface TopicChange {
   readonly name: string;
-  /** Those that the request sets or removes. A fork keeps what an operator has set for its source. */
+  /** The configs that the request sets or removes. A fork keeps what an operator has set for its source. */
   readonly configs?: readonly { readonly name: string }[];
   readonly assignments?: readonly unknown[] | null;
 }

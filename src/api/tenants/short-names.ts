@@ -56,7 +56,7 @@ type Renaming<Request, Response> = (
 const renaming = <Request, Response>({ key }: ApiDefinition<Request, Response>, rename: Renaming<Request, Response>) =>
   [key, rename as Renaming<unknown, unknown>] as const;
 
-/** For an API whose request and answer are renamed each by itself. */
+/** Defines the renaming of an API whose request and response are renamed independently. */
 function fields<Request, Response>(
   api: ApiDefinition<Request, Response>,
   steps: { request?(request: Request, toStored: Rename): void; response?(response: Response, toShort: Rename, prefix: string): void },
@@ -198,7 +198,7 @@ function renameConfigured(resources: readonly { readonly resourceType: number; r
   }
 }
 
-/** `User:*` stays, and is refused. */
+/** `User:*` is not renamed, and is rejected later. */
 function renamePrincipal(principal: string, rename: Rename): string {
   const nameAt = principal.indexOf(":") + 1;
   return nameAt === 0 || principal === EVERY_USER ? principal : principal.slice(0, nameAt) + rename(principal.slice(nameAt));

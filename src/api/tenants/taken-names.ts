@@ -11,7 +11,10 @@ import type { ApiServices } from "../services.ts";
 type RegistryServices = Pick<ApiServices, "config" | "metadata" | "registry">;
 type Services = RegistryServices & Pick<ApiServices, "links">;
 
-/** A link may be in the way too. With `adopts`, the tenant gets the subjects. It cannot get a table without its topic. */
+/**
+ * Checks that no link, table or subject uses the tenant's name. With `adopts`, the tenant takes over the subjects. It cannot take over a
+ * table without its topic.
+ */
 export async function findTakenName(services: Services, tenant: string, adopts: boolean): Promise<TenantAnswer | undefined> {
   const ofLink = await services.links.commands.findTenantObstacle(tenant);
   if (ofLink !== undefined) return refuse(ofLink.code, ofLink.message, ofLink.remedy ?? "");

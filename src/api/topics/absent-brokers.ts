@@ -6,7 +6,7 @@ import { isRunning } from "../../metadata/broker-status.ts";
 import type { ImageView } from "../../metadata/cluster-metadata.ts";
 import { checkFailure, EVENTS, FAILURES, listEventKeys, RECENT_MS, type StoredEvent } from "../../metadata/maps/event-maps.ts";
 
-/** A broker that has stopped cleanly and stays away for longer was removed on purpose. */
+/** The time within which a cleanly stopped broker is expected back. A broker that is down for longer counts as removed on purpose. */
 const RESTART_WITHIN_MS = 3_600_000;
 
 interface Departure {

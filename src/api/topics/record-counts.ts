@@ -11,7 +11,7 @@ import type { ApiServices } from "../services.ts";
 
 export type RecordCountServices = Pick<ApiServices, "authorizer" | "metrics" | "storeUsage" | "zoneTraffic">;
 
-/** Offsets that an answer has from the log. */
+/** The size and offset range of the records in a response. */
 interface Read {
   readonly sizeBytes: number;
   readonly firstOffset: number;

@@ -33,7 +33,10 @@ export function findPolicyError(topic: Pick<TopicView, "name" | "configs">, oper
   return message === undefined ? undefined : { code: ErrorCodes.POLICY_VIOLATION, message };
 }
 
-/** It also protects the copies of links. One that its link no longer chooses can be deleted, because it is not linked again. */
+/**
+ * Returns an error if the operation is not allowed on the topic. This also protects the copies of links. A copy that its link no longer
+ * selects can be deleted, because it is not linked again.
+ */
 export function findChangeError(
   { image }: Pick<ClusterMetadata, "image">,
   topic: TopicView,
@@ -46,7 +49,7 @@ export function findChangeError(
   return message === undefined ? findPolicyError(topic, operation) : { code: ErrorCodes.POLICY_VIOLATION, message };
 }
 
-/** `wanted`: the topic as it would be. `current`: its settings, which are empty for a new one. */
+/** `wanted` is the topic after the change. `current` has its present configs, and is empty for a new topic. */
 export function findRegistryTopicError(
   wanted: Pick<TopicView, "name" | "partitionCount" | "configs">,
   current: Configs,

@@ -32,7 +32,7 @@ export interface ReplicaSources {
 
 const NONE: number[] = [];
 
-/** For one answer, from one image. */
+/** Computes the replica lists for one response, from one image. */
 export class Replicas {
   readonly #image: ImageView;
   readonly #clock: ReplicaSources["clock"];
@@ -50,7 +50,7 @@ export class Replicas {
     this.#leaders = new Set(this.#ring);
   }
 
-  /** The brokers that fill a list for which too few run. */
+  /** The absent brokers, which fill a replica list if too few brokers are running. */
   get absent(): readonly number[] {
     this.#absent ??= listAbsentBrokers(this.#image, this.#leaders, this.#clock.wallMs());
     return this.#absent;
@@ -120,7 +120,10 @@ export class Replicas {
   }
 }
 
-/** What a partition was granted. It lists fewer replicas in a smaller cluster. As in Kafka, that of partition 0 stands for the topic. */
+/**
+ * Returns a partition's replication factor. In a smaller cluster the partition lists fewer replicas. As in Kafka, the factor of partition 0
+ * stands for the topic.
+ */
 export function getReplicationFactor(image: ImageView, { topicId, replicationFactor }: TopicView, partition = 0): number {
   const leaderEpoch = image.getPartition(topicId, partition)?.leaderEpoch ?? 0;
   return getAssignment(image, topicId, partition, leaderEpoch).replicas?.length ?? replicationFactor;

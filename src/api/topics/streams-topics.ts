@@ -21,9 +21,9 @@ import { ABOVE_MUTATION_QUOTA, findCountError, outcomeError, planTopic, reserved
 type Services = Pick<ApiServices, "authorizer" | "clock" | "config" | "links" | "logger" | "metadata" | "quotas">;
 
 const CREATION_TIMEOUT_MS = 30_000;
-/** Beyond this the oldest failure is forgotten, and its topic is tried again sooner. */
+/** The maximum number of remembered failures. Beyond it the oldest is forgotten, and its topic is retried sooner. */
 const MAX_FAILURES = 10_000;
-/** Failures named in a status. */
+/** The maximum number of failures that a status names. */
 const MAX_NAMED = 3;
 
 export class StreamsTopics {
@@ -35,7 +35,10 @@ export class StreamsTopics {
     this.#services = services;
   }
 
-  /** Returns what the member should know about why the topics are still missing. `pauseMs` follows a failure. */
+  /**
+   * Starts to create the topics, and returns a message for the member about why they are still missing. `pauseMs` is the backoff after a
+   * failure.
+   */
   create(topics: readonly TopicInfo[], context: RequestContext, pauseMs: number): string | undefined {
     const services = this.#services;
     const { created, any } = PERMISSIONS[88];
@@ -67,7 +70,7 @@ export class StreamsTopics {
       if (total > 0 && findCountError(total + partitions) !== undefined) break;
       const configs = topicConfigs.map(({ key, value }) => ({ name: key, value }));
       const wanted = { name, partitionCount: partitions, replicationFactor: replicationFactor || -1, assignments: [], configs };
-      // It may have come while the heartbeat waited for the log.
+      // The topic may have been created while the heartbeat waited for the log.
       if (this.#services.metadata.image.getTopic(name) !== undefined) continue;
       const plan = findPlacementRefusal(this.#services, context, wanted) ?? planTopic(this.#services, wanted, permissions);
       if ("code" in plan) this.#fail(name, plan, pauseMs);

@@ -43,7 +43,10 @@ export function getTopicPermissions(services: Pick<ApiServices, "authorizer">, c
 
 const invalid = (message: string): ApiError => ({ code: ErrorCodes.INVALID_CONFIG, message });
 
-/** `wanted`: the topic as it would be. `current`: its settings, which are empty for a new one. To turn a table off needs no further permission. */
+/**
+ * `wanted` is the topic after the change. `current` has its present configs, and is empty for a new topic. Turning a table off needs no
+ * further permission.
+ */
 export function findTableChangeError(
   image: ImageView,
   wanted: ConfiguredTopic,
@@ -98,7 +101,10 @@ function findSchemaChoiceError(
   return undefined;
 }
 
-/** The table of a topic that is off keeps its name. What is missed here, because it happens at the same time, stops the later table. */
+/**
+ * Returns the other topic that holds the table name. A table that is turned off keeps its name. If this check misses a concurrent conflict,
+ * the later table is stopped.
+ */
 export function findNameHolder(image: ImageView, wanted: ConfiguredTopic): string | undefined {
   const name = readTableName(wanted);
   const pointer = TABLE_POINTERS.get(image, name);
@@ -116,7 +122,7 @@ export function findSameTable(topics: Iterable<ConfiguredTopic>, wanted: Configu
   );
 }
 
-/** Undefined: the client may not learn which topic it is. */
+/** `holder` is undefined if the client may not learn which topic has the name. */
 export function nameTaken(wanted: ConfiguredTopic, holder: string | undefined): ApiError {
   const whose = holder === undefined ? "another topic" : `topic ${holder}`;
   return invalid(`The table ${readTableName(wanted)} belongs to ${whose}. Set ${TABLE_NAME_SETTING} to another name.`);

@@ -29,11 +29,14 @@ export interface TopicRequest {
 
 type PlanSources = Pick<ApiServices, "config" | "metadata">;
 
-/** Partitions that one request may make: bounded so that it cannot fill the image. */
+/** The maximum number of partitions that one request may create, so that it cannot fill the image. */
 export const MAX_PARTITIONS_PER_REQUEST = 10_000;
 const MAX_REPLICATION_FACTOR = 0x7fff;
 
-/** Checks one topic; the answer is what to create, or Kafka's error. `mayAdopt`: whether the client may create the `_schemas` of Weir's registry. */
+/**
+ * Validates one topic, and returns what to create or Kafka's error. `mayAdopt` says whether the client may create the `_schemas` of Weir's
+ * registry.
+ */
 export function planTopic(
   services: PlanSources,
   request: TopicRequest,
@@ -71,7 +74,10 @@ export function planOwnTopic(services: PlanSources, name: string, settings: Read
   return "code" in planned ? (planned.message ?? `error ${planned.code}`) : planned;
 }
 
-/** Before the controller decides, so that a dry run is answered too, and a client that keeps asking writes nothing to the metadata log. */
+/**
+ * Checks the tenant's partition limit before the controller does. So a dry run gets the error too, and a client that keeps retrying writes
+ * nothing to the metadata log.
+ */
 export function findTenantLimitError(image: ImageView, topic: string, addedCount: number): ApiError | undefined {
   const message = findPartitionExcess(image, topic, addedCount);
   return message === undefined ? undefined : { code: ErrorCodes.POLICY_VIOLATION, message };
@@ -122,7 +128,10 @@ function planCounted(services: PlanSources, request: TopicRequest): TopicShape |
   return findCountError(shape.partitionCount) ?? shape;
 }
 
-/** Kafka bounds a whole request, before it looks at any topic of it. `what`: "partitions" of new topics, "additional partitions" of ones that grow. */
+/**
+ * Checks the partition count of a whole request, which Kafka does before it validates any topic. `what` is "partitions" for new topics, and
+ * "additional partitions" for growing ones.
+ */
 export function findCountError(partitionCount: number, what = "partitions"): ApiError | undefined {
   if (partitionCount <= MAX_PARTITIONS_PER_REQUEST) return undefined;
   return { code: ErrorCodes.POLICY_VIOLATION, message: `Excessively large number of ${what} per request.` };
@@ -208,7 +217,9 @@ export function topicExists(name: string): ApiError {
   return { code: ErrorCodes.TOPIC_ALREADY_EXISTS, message: `Topic '${name}' already exists.` };
 }
 
-/** Applications that create their topics at each start take this code as success. `link`: as `nameLink` gives it. */
+/**
+ * Returns TOPIC_ALREADY_EXISTS, which applications that create their topics at each start treat as success. `link` comes from `nameLink`.
+ */
 export function reservedByLink(name: string, link: string): ApiError {
   return {
     code: ErrorCodes.TOPIC_ALREADY_EXISTS,
@@ -216,7 +227,7 @@ export function reservedByLink(name: string, link: string): ApiError {
   };
 }
 
-/** What the controller decided, when it did not do it. */
+/** Converts a rejection by the controller to a Kafka error. */
 export function outcomeError(outcome: Exclude<TopicOutcome, { kind: "done" }>, name: string): ApiError {
   switch (outcome.kind) {
     case "exists":

@@ -1,12 +1,13 @@
 /**
  * Forks a topic: the new one shares the stored records of its source. A fork is a CreateTopics request with `config/fork-settings.ts`.
  *
- * An offset within a batch stands for the batch's beginning. What the source has not uploaded yet is uploaded first: by this broker for its own partitions, while it waits for
- * what others upload. A dry run (`validateOnly`) does the first and not the second, so that a client can ask all owners at once.
+ * An offset within a batch stands for the batch's beginning. What the source has not uploaded yet is uploaded first: by this broker for its
+ * own partitions, while it waits for what others upload. A dry run (`validateOnly`) does the first and not the second, so that a client can
+ * ask all owners at once.
  *
- * The fork takes over the source's settings, except those of its table, and its replication factor. Those of the request go first.
- * A client that may describe the settings of the fork but
- * not those of the source would learn them in this way. Its fork takes over none, and keeps every record until it is given other settings.
+ * The fork inherits the source's settings, except those of its table, and its replication factor. The request's own settings take
+ * precedence. A client that may describe the settings of the fork but not those of the source would learn them in this way. Its fork
+ * inherits none, and keeps every record until it is given other settings.
  */
 
 import { messageOf } from "../../base/trouble.ts";
@@ -24,7 +25,7 @@ import type { TopicRequest } from "./topic-creation.ts";
 
 type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "partitions" | "storage">;
 
-/** Between looks at what other brokers have uploaded. */
+/** The interval at which the uploads of other brokers are polled. */
 const LOOK_MS = 50;
 const FORK_SETTINGS: ReadonlySet<string> = new Set([FORK_SOURCE, FORK_AT, FORK_UNCLEANED]);
 /** With the source's settings, compaction would remove the restored records again. With its retention, which it may never have applied, the old ones would expire at once. */
@@ -40,10 +41,13 @@ interface WantedEnd {
 }
 
 export interface PlannedFork {
-  /** The request as one for a topic like the source. */
+  /** The request, rewritten to create a topic like the source. */
   readonly request: TopicRequest;
   readonly fork: TopicFork;
-  /** Those of the source. "hidden": taken over, and the client must not see them. "withheld": not taken over. */
+  /**
+   * What happens to the source's configs. "hidden" means that they are inherited, but the client must not see them. "withheld" means that
+   * they are not inherited.
+   */
   readonly settings: "shown" | "hidden" | "withheld";
   /** The mode of the source's table, if the client may see it and the fork has none. */
   readonly leftTable: string | undefined;
@@ -120,7 +124,7 @@ export function inheritSettings(
   };
 }
 
-/** What the answer says of a fork, as settings. `created` is undefined in a dry run. */
+/** Describes a fork as configs for the response. `created` is undefined in a dry run. */
 export function describeFork(
   image: ImageView,
   { endOffsets, isUncleaned, hiddenSource }: TopicFork,
@@ -146,7 +150,7 @@ function parseEnds(text: string): readonly WantedEnd[] | undefined {
   return text.split(",").map((each) => ({ offset: Number.parseInt(each, 10), takesMore: each.endsWith("+") }));
 }
 
-/** undefined: what others own was not uploaded in time. Rejects with a Trouble. */
+/** Resolves to undefined if the partitions of other leaders were not uploaded in time. Rejects with a Trouble. */
 async function findEndOffsets(
   services: Services,
   { topicId }: TopicView,
@@ -171,7 +175,7 @@ async function findEndOffsets(
       timer.cancel();
     }
   }
-  // An own partition that is still missing ends below the offset, which the controller refuses.
+  // If a partition that this broker leads is still missing, it ends below the offset, and the controller rejects the fork.
   while (!isDryRun && listMissing().some((partition) => !isOwn(partition))) {
     if (clock.monotonicMs() >= endMs) return undefined;
     await clock.sleep(LOOK_MS);

@@ -82,7 +82,7 @@ function isPastRetention({ hidden, partitions }: HiddenTopic, retention: TopicRe
   const { retentionMs, retentionBytes } = toLimits(retention);
   if (retentionMs >= 0 && nowMs - (hidden.oldestMs ?? nowMs) > retentionMs) return true;
   if (retentionBytes < 0) return false;
-  // The first range goes if the rest is still as large as the limit.
+  // Retention deletes the first range if the remaining ranges are still as large as the limit.
   return partitions.some(({ ranges, logStartOffset }) => {
     const [first, ...rest] = [...ranges].filter(({ endOffset }) => endOffset > logStartOffset);
     return first !== undefined && rest.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) >= retentionBytes;

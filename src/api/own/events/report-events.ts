@@ -7,7 +7,7 @@ import { checkFailure, EVENT_AGE_MAX_MS, EVENTS, listEventKeys, listFailures, RE
 import type { EventReport, EventRequest, EventsReport, FailureReport } from "../../../protocol/broker-report.ts";
 import { wordEvent, wordFailure } from "./event-texts.ts";
 
-/** An open console asks every two seconds. */
+/** The list is cached, because an open console polls every two seconds. */
 const listEvents = EVENTS.derive((source) =>
   listEventKeys(source).flatMap((key): EventReport[] => {
     const event = EVENTS.get(source, key);
@@ -18,7 +18,7 @@ const listEvents = EVENTS.derive((source) =>
   }),
 );
 
-/** `nowMs`: the earliest that it can be. */
+/** `nowMs` is a lower bound of the current time. */
 export function reportEvents(image: ImageView, nowMs: number, { limit, broker }: EventRequest): EventsReport {
   const events = listEvents(image).filter((event) => nowMs - event.atMs <= EVENT_AGE_MAX_MS && (broker ?? event.broker) === event.broker);
   return { events: events.slice(0, limit), total: events.length, failures: reportFailures(image, nowMs) };

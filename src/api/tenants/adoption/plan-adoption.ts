@@ -36,7 +36,7 @@ export async function planAdoption(services: Pick<ApiServices, "config" | "metad
   ]);
 }
 
-/** One finding for all `names`, or none. */
+/** Returns one finding for all `names`, or none if the list is empty. */
 function findingOf(code: string, names: readonly string[], what: string, remedy: string): AdoptionFinding[] {
   return names.length === 0 ? [] : [{ code, message: `${what}: ${listSorted(names)}.`, remedy }];
 }
