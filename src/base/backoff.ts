@@ -1,6 +1,6 @@
 /**
- * How long to pause before a failed call is repeated: twice as long after each failure, up to a limit, and random within that,
- * so that callers that failed together do not come back together.
+ * Exponential backoff with jitter. The pause before a retry doubles after each failure, up to a limit. It is randomized, so that callers
+ * that failed together do not retry together.
  */
 import type { Random } from "./random.ts";
 
@@ -8,12 +8,12 @@ export interface Backoff {
   /** Longest pause after the first failure. */
   readonly firstPauseMs: number;
   readonly maxPauseMs: number;
-  /** The pause is a random share of the longest one, between these two; default: any, 0 to 1. */
+  /** The range of the random factor that the longest pause is multiplied by. The default is 0 to 1. */
   readonly shares?: readonly [least: number, most: number];
 }
 
 const ANY_SHARE = [0, 1] as const;
-/** More doublings than any limit needs; keeps a first pause of 0 from becoming 0 * Infinity. */
+/** The cap on the exponent. It exceeds what any limit needs, and keeps a first pause of 0 from becoming 0 * Infinity. */
 const MAX_DOUBLINGS = 32;
 
 /** The longest pause after `failures` (1 or more) in a row. */

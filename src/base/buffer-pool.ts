@@ -9,12 +9,12 @@
 import { assert } from "./assert.ts";
 import type { Clock } from "./clock.ts";
 
-/** What a buffer is filled with under `poisonReleased`, so that a view kept too long is noticed. */
+/** The byte that released buffers are filled with if `poisonReleased` is set, so that a view that was kept too long is noticed. */
 export const POISON_BYTE = 0xdb;
 
 export interface BufferPoolOptions {
   readonly clock: Clock;
-  /** The limit for free buffers. */
+  /** The maximum total size of the free buffers. */
   readonly retainedBytes: number;
   readonly idleMs: number;
   /** For tests. */
@@ -36,7 +36,10 @@ export class BufferPool {
     return this.#freeBytes;
   }
 
-  /** At least `minBytes` long, at most twice that or the step above it; holds anything. */
+  /**
+   * Returns a buffer with arbitrary content. Its length is at least `minBytes`, and at most twice the size that `minBytes` is rounded up
+   * to.
+   */
   take(minBytes: number): Uint8Array {
     this.#uses += 1;
     const wanted = roundUp(minBytes);
@@ -82,13 +85,13 @@ export class BufferPool {
   }
 }
 
-/** Steps of at most a quarter, so that lengths that differ little share buffers. */
+/** Rounds a size up in steps of at most a quarter, so that similar sizes share buffers. */
 function roundUp(bytes: number): number {
   const step = Math.max(4096, 2 ** (Math.floor(Math.log2(Math.max(bytes, 1))) - 2));
   return Math.ceil(bytes / step) * step;
 }
 
-/** Memory of this length that holds anything: for what is written in full before it is read. Not a Buffer, whose `slice` would not copy. */
+/** Allocates uninitialized memory, for data that is written in full before it is read. It is not a Buffer, whose `slice` would not copy. */
 export function allocateUnfilled(lengthBytes: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(lengthBytes).buffer);
 }

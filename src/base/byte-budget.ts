@@ -10,12 +10,12 @@ import { assert } from "./assert.ts";
 import { WaitingLine } from "./waiting-line.ts";
 
 export interface BudgetWait {
-  /** Idempotent; a wait that was granted already is not taken back. */
+  /** Cancels the wait. It is idempotent, and does not undo a claim that was already granted. */
   cancel(): void;
 }
 
 export interface LargeClaims {
-  /** A claim above it is large. */
+  /** The size above which a claim counts as large. */
   readonly aboveBytes: number;
   /** The limit for all large claims together. */
   readonly shareBytes: number;
@@ -99,7 +99,7 @@ export class ByteBudget {
 
   private readonly mayGo = ({ bytes }: Waiter): boolean => this.fitsShare(bytes);
 
-  /** A grant may release or wait again; the loop below then goes on instead of nesting. */
+  /** A `granted` callback may release or wait again. The loop below then continues, instead of running recursively. */
   private grant(): void {
     if (this.isGranting) return;
     this.isGranting = true;

@@ -3,7 +3,7 @@
  * it. So a response holds a reference, which the connection resolves when its socket is writable.
  */
 export interface ByteSource {
-  /** Exact; does not change. */
+  /** The exact size, which does not change. */
   readonly sizeBytes: number;
   /**
    * Copies bytes [from, from + length) of the source into `target` at `targetOffset`, if all of them are in memory now.
@@ -11,12 +11,15 @@ export interface ByteSource {
    */
   tryCopy(from: number, length: number, target: Uint8Array, targetOffset: number): boolean;
   /**
-   * Bytes from `from` on, as far as they lie in one piece of memory; undefined where they do not. The view is valid only in this
-   * synchronous section, since it may be one of the ring. A source without such memory has no such method.
+   * Returns a view of the contiguous bytes that start at `from`, or undefined if there are none. The view is valid only in this synchronous
+   * section, because it may point into the WAL's ring buffer. A source without such memory lacks this method.
    */
   tryView?(from: number): Uint8Array | undefined;
-  /** Brings the bytes into private memory. Rejects with a Trouble; then close the connection: the response's size is already sent. */
+  /**
+   * Loads the bytes into private memory. If it rejects with a Trouble, the caller must close the connection, because the response's size
+   * has already been sent.
+   */
   load(): Promise<void>;
-  /** Gives memory and budget back. Exactly once, also when the connection closes before the response was written. */
+  /** Releases the memory and its budget. It must be called exactly once, even if the connection closes before the response is written. */
   release(): void;
 }

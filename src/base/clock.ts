@@ -11,9 +11,9 @@ export interface TimerHandle {
 export interface Clock {
   /** Wall time in milliseconds since 1970, an integer, as this machine has it. May jump either way. */
   wallMs(): number;
-  /** The true time is not before this. It decides whether something has expired or is due. */
+  /** A lower bound of the true time. It decides whether something has expired or is due. */
   earliestWallMs(): number;
-  /** The true time is not after this. It stamps whatever expires later, perhaps at another broker. */
+  /** An upper bound of the true time. It is the timestamp of anything that expires later, perhaps on another broker. */
   latestWallMs(): number;
   /** Boot-time clock in milliseconds with a fraction. Never goes back, and counts the time in which the machine was suspended. */
   monotonicMs(): number;
@@ -22,7 +22,7 @@ export interface Clock {
    * machine it can be late by as long as that lasted, so whatever must not outlast a time compares `monotonicMs`.
    */
   schedule(delayMs: number, callback: () => void): TimerHandle;
-  /** Runs `callback` after the event-loop turn in which this was called (what gathers into one group commit). */
+  /** Runs `callback` after the current event-loop iteration. The work of one iteration is what forms one group commit. */
   defer(callback: () => void): void;
   /** Resolves after `delayMs`; rejects with `signal.reason` when aborted. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;

@@ -12,7 +12,7 @@ export interface ServiceKey {
   readonly keytab: string | undefined;
 }
 
-/** Where a client's tickets come from. What is undefined is the system's default. */
+/** The source of a client's tickets. An undefined field means the system's default. */
 export type TicketSource =
   /** Tickets are requested when needed, and kept in memory. */
   | { readonly kind: "keytab"; readonly principal: string | undefined; readonly keytab: string | undefined }
@@ -20,14 +20,14 @@ export type TicketSource =
   | { readonly kind: "cache"; readonly principal: string | undefined; readonly cache: string | undefined };
 
 export interface GssStep {
-  /** For the other side. May be empty. */
+  /** The token to send to the other side. It may be empty. */
   readonly token: Uint8Array;
   readonly isComplete: boolean;
   /** On the server's side, when complete: the bytes of the client's principal. */
   readonly peer: Uint8Array;
 }
 
-/** One side of one login. One call at a time. */
+/** The security context of one side of one authentication. Calls must not overlap. */
 export interface GssContext {
   step(token: Uint8Array): Promise<GssStep>;
   /** Signs a message. */
@@ -39,7 +39,7 @@ export interface GssContext {
 }
 
 export interface Gssapi {
-  /** Empty: krb5.conf names none. */
+  /** Returns "" if krb5.conf names no default realm. */
   findDefaultRealm(): Promise<string>;
   /** Reads the keytab as it is now, and never asks the KDC. A token is accepted once in the life of the process. */
   accept(key: ServiceKey): Promise<GssContext>;

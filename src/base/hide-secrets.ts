@@ -4,7 +4,7 @@ const HIDDEN = "[hidden]";
 /** Up to the last at sign before another URL, because passwords hold slashes and at signs too. */
 const URL_CREDENTIALS = /\/\/(?:(?!:\/\/).)*@/gs;
 const BARE_CREDENTIALS = /^[^/]*:(?!\/).*@/s;
-/** What follows one of these is a secret, or can hold one. */
+/** Matches text that is followed by a secret, or by something that can contain one. */
 const BEFORE_SECRET =
   /-----BEGIN|LoginModule|(?:passw|passphrase|pwd|secret|token|credential|signature|sig\b|\bsas\b|key|jaas|user_)[\w.-]*\s*(?:=|%3D)/i;
 

@@ -10,19 +10,21 @@
 
 /** The leading bits that the addresses of a network share. An IPv6 network contains no IPv4 address, and the other way round. */
 export interface IpNetwork {
-  /** 4 or 16. Bits behind the prefix may be set, and are ignored. */
+  /** The address, in 4 or 16 bytes. Bits after the prefix may be set, and are ignored. */
   readonly bytes: Uint8Array;
   readonly prefixBits: number;
 }
 
 const IPV4 = /^\d{1,3}(\.\d{1,3}){3}$/;
-/** Each new connection has its address looked at several times, and it mostly has this form already. */
+/**
+ * A fast path for canonical IPv4 addresses. The address of each new connection is checked several times, and usually has this form already.
+ */
 const CANONICAL_IPV4 = /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){3}(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)$/;
 const IPV6 = /^([0-9a-f.]*:[0-9a-f:.]*)(?:%[^%/\s]+)?$/i;
 const MAPPED_PREFIX = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff);
 const MAX_INT = 0x7fffffff;
 
-/** The 4 bytes of an IPv4 address, or the 16 of an IPv6 address. Undefined: the text is no address. */
+/** Returns the 4 bytes of an IPv4 address or the 16 of an IPv6 address, or undefined if the text is not an address. */
 export function tryParseAddress(text: string): Uint8Array | undefined {
   if (IPV4.test(text)) {
     const parts = text.split(".").map(Number);
@@ -37,7 +39,10 @@ export function tryParseAddress(text: string): Uint8Array | undefined {
   return MAPPED_PREFIX.every((byte, at) => bytes[at] === byte) ? bytes.slice(MAPPED_PREFIX.length) : bytes;
 }
 
-/** The one text of an address: `127.0.0.1`, or IPv6 in the short form of RFC 5952. Undefined: the text is no address. */
+/**
+ * Returns the canonical text of an address: `127.0.0.1`, or IPv6 in the short form of RFC 5952. Returns undefined if the text is not an
+ * address.
+ */
 export function canonicalAddress(text: string): string | undefined {
   if (CANONICAL_IPV4.test(text)) return text;
   const bytes = tryParseAddress(text);
@@ -45,7 +50,7 @@ export function canonicalAddress(text: string): string | undefined {
   return bytes.length === 4 ? bytes.join(".") : tryShortenIpv6(joinGroups(bytes));
 }
 
-/** For limits and quotas, where Kafka resolves host names. Weir resolves none, and knows `localhost`. */
+/** Like `canonicalAddress`, for limits and quotas, where Kafka resolves host names. Weir resolves none, but recognizes `localhost`. */
 export function canonicalAddressOrLocalhost(text: string): string | undefined {
   return text.toLowerCase() === "localhost" ? "127.0.0.1" : canonicalAddress(text);
 }

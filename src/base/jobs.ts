@@ -1,20 +1,20 @@
 /**
- * Work that runs beside the event loop (docs/decisions/0034-jobs-move-the-buckets-bytes.md). The simulator runs the same work inline, and
- * chooses when it ends.
+ * The interfaces of work that runs off the event loop (docs/decisions/0034-jobs-move-the-buckets-bytes.md). The simulator runs the same
+ * work inline, and chooses when it ends.
  *
  * Invariant: an array that is given to a call is *lent* until that call settles. The caller does not free it, return it to a pool, or
  * change it, and does not look at one that the call writes. That also holds after the caller has given up.
  */
 
-/** Loops over bytes, on native threads with a lower priority than the event loop's. */
+/** CPU-heavy operations on byte arrays. They run on native threads with a lower priority than the event loop's. */
 export interface BlockJobs {
   /**
-   * Compresses blocks where they lie. `spans` has a start in `bytes` and a length for each block. A zstd frame shorter than `maxShare` of
+   * Compresses blocks in place. `spans` has a start in `bytes` and a length for each block. A zstd frame shorter than `maxShare` of
    * its block replaces the block's beginning and its length. Other blocks stay as they are. Resolves to the processor time that it took, in
    * milliseconds.
    */
   zstdCompressBlocks(bytes: Uint8Array, spans: Uint32Array, level: number, maxShare: number): Promise<number>;
-  /** Copies `stored`, or the content of its zstd frames, to the start of `target`. That holds anything where nothing was written. */
+  /** Copies `stored`, or the content of its zstd frames, to the start of `target`. The rest of `target` has arbitrary content. */
   unpackBlock(stored: Uint8Array, isZstd: boolean, target: Uint8Array): Promise<UnpackedBlock>;
   /**
    * Copies spans in their order. Each has `SPAN_FIELDS` numbers: its start in `source`, its start in `target`, its length, and a place for
@@ -35,7 +35,7 @@ export interface UnpackedBlock {
 }
 
 export interface Jobs extends BlockJobs {
-  /** An object on the job thread. Nothing happens before its first step. `input` is copied. */
+  /** Starts a job, which is an object on the job thread. Nothing happens before its first step. `input` is copied. */
   start<Input, Job extends JobSteps>(kind: JobKind<Input, Job, never>, input: Input): RunningJob<Job>;
 }
 
@@ -51,7 +51,7 @@ export interface JobKind<Input, Job extends JobSteps, Tools> {
  * all jobs share one thread.
  */
 export interface JobSteps {
-  /** Called once, when no step runs. */
+  /** Called once, when no step is running. */
   close(): void;
 }
 
@@ -68,6 +68,6 @@ export interface RunningJob<Job> {
     input: InputOf<Job[Name]>,
     signal?: AbortSignal,
   ): Promise<ResultOf<Job[Name]>>;
-  /** Steps that run are finished first. Later ones are rejected. */
+  /** Closes the job. Running steps finish first, and later ones are rejected. */
   close(): void;
 }

@@ -14,14 +14,14 @@
  */
 import type { RE2JS } from "re2js";
 
-/** Characters times repetitions: at most some tens of milliseconds to make. */
+/** The limit for a pattern's length times its repetitions. A pattern within it compiles in some tens of milliseconds at most. */
 const MAX_PROGRAM_ESTIMATE = 100_000;
 const MAX_PATTERN_CHARACTERS = 32_767;
 const REPETITION = /\{(\d+)(?:,(\d*))?\}/g;
 
 export interface InvalidPattern {
   readonly kind: "invalid-pattern";
-  /** In RE2's words, without the pattern, as Kafka tells it to the client: "missing closing ]". */
+  /** RE2's error message without the pattern, as Kafka returns it to the client, such as "missing closing ]". */
   readonly reason: string;
 }
 
@@ -48,7 +48,7 @@ export class LinearPattern {
     return this.#expression.groupCount();
   }
 
-  /** `replacement` has Java's syntax, with `$1` for a group. Undefined: there is a match, and the replacement is wrong. */
+  /** `replacement` has Java's syntax, with `$1` for a group. Returns undefined if the pattern matches but the replacement is invalid. */
   tryReplace(text: string, replacement: string, which: "first" | "all"): string | undefined {
     const matcher = this.#expression.matcher(text);
     try {
@@ -77,7 +77,7 @@ export function compilePattern(pattern: string): LinearPattern | InvalidPattern 
   }
 }
 
-/** Not below the size of the program: RE2 itself takes no nested repetitions of more than 1,000 in all. */
+/** Returns an upper bound of the compiled program's size. RE2 itself rejects nested repetitions of more than 1,000 in total. */
 function estimateProgram(pattern: string): number {
   if (pattern.length > MAX_PATTERN_CHARACTERS) return Number.POSITIVE_INFINITY;
   let repetitions = 1;

@@ -1,7 +1,7 @@
 /** Opens a listening socket of the runtime, and says in an operator's words why it cannot be opened. */
 import { codeOf, Trouble } from "./trouble.ts";
 
-/** "" is every interface, IPv4 alone where the machine has no IPv6. Throws a Trouble "listen-..." that names the setting. */
+/** An empty host means all interfaces, or only IPv4 if the machine has no IPv6. Throws a Trouble "listen-..." that names the setting. */
 export function listenOn<Listener>(
   setting: string,
   { host, port }: { readonly host: string; readonly port: number },

@@ -20,7 +20,7 @@ export type PauseMs = number | (() => number | undefined);
 export type PeriodicRun = (signal: AbortSignal) => void | Promise<void>;
 
 export interface PeriodicTask {
-  /** Asks an idle task for its pause again. A task that pauses or runs is not affected. */
+  /** Makes an idle task compute its pause again. A task that is pausing or running is not affected. */
   wake(): void;
   /** Like `wake`, but also replaces a pause that has begun. */
   reschedule(): void;
@@ -32,7 +32,7 @@ export class PeriodicTasks {
   readonly #work: string;
   readonly #closing = new AbortController();
 
-  /** `work` is as in `noteWork`. Tasks whose work grows with the cluster give it. */
+  /** `work` names the tasks for `noteWork`. Tasks whose work grows with the cluster should pass it. */
   constructor(options: PeriodicOptions, work = "a periodic task") {
     this.#work = work;
     this.#options = options;

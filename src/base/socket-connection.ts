@@ -7,10 +7,10 @@ import { readTcpCounts, readTcpMovement } from "./system/tcp-counts.ts";
 import { resetWhenDelivered } from "./system/tcp-reset.ts";
 import type { TcpCounts, TcpMovement, TransportConnection } from "./transport.ts";
 
-/** Smaller chunks are left to the garbage collector, which frees many at once. */
+/** The chunk size from which memory is freed at once. Smaller chunks are left to the garbage collector, which frees many together. */
 const RECYCLED_FROM_BYTES = 16 * 1024;
 
-/** What both accepted and made connections are. */
+/** The socket methods that inbound and outbound connections have in common. */
 type AnySocket = Pick<Socket, "write" | "pause" | "resume" | "shutdown" | "end" | "terminate" | "remoteAddress" | "remotePort">;
 
 export class SocketConnection implements TransportConnection {
@@ -40,7 +40,7 @@ export class SocketConnection implements TransportConnection {
     if (chunk.length >= RECYCLED_FROM_BYTES) freeNow(chunk);
   }
 
-  /** After `end` alone a TLS socket stays until the peer closes it too, whatever is tried then. */
+  /** After `end` alone, a TLS socket stays open until the peer closes it too, whatever is called afterwards. */
   close(): void {
     this.socket.shutdown();
     this.socket.end();
@@ -64,7 +64,7 @@ export class SocketConnection implements TransportConnection {
   }
 }
 
-/** Present on the runtime's sockets and listeners, missing in its type declarations. */
+/** Returns the file descriptor. The runtime's sockets and listeners have it, but its type declarations omit it. */
 export function descriptorOf(socket: object): number {
   const { fd } = socket as { readonly fd?: number };
   return fd ?? -1;

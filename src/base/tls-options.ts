@@ -36,7 +36,7 @@ export function toClientOptions(host: string, { ca, identity, verify, version, c
   return { ...toAnchors(ca), ...identity, ...versions, ...suites, serverName, rejectUnauthorized: verify === "host" };
 }
 
-/** Whether the runtime can read this list in OpenSSL's syntax, and has a suite of it. */
+/** Returns whether the runtime can parse this cipher list in OpenSSL's syntax, and supports at least one of its suites. */
 export function isUsableCipherList(ciphers: string): boolean {
   const { createSecureContext }: typeof import("node:tls") = require("node:tls");
   try {
@@ -47,7 +47,7 @@ export function isUsableCipherList(ciphers: string): boolean {
   }
 }
 
-/** For every `fetch`. BUN_CONFIG_VERBOSE_FETCH would print the headers, which hold credentials. */
+/** Returns the options for every `fetch`. They override BUN_CONFIG_VERBOSE_FETCH, which would print the headers with their credentials. */
 export function toFetchOptions(ca: string | undefined): { readonly tls: RuntimeTls; readonly verbose: false } {
   return { tls: { ...toAnchors(ca), rejectUnauthorized: true }, verbose: false };
 }

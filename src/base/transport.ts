@@ -7,7 +7,10 @@ import type { Movement } from "./waits/progress.ts";
 export interface TransportConnection {
   /** "127.0.0.1:51234", "[::1]:51234". */
   readonly remoteAddress: string;
-  /** The subject of the client's certificate as Java writes it (RFC 2253), known from `secured` on. Undefined: there is none. */
+  /**
+   * The subject of the client's certificate as Java writes it (RFC 2253), known from `secured` on. It is undefined without a client
+   * certificate.
+   */
   readonly peerSubject?: string | undefined;
   /** Returns how many bytes were taken: 0 if the socket is full or gone. The caller sends the rest after `drained`. */
   write(bytes: Uint8Array): number;
@@ -22,13 +25,13 @@ export interface TransportConnection {
   closeAndReset?(): void;
   /** Ends it at once; what was taken may be lost. */
   terminate(): void;
-  /** Undefined: the socket is gone, or nothing counts. */
+  /** Returns undefined if the socket is closed, or if no counters are available. */
   readTcpCounts?(): TcpCounts | undefined;
-  /** Undefined: as for `readTcpCounts`. */
+  /** Returns undefined in the same cases as `readTcpCounts`. */
   readMovement?(): TcpMovement | undefined;
 }
 
-/** Since the connection began. */
+/** The transfer progress of a TCP connection since it was opened. */
 export interface TcpMovement extends Movement {
   readonly isSending: boolean;
 }
@@ -39,11 +42,11 @@ export interface TcpCounts {
   readonly sentSegments: number;
   readonly receivedBytes: number;
   readonly receivedSegments: number;
-  /** The most that a segment carries. */
+  /** The maximum segment size (MSS). */
   readonly segmentBytes: number;
 }
 
-/** Is told of each write and each chunk of one connection, and of its end. */
+/** Receives the size of each write and each received chunk of one connection, and is notified when it closes. */
 export interface ConnectionMeter {
   noteSent(bytes: number): void;
   noteReceived(bytes: number): void;
@@ -57,7 +60,7 @@ export interface ConnectionEvents {
   /** The chunk belongs to the receiver, who may hand it back early (`recycle`). */
   data(chunk: Uint8Array): void;
   drained(): void;
-  /** Once, whoever closed it; nothing comes after. */
+  /** Called once, whichever side closed the connection. No event follows it. */
   ended(): void;
 }
 
@@ -68,19 +71,22 @@ export interface TlsSettings {
   /** The listener's own certificate first, then the ones that signed it. */
   readonly cert: string;
   readonly key: string;
-  /** Who may sign the certificates of clients. Undefined: the certificate authorities that the runtime knows. */
+  /** The certificate authorities that may sign client certificates. If this is undefined, the runtime's default ones apply. */
   readonly ca?: string | undefined;
   /** Whether clients are asked for a certificate. One that is not valid is rejected in any case. */
   readonly clientAuth: "none" | "requested" | "required";
   readonly minVersion: TlsVersion;
   readonly maxVersion: TlsVersion;
-  /** For TLS 1.2, in OpenSSL's names, separated by colons. TLS 1.3 has no choice. Undefined: the runtime's. */
+  /**
+   * The TLS 1.2 cipher suites, in OpenSSL's names and separated by colons. Those of TLS 1.3 cannot be configured. The default is the
+   * runtime's list.
+   */
   readonly ciphers?: string | undefined;
 }
 
 /** What a connection to a TLS listener needs. All texts are PEM. */
 export interface ClientTls {
-  /** Who may have signed the server's certificate. Undefined: the certificate authorities that the runtime knows. */
+  /** The certificate authorities that may sign the server's certificate. If this is undefined, the runtime's default ones apply. */
   readonly ca?: string | undefined;
   /** For servers that ask for a certificate. */
   readonly identity?: { readonly cert: string; readonly key: string } | undefined;
@@ -100,7 +106,7 @@ export interface ListenOptions {
   /** 0: any free port. */
   readonly port: number;
   readonly backlog: number;
-  /** That a Trouble names; default "listeners". */
+  /** The setting that error messages name. The default is "listeners". */
   readonly setting?: string;
   /** Undefined: connections are not encrypted. */
   readonly tls?: TlsSettings | undefined;
@@ -123,7 +129,7 @@ export type HandshakeFault =
 
 export interface AcceptEvents {
   accept(connection: TransportConnection): ConnectionEvents;
-  /** New connections wait in the backlog, because this process runs out of something: `reason` says of what. */
+  /** Called when new connections must wait in the backlog, because the process is short of the resource that `reason` names. */
   paused(reason: string): void;
   resumed(): void;
   /** The TLS handshake of an accepted connection has failed. Its `ended` follows. `isOwnFault`: the broker was too busy for it. */
@@ -133,13 +139,14 @@ export interface AcceptEvents {
 export interface TransportListener {
   readonly port: number;
   /**
-   * While held, new connections wait in the backlog. Also called from inside `accept`: the connection that has come is taken, the next one
-   * waits. Missing where nothing bounds connections (the simulator).
+   * While `isHeld` is true, new connections wait in the backlog. If it is called from inside `accept`, the current connection is accepted
+   * and the next one waits. The method is absent where nothing limits connections (the simulator).
    */
   hold?(isHeld: boolean): void;
   /**
-   * New connections of these hosts are neither accepted nor rejected, until the next call: the client waits, and tries again by itself.
-   * Replaces the hosts of former calls. The number of attempts that were ignored since the last call; undefined: this system cannot do it.
+   * Ignores new connections from these hosts until the next call. They are neither accepted nor rejected, so the client waits and retries
+   * by itself. Each call replaces the previous hosts. Returns the number of attempts that were ignored since the last call, or undefined if
+   * this system cannot ignore any.
    */
   ignore?(hosts: readonly string[]): number | undefined;
   /** New connections see the new certificate, and open ones continue. Throws for invalid settings, and the old ones then stay. */

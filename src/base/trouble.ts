@@ -2,7 +2,7 @@
 import { hideSecrets } from "./hide-secrets.ts";
 
 export interface TroubleOptions {
-  /** Stable, kebab-case; docs and tests grep it: "store-unavailable", "wal-device-foreign". */
+  /** A stable error code in kebab-case, such as "store-unavailable" or "wal-device-foreign". Docs and tests search for it. */
   readonly code: string;
   /** One line that names the thing, its value, and what would be right. */
   readonly message: string;
@@ -46,7 +46,7 @@ export function ignoreTrouble(error: unknown): undefined {
   keepTrouble(error);
 }
 
-/** Undefined: `work` has ended with the trouble that has this code. */
+/** Resolves with undefined if `work` fails with the Trouble that has this code. */
 export function unlessTrouble<Value>(work: Promise<Value>, code: string): Promise<Value | undefined> {
   return work.catch((error: unknown) => {
     if (keepTrouble(error).code !== code) throw error;
@@ -103,7 +103,7 @@ export function stackOf(error: unknown): string {
   return error instanceof Error ? withoutAdvice(error.stack ?? messageOf(error)) : String(error);
 }
 
-/** Text that others have chosen must not forge a line or command a terminal. */
+/** Escapes control characters, so that untrusted text cannot forge a log line or send commands to a terminal. */
 export function escapeControls(text: string): string {
   return text.replace(/\p{Cc}/gu, (control) => `\\x${control.charCodeAt(0).toString(16).padStart(2, "0")}`);
 }
@@ -117,7 +117,7 @@ export interface TroubleReport {
   readonly isRetryable: boolean;
 }
 
-/** A message may quote the response of a store. */
+/** The maximum length of a reported message or remedy. A message may quote the response of a store. */
 const TEXT_LENGTH_MAX = 1_000;
 
 export function reportTrouble({ code, message, remedy, retryable }: Trouble): TroubleReport {

@@ -1,10 +1,11 @@
 /**
- * Splits long work so that the event loop stays responsive: check `isOver` after each part, and await `next` when it is true.
+ * Splits long work into time slices (turns), so that the event loop stays responsive. Check `isOver` after each part, and await `next` when
+ * it is true.
  *
- * A request needs several turns of the event loop and waits for this work in each of them, so the turns are short. On a busy loop they
- * grow with the time that everybody else takes, so that the work still advances.
+ * A request needs several event-loop iterations and waits for this work in each of them, so the slices are short. On a busy event loop they
+ * grow with the time that other work takes, so that the split work still advances.
  *
- * All works with the same name share one turn, and take it in rotation. So twenty listings delay a Produce no longer than one does. Works
+ * All tasks with the same name share one slice, and use it round-robin. So twenty listings delay a Produce no longer than one does. Tasks
  * with different names do not wait for each other (decision 0059).
  */
 
@@ -13,17 +14,17 @@ import { noteWork } from "./work/loop-work.ts";
 
 const MIN_TURN_MS = 0.2;
 const MAX_TURN_MS = 2;
-/** The limit for all split works together. */
+/** The limit for the time slices of all split tasks together, in one event-loop iteration. */
 const MAX_TURNS_MS = 6;
-/** All split works together get this share of the time that everything else has taken since their last turn. */
+/** All split tasks together get this share of the time that other work has taken since their last time slice. */
 const SHARE = 1 / 2;
 
 const MIN_TURN_BYTES = 256 * 1024;
 const MAX_TURN_BYTES = 1024 * 1024;
-/** About what a socket takes in that time. */
+/** About how many bytes a socket accepts in a millisecond. */
 const BYTES_PER_MS = 1024 * 1024;
 
-/** The same rule for work that is counted in bytes. `othersMs` have passed since its last turn. */
+/** Returns the size of a slice for work that is counted in bytes, by the same rule. `othersMs` is the time since its last slice. */
 export function findTurnBytes(othersMs: number): number {
   return Math.min(Math.max(Math.floor(SHARE * othersMs * BYTES_PER_MS), MIN_TURN_BYTES), MAX_TURN_BYTES);
 }
@@ -46,7 +47,7 @@ export class Turns {
     return this.#clock.monotonicMs() >= this.#endMs;
   }
 
-  /** Several lanes of one work share the pause and the next turn. Otherwise eight lanes would take eight turns in a row. */
+  /** Concurrent callers of one task share the pause and the next time slice. Otherwise eight callers would take eight slices in a row. */
   next(): Promise<void> {
     if (this.#pause !== undefined) return this.#pause;
     const { promise, resolve } = Promise.withResolvers<void>();
@@ -61,16 +62,16 @@ export class Turns {
   }
 }
 
-/** Lets a work continue until `endMs` of the monotonic clock. */
+/** Resumes a task until `endMs` of the monotonic clock. */
 type Resume = (endMs: number) => void;
 
 /** A clock stands for one event loop. The simulator has many in one process. */
 const rotations = new WeakMap<Clock, Rotation>();
 
-/** The works of one event loop that wait for their next turn. */
+/** The tasks of one event loop that wait for their next time slice. */
 class Rotation {
   readonly #clock: Clock;
-  /** By name, the longest waiting first. */
+  /** The queue of waiting tasks for each name. The one that has waited longest comes first. */
   readonly #waiting = new Map<string, Resume[]>();
   #isActive = false;
 
@@ -91,7 +92,7 @@ class Rotation {
 
   async #giveTurns(othersMs: number): Promise<void> {
     const clock = this.#clock;
-    // A work that pauses again during this call waits for the next one.
+    // A task that pauses again during this call waits for the next call.
     const due = Array.from(this.#waiting, ([work, line]) => ({ work, line, count: line.length }));
     const turnMs = Math.max(Math.min(SHARE * othersMs, MAX_TURNS_MS) / due.length, MIN_TURN_MS);
     for (const { work, line, count } of due) {

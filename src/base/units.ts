@@ -77,7 +77,7 @@ function findDoubt(word: string, isSize: boolean): string | undefined {
   return /^(mo|months?|y|yrs?|years?)$/i.test(word) ? "months and years differ in length, so write a number of days" : undefined;
 }
 
-/** Exact, in the largest unit that divides it: "3 days", "1 GiB", "1500 ms". `parseAmount` reads it back. */
+/** Formats an amount exactly, in the largest unit that divides it: "3 days", "1 GiB", "1500 ms". `parseAmount` reads it back. */
 export function showAmount(value: bigint, unit: Unit): string {
   const scale = unit === "bytes" ? SIZES : DURATIONS;
   const total = value * findFactor(scale, unit)!;
@@ -85,7 +85,10 @@ export function showAmount(value: bigint, unit: Unit): string {
   return `${total / factor} ${total === factor && name !== "ms" ? name.replace(/s$/, "") : name}`;
 }
 
-/** The value of a setting as Kafka takes it. Only a text that begins with a number and goes on is read. Other texts stay as they are. */
+/**
+ * Converts a setting's value with a unit to the plain number that Kafka expects. Only a number followed by more text is converted. Other
+ * texts stay as they are.
+ */
 export function parseSettingValue(setting: string, text: string): { readonly text: string } | { readonly problem: string } {
   const unit = findUnit(setting);
   if (unit === undefined || !/^\s*\d+\s*[^\d\s]/.test(text)) return { text };

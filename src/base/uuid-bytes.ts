@@ -1,10 +1,13 @@
 /** Ids as Kafka prints them: 16 bytes as 22 characters of base64url. */
 
 export const BASE64URL_DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-/** By character code. -1: not in the alphabet. */
+/** Maps a character code to its base64url digit, or to -1 if it is not in the alphabet. */
 const DIGITS = Int8Array.from({ length: 128 }, (_, code) => BASE64URL_DIGITS.indexOf(String.fromCharCode(code)));
 
-/** Writes the 16 bytes of `id` at `at`. False: it is no id. `Buffer.write` takes several times as long, and each batch needs this. */
+/**
+ * Writes the 16 bytes of `id` at `at`. Returns false if `id` is not a valid id. `Buffer.write` takes several times as long, and each batch
+ * needs this.
+ */
 export function writeUuidBytes(target: Uint8Array, at: number, id: string): boolean {
   if (id.length !== 22) return false;
   let signs = 0;

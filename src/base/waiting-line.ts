@@ -16,7 +16,7 @@ export class WaitingLine<Waiter extends Waiting> {
     if (waiter.isLarge) this.#largeCount += 1;
   }
 
-  /** False when it does not wait any more. */
+  /** Returns false if the waiter is no longer in the queue. */
   remove(waiter: Waiter): boolean {
     const index = this.#waiters.indexOf(waiter);
     if (index < 0) return false;
@@ -25,7 +25,7 @@ export class WaitingLine<Waiter extends Waiting> {
     return true;
   }
 
-  /** Whose turn it is. `fitsShare`: of a large one. */
+  /** Returns the waiter to serve next. `fitsShare` says whether a large waiter fits into the share for large ones. */
   next(fitsShare: (waiter: Waiter) => boolean): Waiter | undefined {
     const first = this.#waiters[0];
     if (first === undefined || this.#largeCount === 0) return first;
@@ -33,12 +33,12 @@ export class WaitingLine<Waiter extends Waiting> {
     return firstLarge === undefined || fitsShare(firstLarge) ? first : this.#waiters.find(({ isLarge }) => !isLarge);
   }
 
-  /** Whether a newcomer would overtake nobody whose turn it is. */
+  /** Returns whether a new request may be served at once, without overtaking a waiter that is due. */
   letsPass(isLarge: boolean, fitsShare: (waiter: Waiter) => boolean): boolean {
     return this.#waiters.length === 0 || (!isLarge && this.next(fitsShare) === undefined);
   }
 
-  /** All, who then wait no more. */
+  /** Empties the queue, and returns all waiters. */
   clear(): readonly Waiter[] {
     this.#largeCount = 0;
     return this.#waiters.splice(0);

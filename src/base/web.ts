@@ -14,7 +14,7 @@ export interface WebRequest {
 /** Returns the body. Rejects with an Error when there is no response in time, or another status than 200. */
 export type AskWeb = (request: WebRequest) => Promise<string>;
 
-/** Authentication waits for a response, and must end within 10 s. */
+/** The timeout of a web request. Authentication waits for the response, and must end within 10 s. */
 export const WEB_TIMEOUT_MS = 5_000;
 
 export interface HttpRequest {

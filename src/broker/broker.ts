@@ -1,4 +1,6 @@
-/** One running broker: its start-up line, its readiness, what fences it, and its drain. Made by `wire-up.ts`. */
+/**
+ * One running broker, with its start-up log message, its readiness, its fencing and its graceful shutdown (drain). `wire-up.ts` creates it.
+ */
 
 import type { ApiHandler } from "../api/handler.ts";
 import { formatHostAndPort } from "../base/ip-address.ts";
@@ -28,14 +30,14 @@ import type { Cluster } from "./wire-cluster.ts";
 import type { Coordinators } from "./wire-coordinators.ts";
 import type { HttpListeners } from "./wire-http.ts";
 
-/** For the changes that are open at the HTTP API when the broker stops. */
+/** The longest time that a stopping broker waits for in-flight changes of the HTTP API. */
 const HTTP_CHANGES_MS = 2_000;
-/** For the sessions and leaves of groups to reach their new coordinators. */
+/** The longest time that a stopping broker waits for the sessions and leaves of groups to reach their new coordinators. */
 const GROUP_MOVES_MS = 2_000;
-/** For a broker that writes nothing to the object store, and so cannot finish a drain. */
+/** The drain timeout of a broker that writes nothing to the object store, and so cannot finish a drain. */
 const DISTRUSTING_DRAIN_MS = 2_000;
 
-/** What the stages of a drain and the readiness name. Everything else is among the `services`. */
+/** The components that the drain and the readiness checks use directly. All others are among the `services`. */
 export interface BrokerParts extends ServingParts {
   readonly services: Services;
   readonly storeChecks: StoreWatchers;
@@ -57,16 +59,16 @@ export interface BrokerParts extends ServingParts {
 export interface StartFacts {
   /** When the start began, by the monotonic clock. */
   readonly startedMs: number;
-  /** With their real ports. */
+  /** The listeners, with the ports that they are actually bound to. */
   readonly listeners: readonly ListenerConfig[];
   readonly advertised: readonly ListenerConfig[];
-  /** How the host that fills their empty hosts was chosen. */
+  /** How the host for advertised listeners without a host was chosen. */
   readonly advertisedBy: string;
   readonly walDescription: string;
   readonly walId: string;
   /** WALs of this node that partitions wait for. */
   readonly missingWalIds: readonly string[];
-  /** What the start spent its time with. */
+  /** The duration of each step of the start. */
   readonly steps: Readonly<Record<string, number>>;
 }
 
@@ -80,12 +82,12 @@ const placeOf = ({ name, host, port }: ListenerConfig): string => `${name}://${f
 const describeStorage = ({ kind, reason }: StorageState): string => `storage is ${kind}${reason === undefined ? "" : `: ${reason}`}`;
 
 export class Broker {
-  /** Resolves when this broker may release nothing more: it was replaced, or its WAL or its uploads failed. */
+  /** Resolves when this broker may acknowledge nothing more, because it was replaced, or its WAL or its uploads have failed. */
   readonly whenFenced: Promise<Trouble>;
   readonly leaving: Cluster["leaving"];
   /** After a drain: the metadata log says that this broker has stopped. */
   isStopRecorded = false;
-  /** Those that are advertised. Empty before `start`. */
+  /** The advertised listeners. The list is empty before `start`. */
   listeners: readonly LocalListener[] = [];
   private readonly parts: BrokerParts;
   private readonly fence = Promise.withResolvers<Trouble>();
@@ -109,7 +111,7 @@ export class Broker {
     });
   }
 
-  /** Serves, and says so in one line; what recovery found is opened in the background. */
+  /** Starts serving clients, and logs one line about it. The recovered partitions are opened in the background. */
   async start(facts: StartFacts): Promise<void> {
     const { config, world, store, metadata, peers, owned, recovered, services, coordinators, server, handlers } = this.parts;
     const [http, registry] = [this.parts.http?.servers.get("http"), this.parts.http?.servers.get("registry")];
@@ -153,7 +155,7 @@ export class Broker {
     recovered.run(storage.getRecoveredStreams()).then(() => coordinators.loadOwned(), world.onBug);
   }
 
-  /** What operators should know although all of its work succeeds, or will soon. */
+  /** Returns conditions that operators should know about, although all of the broker's work succeeds or soon will. */
   getWarnings(): readonly Condition[] {
     const { owned, server, services } = this.parts;
     return [...[...owned.storage.admission.getWarnings(), ...server.getWarnings()].map(toCondition), ...services.getWarnings()];
@@ -164,7 +166,9 @@ export class Broker {
     return this.parts.firstTopics.getWarnings();
   }
 
-  /** Why this broker serves no client now, is about to stop, or lacks records of its own WAL. Empty: it is ready. */
+  /**
+   * Returns why this broker serves no client now, is about to stop, or lacks records of its own WAL. An empty list means that it is ready.
+   */
   getReadinessProblems(): readonly Condition[] {
     const { lease, owned, storeChecks, cluster, recovered } = this.parts;
     const problems: Condition[] = [];
@@ -215,8 +219,9 @@ export class Broker {
   }
 
   /**
-   * Stops accepting, answers what has come, uploads the tail, closes. False: something still depends on the WAL or its
-   * device. Nothing acknowledged is lost then either. `leftMs`: until the machine ends. It shortens the waits for others, but not the upload.
+   * Shuts down gracefully: stops accepting connections, answers pending requests, uploads the WAL's tail, and closes. Returns false if
+   * something still depends on the WAL or its device. No acknowledged record is lost in that case either. `leftMs` is the time until the
+   * machine is terminated. It shortens the waits for other brokers and clients, but not the upload.
    */
   async drain(reason: string, withinMs: number, leftMs = withinMs): Promise<boolean> {
     this.isDraining = true;
@@ -250,14 +255,14 @@ export class Broker {
       const othersMs = plannedMs * OTHERS_SHARE;
       const hasLeft = await cluster.depart(othersMs, relay?.drain(othersMs), beforeLeaving, () => groups.hasStaleMembers);
       if (endUserStreams !== undefined) await endUserStreams();
-      // The others are about to refuse us.
+      // The other brokers are about to reject this broker's connections.
       if (hasLeft) await peers.close();
       services.reach("handed-over");
       const answered = server.drain(plannedMs * REQUESTS_SHARE);
       waiters.drain();
       await answered;
       services.reach("answered");
-      // A broker that has left can commit nothing. What its WAL still holds is of deleted topics.
+      // A broker that has left the cluster can commit nothing. Any records still in its WAL belong to deleted topics.
       await Promise.all([
         hasLeft ? undefined : storage.flushToObjects(abort.signal),
         relay?.writer.deleteAll(),
@@ -286,7 +291,7 @@ export class Broker {
     return remains === undefined;
   }
 
-  /** Undefined: nothing depends on this broker's WAL or device. */
+  /** Describes what still depends on this broker's WAL or device, or returns undefined if nothing does. */
   private describeRemains(ended: unknown, isWalEmpty: boolean): string | undefined {
     const { world, replicas, recovered, owned } = this.parts;
     const walIds = replicas.listDependentWals().join(",");

@@ -30,7 +30,10 @@ import type { World } from "./world.ts";
 /** Image hashes are written as hexadecimal in the WAL's header. */
 export const hashText = (hash: bigint): string => hash.toString(16);
 
-/** What the WAL has room for is known from here on. Settings that ask for more worked as far as batches fitted, and still do. */
+/**
+ * Derives the size limits from the WAL's capacity, which is known from here on. Settings that ask for more worked as long as batches
+ * fitted, and still do.
+ */
 export function limitSizes(config: LiveConfig, { logger }: World, { capacityBlocks }: WalHeader): void {
   const { ringCapacityBytes } = config;
   const maxFrameBytes = config.getNumber("socket.request.max.bytes");
@@ -48,11 +51,14 @@ export interface OpenWalStep {
   readonly metadata: BrokerMetadata;
   /** The metadata log knew this WAL before this process registered. */
   readonly wasKnown: boolean;
-  /** Left out by processes without clients, which have no acknowledgements to protect. */
+  /** The volume's limits. Processes without clients omit them, because they have no acknowledgements to protect. */
   readonly volume?: StatedVolumeLimits | undefined;
-  /** The first remote side of a new WAL. */
+  /** The first remote replica of a new WAL. */
   readonly side?: WalSide | undefined;
-  /** It has a remote side and is only read. Attempts may read different sides, so the log records none of these openings. */
+  /**
+   * Whether the WAL has a remote replica and is opened only to be read. Different attempts may read different replicas, so the metadata log
+   * records none of these openings.
+   */
   readonly isTakenOver?: boolean;
 }
 
@@ -103,7 +109,7 @@ export interface OwnPartitionsStep extends Omit<OpenWalStep, "device" | "wasKnow
   /** The part of the store that is this cluster's. */
   readonly clusterStore: ObjectStore;
   readonly opened: OpenedWal;
-  /** Default true. False: the process only evacuates the WAL, and somebody waits for its uploads. */
+  /** The default is true. If it is false, the process only evacuates the WAL, and somebody is waiting for its uploads. */
   readonly hasClients?: boolean;
 }
 
@@ -142,12 +148,15 @@ export function ownPartitions(step: OwnPartitionsStep): OwnedPartitions {
 }
 
 /**
- * In a cluster of several brokers, a cut has at most this multiple of `upload.size.bytes`, because a takeover must read and upload the
- * tail.
+ * In a cluster of several brokers, an upload (cut) has at most this multiple of `upload.size.bytes`, because a takeover must read and
+ * upload the tail.
  */
 const TAKEOVER_CUT_SHARE = 3;
 
-/** Undefined: who sets the size of a cut gets it. */
+/**
+ * Returns the limits for the size of an upload (cut), or undefined if the operator has set `upload.size.bytes`, which then applies
+ * unchanged.
+ */
 function findCutRoom(config: Config, wal: Wal, metadata: Pick<BrokerMetadata, "image">): CutRoom | undefined {
   if (config.isSet("upload.size.bytes")) return undefined;
   const ringBytes = config.ringCapacityBytes;
@@ -158,7 +167,7 @@ function findCutRoom(config: Config, wal: Wal, metadata: Pick<BrokerMetadata, "i
   return { ringBytes, maxBytes: Math.min(maxBytes, TAKEOVER_CUT_SHARE * config.uploadSizeBytes), crowding };
 }
 
-/** Who sets a level expects it, unless they say otherwise. */
+/** An operator who sets `segment.zstd.level` expects that level even under load, unless `segment.zstd.yield` says otherwise. */
 function isYielding(config: Config): boolean {
   return config.isSet("segment.zstd.yield") ? config.get("segment.zstd.yield") === "true" : !config.isSet("segment.zstd.level");
 }

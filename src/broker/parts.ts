@@ -23,12 +23,12 @@ export interface FirstParts {
   readonly logLevel: LiveLogLevel;
   /** When the start began, by the monotonic clock. */
   readonly startedMs: number;
-  /** `cluster.brokers=many` */
+  /** Whether `cluster.brokers=many` is set. */
   readonly isShared: boolean;
   readonly server: KafkaServer;
   readonly traffic: ZoneTraffic;
   readonly hangs: HangWatch;
-  /** Undefined: the HTTP listener asks for no login. */
+  /** This is undefined if the HTTP listener requires no login. */
   readonly authenticator: HttpAuthenticator | undefined;
 }
 
@@ -38,7 +38,7 @@ export interface StoreParts {
   /** The cluster's folder in `store`. */
   readonly clusterStore: ObjectStore;
   readonly work: StoreWork;
-  /** `work` does not watch it, so a probe for another broker is no failure of this one. */
+  /** The store without the monitoring by `work`, so that a failed probe for another broker does not count as a failure of this one. */
   readonly unwatchedStore: ObjectStore;
 }
 

@@ -11,7 +11,7 @@ export class StepTimes {
     this.#lastMs = startedMs;
   }
 
-  /** Everything since the last step was `field`. */
+  /** Records the time since the previous step under the name `field`. */
   done(field: string): void {
     const nowMs = this.#clock.monotonicMs();
     this.fields[field] = Math.round(nowMs - this.#lastMs);

@@ -58,7 +58,7 @@ import { getSystemGssapi } from "./system-kerberos.ts";
 import { COMMIT, KAFKA_VERSION, VERSION } from "./version.ts";
 import type { World } from "./world.ts";
 
-/** Device writes in flight; the probe of the device decides how they are made. */
+/** The number of device writes in flight. The probe of the device decides how they are made. */
 export const WAL_WRITE_DEPTH = 4;
 
 /** The part of `cli/inheritance.ts` that a world needs. Child processes get all of it. */

@@ -24,7 +24,7 @@ export class Undo {
       try {
         await step.run();
       } catch {
-        // see the file's header
+        // The error is dropped, as the file's header explains.
       }
     }
   }

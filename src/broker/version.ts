@@ -5,7 +5,7 @@ import packageJson from "../../package.json" with { type: "json" };
 declare const BUILD_COMMIT: string | undefined;
 
 export const VERSION: string = packageJson.version;
-/** `scripts/lib/commit.ts` has its forms. */
+/** `scripts/lib/commit.ts` describes the formats of this value. */
 export const COMMIT: string = typeof BUILD_COMMIT === "string" ? BUILD_COMMIT : "unknown";
 /** The Apache Kafka release whose protocol, defaults and behaviour this version follows. */
 export const KAFKA_VERSION = "4.4.0";

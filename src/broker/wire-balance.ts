@@ -31,7 +31,7 @@ export interface BalanceInputs {
   readonly metadata: BrokerMetadata;
   readonly peers: PeerNetwork;
   readonly owned: OwnedPartitions;
-  /** Undefined: the WAL has no device. */
+  /** This is undefined if the WAL has no device. */
   readonly volume: VolumeWatch | undefined;
   readonly traffic: Pick<ZoneTraffic, "topics">;
   readonly server: Pick<KafkaServer, "listReached" | "applications">;
@@ -51,13 +51,16 @@ export interface Balance {
   getWarnings(): readonly string[];
   /** Call it when the broker serves. */
   start(): void;
-  /** This broker plans no more. It still answers the planner. */
+  /** Stops planning on this broker. It still responds to the planner. */
   close(): void;
 }
 
 /** The work in bytes a second that one core does. */
 const CORE_CAPACITY = 250_000_000;
-/** With more, the event loop is the limit. A cold read costs it the most for its work (docs/performance.md#throughput-and-cpu-time). */
+/**
+ * The number of cores that a broker can use. With more, the event loop is the bottleneck. For the same work, a cold read loads it the most
+ * (docs/performance.md#throughput-and-cpu-time).
+ */
 const USABLE_CORES = 2;
 
 export function wireBalance(inputs: BalanceInputs): Balance {

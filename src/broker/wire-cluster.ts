@@ -34,12 +34,12 @@ export interface Membership {
   readonly offline: OfflinePartitions;
   /** As in `Takeover`. */
   readonly listWaits: () => readonly KnownWait[];
-  /** Until then it neither yields nor shuns takeovers. */
+  /** Until this is called, the broker neither yields its partitions nor avoids running takeovers. */
   followFitness(fitness: Fitness["store"]): void;
   /** As in `StoreFitness`. */
   readonly isYielding: () => boolean;
   getWarnings(): readonly string[];
-  /** This broker takes over no other after it. */
+  /** After this call, the broker takes over no other broker. */
   close(): void;
 }
 
@@ -92,8 +92,8 @@ export interface Cluster extends Service {
   readonly moves: Pick<MoveQueue, "renew" | "list">;
   /**
    * Hands all partitions over to other brokers, and waits up to `withinMs` until no WAL depends on a replica here. Takeovers stop then.
-   * `drain.linger.ms` ends within that time too, and lasts longer while `isAwaited`. It does not leave before `whenRelayed`.
-   * True: this broker has left the cluster.
+   * `drain.linger.ms` ends within that time too, and lasts longer while `isAwaited`. It does not leave before `whenRelayed`. Returns true
+   * if this broker has left the cluster.
    */
   depart(withinMs: number, whenRelayed?: Promise<void>, beforeLeaving?: () => Promise<void>, isAwaited?: () => boolean): Promise<boolean>;
 }
@@ -158,7 +158,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     },
     beginDrain,
     depart(withinMs, whenRelayed, beforeLeaving, isAwaited) {
-      // An owner may be dead, and only its holder can take it over.
+      // The owner of a WAL may be dead, and only the broker that holds its replica can take it over.
       const whenReleased = releaseReplicas({ metadata, holder, nodeId, clock }, withinMs)
         .finally(() => membership.close())
         .finally(() => whenRelayed);

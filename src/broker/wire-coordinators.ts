@@ -1,4 +1,7 @@
-/** Constructs the coordinators of groups and transactions, and what connects them with each other and with those of other brokers. The schema registry stands on the same parts. */
+/**
+ * Constructs the coordinators of groups and transactions, and what connects them with each other and with those of other brokers. The
+ * schema registry is built from the same parts.
+ */
 
 import { isWalMissing } from "../cluster/membership.ts";
 import { GROUPS_TOPIC } from "../config/topics/topic-names.ts";
@@ -22,7 +25,7 @@ export interface Coordinators extends WiredShares, Service {
   readonly transactions: TransactionCoordinator;
   /** Asks the coordinator of a transaction, on whichever broker it is. */
   readonly gate: TransactionGate;
-  /** For the partitions of this broker. */
+  /** Writes transaction markers to the partitions of this broker. */
   readonly markers: MarkerWriter;
   /** Loads the groups and transactions of the partitions that this broker owns. */
   loadOwned(): void;
@@ -41,7 +44,7 @@ export function wireCoordinators(parts: ServingParts): Coordinators {
     gate,
     shareState: shareParts.shareState,
     shareOwners: shareParts.shareOwners,
-    // The answer to the news of a move says nothing of owned state, and needs no confirmation.
+    // The response to a move notification reveals no state that this broker owns, so it needs no confirmation.
     peers: parts.peers,
     reachSlot: (slot) => metadata.reach(slot),
   });

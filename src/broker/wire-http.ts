@@ -26,19 +26,19 @@ import type { World } from "./world.ts";
 export type HttpHandlers = Readonly<Record<HttpListenerName, HttpHandler>>;
 
 export interface HttpListeners {
-  /** Those that are open. */
+  /** The listeners that are open. */
   readonly servers: ReadonlyMap<HttpListenerName, HttpServer>;
   close(): Promise<void>;
 }
 
-/** What the listeners ask of the broker. */
+/** The broker's state that the HTTP listeners report. */
 export interface HttpStatus extends Record<"getReadinessProblems" | "getImpairments" | "getWarnings", () => readonly Condition[]> {
   getMissingTopics?(): readonly Condition[];
   /** Undefined until the broker serves. */
   readonly handlers?: HttpHandlers | undefined;
 }
 
-/** Undefined: there is no authorizer, and everybody may read everything. */
+/** Returns undefined if there is no authorizer, so that everybody may read everything. */
 export function makeHttpAuthenticator(
   config: Config,
   world: World,
@@ -56,7 +56,7 @@ export function makeAuthenticator(
   return new HttpAuthenticator({ ...options, toName, takesPasswords: config.getBoolean("http.passwords.enable") });
 }
 
-/** Undefined: the broker has no HTTP listener. Throws a Trouble, and then none stays open. */
+/** Returns undefined if the broker has no HTTP listener. If it throws a Trouble, no listener stays open. */
 export function startHttp(
   config: Config,
   world: World,
@@ -96,7 +96,9 @@ export function startHttp(
   return servers.size === 0 ? undefined : { servers, close };
 }
 
-/** For a process without a broker. It knows no users, so with an authorizer it shows as little as during a start. */
+/**
+ * Starts the HTTP listeners of a process without a broker. It knows no users, so with an authorizer it shows as little as during a start.
+ */
 export function startHttpAlone(config: Config, world: World, getReadinessProblems: () => readonly string[]): { close(): Promise<void> } {
   // The broker that follows declares these metrics itself.
   const certificates = new CertificateWatch({ ...world, metrics: { observedSeries: () => {} } });
@@ -128,7 +130,7 @@ export function enableHttpLogins(
   const takingTokens = config.listeners.filter(({ security }) => security?.sasl?.oauth !== undefined);
   authenticator.follow({
     authorizer,
-    // `allow.everyone.if.no.acl.found` is for those who have passed a listener's login. Here nobody has.
+    // `allow.everyone.if.no.acl.found` is meant for clients that have authenticated at a listener. An anonymous HTTP caller has not.
     takesAnonymous: settings?.isLogOnly === true || settings?.isAllowedWithoutAcl === false,
     startLogin: () => new PlainExchange({ store: credentials, hasher, listed: new Map() }),
     startTokenLogins: () =>

@@ -4,7 +4,7 @@ import { Relay } from "../zones/relay.ts";
 import type { ServingParts } from "./parts.ts";
 import type { Cluster } from "./wire-cluster.ts";
 
-/** Undefined: the broker has no zone, or no other brokers. */
+/** Returns undefined if the broker has no zone, or no other brokers. */
 export function wireRelay(parts: ServingParts, cluster: Cluster): Relay | undefined {
   const { config, world, metadata, peers, owned, isShared } = parts;
   if (!isShared || config.rack === undefined) return undefined;

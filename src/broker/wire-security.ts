@@ -27,7 +27,7 @@ import { enableHttpLogins } from "./wire-http.ts";
 export interface Logins {
   readonly credentials: CredentialStore;
   readonly tokens: TokenStore;
-  /** For the users of `--add-scram`. Rejects with a Trouble. */
+  /** Sets up the users of `--add-scram`. Rejects with a Trouble. */
   setUpUsers(firstUsers: readonly FirstUser[]): Promise<void>;
   /** Stops the expiry of delegation tokens. */
   close(): void;
@@ -85,7 +85,7 @@ function followTenants({ metadata, server }: RegisteredParts, { isEnabled }: Aut
   TENANTS.onChange(metadata, endLogins);
 }
 
-/** Once: at the start, or when the cluster gets its first user with a password. */
+/** Logs the warning once, at the start or when the cluster gets its first user with a password. */
 function warnOfHttpPasswords({ config, world, metadata }: RegisteredParts, logins: Logins): void {
   const listeners = listLastPasswordListeners(config);
   if (listeners.length === 0) return;

@@ -38,7 +38,7 @@ export function withRealPorts(config: Config, opened: readonly ListenerConfig[])
   });
 }
 
-/** What clients set at run time for brokers is in force from here on. */
+/** Applies the dynamic broker configuration, now and after each change. */
 export function followConfigs({ config, metadata, server, logLevel, world }: RegisteredParts): void {
   const { BROKER } = ConfigResourceType;
   let proxyMode: string = REST_PROXY_SETTING.default!;

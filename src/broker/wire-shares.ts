@@ -11,16 +11,16 @@ import type { PeerCalls } from "../transaction/confirmed-peers.ts";
 import { type ServingParts, toCommonOptions } from "./parts.ts";
 
 export interface WiredShares {
-  /** The shards of this broker. */
+  /** The share coordinator for the state partitions that this broker leads. */
   readonly shareCoordinator: ShareStateCoordinator;
-  /** The state on whichever broker it is. */
+  /** Accesses the share state on whichever broker has it. */
   readonly shareState: ShareStatePort;
   readonly shares: Shares;
   readonly shareOwners: ShareOwnersPort;
   readonly deadLetters: Pick<DeadLetters, "forwardWith">;
 }
 
-/** `peers`: with confirmed replies. */
+/** `peers` must send only confirmed replies. */
 export function wireShares(parts: ServingParts, peers: PeerCalls): WiredShares {
   const common = toCommonOptions(parts);
   const { config, metadata, blockCodecs } = common;

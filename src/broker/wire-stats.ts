@@ -1,4 +1,4 @@
-/** Collects what the console's live stats are made of. */
+/** Constructs the sources of the console's live statistics. */
 
 import type { LagSources } from "../api/services.ts";
 import { LagHistory } from "../api/stats/lag-history.ts";
@@ -18,7 +18,10 @@ import type { ServingParts } from "./parts.ts";
 import type { Cluster } from "./wire-cluster.ts";
 import type { HttpStatus } from "./wire-http.ts";
 
-/** Undefined in a world without HTTP. There nobody could look, and the sampler's timers would change what each seed of the simulator does. */
+/**
+ * Returns undefined in a world without HTTP. Nobody could read the statistics there, and the sampler's timers would change what each seed
+ * of the simulator does.
+ */
 export function wireStats(
   { world, metadata, owned, server, recovered }: ServingParts & { readonly recovered: Pick<RecoveredOpening, "left"> },
   cluster: Cluster,

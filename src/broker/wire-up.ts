@@ -4,14 +4,15 @@
  *   1. Check that the listeners can be opened, open the HTTP listeners, and lock the WAL if it exists.
  *   2. Open the object store, read or choose the cluster's id, and prove conditional writes. Nothing is created before this.
  *   3. Create and lock the WAL if it did not exist, and read its header. A blank file or memory WAL is formatted.
- *   4. Read the metadata log to its end, and check that no other process is alive under this node id. A WAL with a remote side is
+ *   4. Read the metadata log to its end, and check that no other process is alive under this node id. A WAL with a remote replica is
  *      not continued: the former one is evacuated, and a new one is formatted (`start/wal-renewal.ts`).
  *   5. Open the Kafka listeners, where connections wait, and register the broker. That fences a former process.
  *   6. Scan the WAL from its committed position, claim it, and record where the scan ended.
  *   7. Construct storage, partitions and handlers, and serve the connections.
  *
- * A service is added in `wireServices`. A step fails with a Trouble, and what the earlier steps took is then released. An unavailable object store is not a failure.
- * Steps 2 and 4 wait for it (`start/start-retry.ts`), longer if the WAL belongs to a cluster. The later steps wait by themselves.
+ * A service is added in `wireServices`. A step fails with a Trouble, and what the earlier steps took is then released. An unavailable
+ * object store is not a failure. Steps 2 and 4 wait for it (`start/start-retry.ts`), longer if the WAL belongs to a cluster. The later
+ * steps wait by themselves.
  */
 
 import type { Trouble } from "../base/trouble.ts";
@@ -97,7 +98,7 @@ interface Start extends StartOptions {
 class Status implements HttpStatus {
   broker: Broker | undefined;
   handlers: HttpHandlers | undefined;
-  /** What the start waits for. */
+  /** Returns the error that currently delays the start. */
   getAwaited = (): Trouble | undefined => undefined;
   readonly #hangs: HangWatch;
 

@@ -41,7 +41,7 @@ export interface World {
   readonly clock: Clock;
   readonly random: Random;
   readonly jobs: Jobs;
-  /** Its stores use it. */
+  /** The network bandwidth that the broker's object stores share. */
   readonly bandwidth: Bandwidth;
   readonly transport: Transport;
   readonly askWeb: AskWeb;
@@ -52,7 +52,7 @@ export interface World {
   readonly secrets: ProviderWorld;
   readonly logger: Logger;
   readonly metrics: Metrics;
-  /** What the object store is asked for, in requests, bytes and dollars. */
+  /** Counts the use of the object store, in requests, bytes and dollars. */
   readonly storeUsage: StoreUsage;
   /** CRC32C of bytes[start, end), continuing from `seed`. */
   readonly crc32c: Crc32c;
@@ -64,13 +64,13 @@ export interface World {
   /** A world may sweep tables more often than hourly, and keep the files of their replaced snapshots for less than 5 minutes. */
   readonly tableSweepMs?: number | undefined;
   readonly tableKeptMs?: number | undefined;
-  /** Page-aligned, its untouched pages not resident. */
+  /** Allocates the WAL's ring buffer. It is page-aligned, and its untouched pages are not resident. */
   allocateRing(capacityBytes: number): Uint8Array;
   /** As in `Addon`. */
   readonly populateRing?: ((part: Uint8Array) => void) | undefined;
   /** Rejects with a Trouble that names the setting. */
   openObjectStore(): Promise<ObjectStore>;
-  /** A store for WAL sides, with connections and request slots of its own. `store`: as in `SidePlace`. Rejects with a Trouble. */
+  /** Opens a store for WAL replicas, with connections and request slots of its own. `store`: as in `SidePlace`. Rejects with a Trouble. */
   openSideStore(store: string): Promise<ObjectStore>;
   /** A store for the files of tables. Its failures say nothing about the broker. Rejects with a Trouble. */
   openTableStore(place: StorePlace): Promise<ObjectStore>;
@@ -79,8 +79,9 @@ export interface World {
   /** False when `openWalDevice` would create the WAL. */
   hasWal(): boolean;
   /**
-   * Locked for this process. Rejects with a Trouble. The event loop goes on while the device hangs. `existing`: another broker's instead of the configured one;
-   * it is never created. `isReadOnly`, with `existing`: it is not locked, and may be in use.
+   * Opens the WAL device, locked for this process. Rejects with a Trouble. The event loop continues while the device hangs. `existing`
+   * names another broker's WAL instead of the configured one, and is never created. With `existing` and `isReadOnly`, the device is not
+   * locked, and may be in use.
    */
   openWalDevice(existing?: WalConfig, options?: { readonly isReadOnly: boolean }): Promise<WalDevice>;
   /** How other processes of this machine find this one and its WAL. */
@@ -90,25 +91,28 @@ export interface World {
   readonly recentLog?: Pick<RecentLog, "list"> | undefined;
   readonly neighbours: Neighbours;
   readonly processor: Processor;
-  /** Absent: this world takes no CPU profiles. */
+  /** This is absent if the world takes no CPU profiles. */
   readonly profiler?: Profiler;
   readonly routes: Routes;
-  /** Undefined: no notices are read. It makes no request itself. */
+  /** Returns the cloud whose termination notices are polled, or undefined if none are. It makes no request itself. */
   findCloud(): Cloud | undefined;
   readonly evacuators: Evacuators;
-  /** Always the same one, so its users must not close it. Its code is loaded at the first call. */
+  /** Returns a singleton, so its users must not close it. Its code is loaded at the first call. */
   getSchemaDecoder(): SchemaDecoder;
   /** Starts a process for `schema/decoder/batch-checker.ts`. May throw. */
   startChecker(listener: ProcessListener): ConfinedProcess;
   /** Starts a process that follows the orders of `table/worker/messages.ts`. May throw. */
   startTableWorker(listener: ProcessListener): StreamingProcess;
-  /** The kind of the network file system that holds the file, for example "NFS". undefined: it is a local one, or there is no such path. */
+  /**
+   * The kind of the network file system that holds the file, for example "NFS". It is undefined for a local file system, and if the path
+   * does not exist.
+   */
   findNetworkFileSystem(path: string): Promise<string | undefined>;
-  /** Absent: this world has no real files. */
+  /** This is absent if the world has no real files. */
   readonly findMemoryStorage?: (config: Config) => MemoryStorage;
   /** For a process that has to find out whether a broker lives, and is no peer of it. */
   makePeerTransport(): Pick<PeerTransport, "connect">;
-  /** What an operator types here to continue without the machines that the cluster had. */
+  /** The command that an operator runs here to continue without the cluster's former machines. */
   readonly restoreCommand: string;
   /** Listens for other brokers. Rejects with a Trouble. `meter` counts the connections that this process makes. */
   openPeers(config: Config, meter?: MeterPeer): Promise<PeerNetwork>;
@@ -117,6 +121,6 @@ export interface World {
   /** The text of /metrics, in parts. */
   renderMetrics(): Promise<readonly string[]>;
   readonly metricsContentType: string;
-  /** A bug was found where nobody can be told: ends the process. */
+  /** Ends the process because of a bug that no caller can be told about. */
   readonly onBug: (error: unknown) => void;
 }

@@ -104,7 +104,10 @@ export class StoreUsage {
     return this.payloadBytes === 0 ? 1 : this.objectBytes / this.payloadBytes;
   }
 
-  /** Bytes of uploaded record batches. A name may occur several times. The result may be read in turns. */
+  /**
+   * Lists the bytes of uploaded record batches by topic. A name may occur several times. The result may be read across event-loop
+   * iterations.
+   */
   listPayloads(): Iterable<Readonly<TopicPayload>> {
     return this.#payloads.values();
   }

@@ -13,7 +13,7 @@ import type { ObjectStore } from "./object-store.ts";
 import { type SendCall, type StoreCall, StoreDecorator } from "./store-decorator.ts";
 import { type StoreTroubleCode, storeTrouble } from "./troubles.ts";
 
-/** Failures without a response between them after which the store is unavailable; fewer when they lie far apart. */
+/** The number of consecutive failures after which the store counts as unavailable. `FEW_FAILURES` suffice if they span a long time. */
 const FAILURES_IN_A_ROW = 5;
 const FEW_FAILURES = 2;
 const FEW_FAILURES_SPAN_MS = 10_000;
@@ -22,7 +22,7 @@ const LOG_EVERY_MS = 60_000;
 const PROBE_BURST = 4;
 const PROBES_PER_SECOND = 4;
 
-/** They tell of one request or one object, not of the store. */
+/** These error codes concern one request or one object, and do not indicate an outage of the store. */
 const NO_OUTAGE: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-conflict",
   "store-checksum-mismatch",
@@ -32,7 +32,7 @@ const NO_OUTAGE: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-refused",
 ]);
 
-/** Certainly not applied whichever request got it, so that a request that was held back may say the same. */
+/** These error codes mean that a request was certainly not applied. So a request that was held back may fail with the same code. */
 const SAYS_IT_AGAIN: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-unreachable",
   "store-access-denied",

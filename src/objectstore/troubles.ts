@@ -16,7 +16,7 @@ export interface StoreTroubleContext {
   readonly key: string;
   /** What the store or the operating system said. */
   readonly detail: string;
-  /** Instead of the code's general one, such as one in a vendor's words. */
+  /** A remedy that replaces the error code's general one, for example in a vendor's terms. */
   readonly remedy?: string | undefined;
   readonly cause?: unknown;
 }
@@ -25,7 +25,7 @@ interface Kind {
   readonly says: string;
   readonly remedy: string;
   readonly retryable: boolean;
-  /** Default 1: trying again later may do. 2: the configuration is wrong. */
+  /** The process exit code. The default 1 means that a later attempt may succeed, and 2 means that the configuration is wrong. */
   readonly exitCode?: 2;
 }
 
@@ -147,7 +147,7 @@ export function getGeneralRemedy(code: StoreTroubleCode): string {
   return KINDS[code].remedy;
 }
 
-/** The runtime says this of a socket that it could not open, also in an outage of a bucket that has worked for months. */
+/** The runtime's message for a socket that it could not open. It misleads in an outage of a bucket that has worked for months. */
 const RUNTIME_GUESS = "Was there a typo in the url or port?";
 
 /** `error` as a line of text, without a stack. */

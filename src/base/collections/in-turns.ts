@@ -1,6 +1,6 @@
 /**
- * Loops over long lists that pause whenever their turn is over (`base/turns.ts`). Anything else may run between two items.
- * They are for async functions. Work that must end synchronously when it is short uses `base/work/steps.ts`.
+ * Loops over long lists that yield to the event loop whenever their time slice (turn) is over (`base/turns.ts`). Anything else may run
+ * between two items. They are for async functions. Work that must end synchronously when it is short uses `base/work/steps.ts`.
  *
  * An item is taken and visited in the same turn. So a loop over a Map or a Set never visits an item that was removed during a pause.
  */

@@ -4,7 +4,7 @@ export function isSameList<Item>(a: readonly Item[], b: readonly Item[]): boolea
   return a === b || (a.length === b.length && a.every((item, index) => item === b[index]));
 }
 
-/** Consecutive items in groups of at most `maxBytes`. An item that is larger is alone in its group. */
+/** Splits the items into consecutive groups of at most `maxBytes`. A larger item is alone in its group. */
 export function* groupBySize<Item>(items: Iterable<Item>, maxBytes: number, sizeOf: (item: Item) => number): Generator<Item[]> {
   let group: Item[] = [];
   let groupBytes = 0;

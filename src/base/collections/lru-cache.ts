@@ -1,4 +1,4 @@
-/** Least recently used values within a number of bytes. Synchronous; knows nothing of what it holds. */
+/** An LRU cache with a limit in bytes. It is synchronous, and knows nothing about its values. */
 import { assert } from "../assert.ts";
 
 interface Entry<Value> {
@@ -8,7 +8,7 @@ interface Entry<Value> {
 
 interface LruOptions<Value> {
   readonly maxEntries?: number;
-  /** Receives each value that falls out, is replaced, deleted or not kept at all. It does not receive one that is taken. */
+  /** Receives each value that is evicted, replaced, deleted or too large to keep. It does not receive a value that `take` removes. */
   readonly onDropped?: (value: Value) => void;
 }
 
@@ -36,7 +36,7 @@ export class LruCache<Value> {
     return this.#entries.has(key);
   }
 
-  /** Without counting as a use. */
+  /** Returns the value without marking it as recently used. */
   peek(key: string): Value | undefined {
     return this.#entries.get(key)?.value;
   }
@@ -65,7 +65,7 @@ export class LruCache<Value> {
     }
   }
 
-  /** Out of the cache and to the caller. */
+  /** Removes the value from the cache and returns it, without calling `onDropped`. */
   take(key: string): Value | undefined {
     const entry = this.#entries.get(key);
     if (entry === undefined) return undefined;

@@ -8,23 +8,26 @@
 export const GAP_STEP = 2 ** 31;
 
 /**
- * The offsets in which a gap lies. The remainder of their number by `GAP_STEP` is the number of records among them. It is not 0 if only the
- * stored range is known, and not the gap's place in it.
+ * An offset range that contains a gap. Its length modulo `GAP_STEP` is the number of records in it. That number is not 0 if only the stored
+ * range is known, and not the gap's position in it.
  */
 export type Gap = readonly [start: number, end: number];
 export type Gaps = readonly Gap[] | undefined;
 
-/** For offsets that cannot have `GAP_STEP` records, such as those of one response. */
+/** Removes the gaps from a number of offsets that cannot hold `GAP_STEP` records, such as those of one response. */
 export const dropWholeGaps = (offsets: number): number => offsets % GAP_STEP;
 
 function countInGap([start, end]: Gap, from: number, to: number): number {
   const offsets = Math.max(0, Math.min(end, to) - Math.max(start, from));
   const rest = dropWholeGaps(offsets);
-  // With more than its records left over, `from` or `to` lies within the gap itself.
+  // If the remainder exceeds the range's record count, `from` or `to` lies within the gap itself.
   return rest <= dropWholeGaps(end - start) ? offsets - rest : offsets;
 }
 
-/** At least 0. Markers of transactions, and records that log compaction has removed, count too. */
+/**
+ * Returns the number of records in [from, to), which is at least 0. Transaction markers, and records that log compaction has removed, count
+ * too.
+ */
 export function countRecords(from: number, to: number, gaps: Gaps): number {
   return (gaps ?? []).reduce((left, gap) => left - countInGap(gap, from, to), Math.max(0, to - from));
 }
@@ -34,7 +37,10 @@ export function countBigRecords(from: bigint, to: bigint, gaps: Gaps): bigint {
   return (gaps ?? []).reduce((left, gap) => left - BigInt(countInGap(gap, Number(from), Number(to))), to > from ? to - from : 0n);
 }
 
-/** `lag` counts from `offset`. That of a share group lacks a gap already if the group has finished it out of order. */
+/**
+ * Subtracts the gaps from a `lag` that counts from `offset`. A share group's lag already excludes a gap that the group has completed out of
+ * order.
+ */
 export function subtractGaps(lag: number, offset: number, gaps: Gaps): number {
   return (gaps ?? []).reduce((left, gap) => {
     const skipped = countInGap(gap, offset, gap[1]);

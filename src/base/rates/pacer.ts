@@ -1,17 +1,17 @@
-/** Keeps background work at a rate of bytes. All who share a pacer keep to that rate together. */
+/** A rate limiter in bytes a second for background work. All users of one limiter share its rate. */
 import type { Clock } from "../clock.ts";
 import { payUntilMs } from "./paid-until.ts";
 
-/** A large amount is paid in parts, so that those who share the pacer take turns. */
+/** The size of the parts in which a large amount is charged, so that the limiter's users alternate. */
 const PART_BYTES = 1024 * 1024;
 
 export class Pacer {
   readonly #clock: Clock;
   readonly #getBytesPerSecond: () => number;
-  /** When all bytes until now are within the rate. */
+  /** The monotonic time at which all bytes so far are within the rate. */
   #paidMs: number;
 
-  /** A function is called for each part, so a new rate also applies to an amount that is being paid. */
+  /** If the rate is a function, it is called for each part. So a new rate also applies to an amount that is still being charged. */
   constructor(clock: Clock, bytesPerSecond: number | (() => number)) {
     this.#clock = clock;
     this.#getBytesPerSecond = typeof bytesPerSecond === "number" ? () => bytesPerSecond : bytesPerSecond;

@@ -4,7 +4,7 @@
 
 export class RateMeter {
   #level = 0;
-  /** What the level falls by. Whatever came before the first rate is known is forgotten. */
+  /** The rate at which the bucket drains. Events before the first rate is known are forgotten. */
   #rate = Number.POSITIVE_INFINITY;
   #atMs: number;
 
@@ -27,13 +27,13 @@ export class RateMeter {
     return rate * windowS - this.#level;
   }
 
-  /** How long until `amount` more may come; 0: now. */
+  /** Returns the time until `amount` more is allowed, or 0 if it is allowed now. */
   waitMs(nowMs: number, rate: number, windowS: number, amount = 1): number {
     const missing = amount - this.getRoom(nowMs, rate, windowS);
     return missing <= 0 ? 0 : (missing / rate) * 1000;
   }
 
-  /** Nothing is left of what has come. */
+  /** Returns whether the bucket has drained completely. */
   isIdle(nowMs: number): boolean {
     this.#settle(nowMs);
     return this.#level === 0;

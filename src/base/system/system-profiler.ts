@@ -4,9 +4,9 @@ import { assert } from "../assert.ts";
 import type { Profiler } from "../work/profiler.ts";
 
 /**
- * After a profile the sampler's thread takes no samples, but it still wakes at its last interval. At 1 ms that costs about 4 % of a core
- * until the process ends. So an empty profile leaves this interval behind. The first sample of the next profile can be late by this
- * interval.
+ * The sampling interval between profiles. After a profile the sampler's thread takes no samples, but it still wakes at its last interval.
+ * At 1 ms that costs about 4 % of a core until the process ends. So an empty profile is taken to set this interval. The first sample of the
+ * next profile can be late by this interval.
  */
 const RESTING_INTERVAL_MICROS = 200_000;
 

@@ -13,7 +13,10 @@ const [UNACKED_AT, LAST_DATA_AT, LAST_ACK_AT, BYTES_ACKED_AT, UNSENT_AT] = [24, 
 const [CONGESTION_STATE_AT, RTT_AT] = [1, 68] as const;
 /** TCP_CA_Open: no segment is lost or out of order. */
 const UNDISTURBED = 0;
-/** A receiver that does not read delays its acknowledgements by about 40 ms. */
+/**
+ * The round-trip time from which a delay is attributed to the network. A receiver that does not read delays its acknowledgements by about
+ * 40 ms.
+ */
 const QUEUED_RTT_MICROSECONDS = 100_000;
 
 const info = new DataView(new ArrayBuffer(BYTES_SENT_AT + 8));
@@ -24,7 +27,7 @@ const openLibc = () =>
 /** Opened at the first use, because most commands never need it. */
 let libc: ReturnType<typeof openLibc> | undefined;
 
-/** Undefined: the socket is closed, or this kernel does not count. */
+/** Returns undefined if the socket is closed, or if this kernel lacks the counters. */
 export function readTcpCounts(descriptor: number): TcpCounts | undefined {
   if (!readInfo(descriptor)) return undefined;
   return {
@@ -36,7 +39,7 @@ export function readTcpCounts(descriptor: number): TcpCounts | undefined {
   };
 }
 
-/** Undefined: as for `readTcpCounts`. */
+/** Returns undefined in the same cases as `readTcpCounts`. */
 export function readTcpMovement(descriptor: number): TcpMovement | undefined {
   if (!readInfo(descriptor)) return undefined;
   return {
@@ -54,7 +57,10 @@ function waitsForReceiver(): boolean {
   return info.getUint32(RTT_AT, true) < QUEUED_RTT_MICROSECONDS;
 }
 
-/** For a connection whose peer has sent data and then closed or reset it: how long ago that data came. Undefined for any other. */
+/**
+ * Returns how long ago the last data arrived, if the peer has sent data and then closed or reset the connection. Otherwise it returns
+ * undefined.
+ */
 export function readAbandonedMs(descriptor: number): number | undefined {
   if (!readInfo(descriptor) || info.getUint8(STATE_AT) === TCP_ESTABLISHED) return undefined;
   // A FIN counts as one byte.

@@ -2,7 +2,7 @@
 import { readProcessEnvironment } from "./process-environment.ts";
 import { tryReadFile } from "./try-read-file.ts";
 
-/** A shell can be part of some unit too. The name of such a unit would be no help. */
+/** The placeholder for a systemd unit that is not Weir's. A shell can be part of some unit too, and that unit's name would not help. */
 const OTHER_UNIT = "UNIT";
 const HOMES = /^\/(?:home|root|run\/user)(?:\/|$)/;
 
@@ -12,7 +12,10 @@ function findUnit(): string | undefined {
   return /\/(weir[^/\n]*)\.service$/m.exec(tryReadFile("/proc/self/cgroup") ?? "")?.[1] ?? OTHER_UNIT;
 }
 
-/** The remedy for the error `errno` at a device, or in a folder that must be writable. Undefined: no sandbox explains the error. */
+/**
+ * Returns the remedy for the error `errno` at a device, or in a folder that must be writable. Returns undefined if no sandbox explains the
+ * error.
+ */
 export function explainSandbox(errno: string | undefined, path: string, unit = findUnit()): string | undefined {
   // Wrong permissions are the usual cause of EACCES, unless the unit is known to be ours.
   if (unit === undefined || (errno === "EACCES" && unit === OTHER_UNIT)) return undefined;

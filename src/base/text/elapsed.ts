@@ -6,7 +6,7 @@ const UNITS = [
   ["min", 60_000],
 ] as const;
 
-/** "45 s", "12 min", "3 h". Rounded down. Up to two of a unit are shown in the next smaller one. */
+/** Formats a duration as "45 s", "12 min" or "3 h", rounded down. Less than two of a unit is shown in the next smaller unit. */
 export function showElapsed(ms: number): string {
   const [unit, size] = UNITS.find(([, each]) => ms >= 2 * each) ?? ["s", 1000];
   return `${Math.floor(Math.max(0, ms) / size)} ${unit}`;

@@ -1,6 +1,6 @@
 /**
- * What may be shown of a text about a failure to somebody outside the cluster. Such a text can quote another server's response, and so a
- * credential or a record. Only words from a closed list are taken from it.
+ * Extracts the parts of an error message that may be shown outside the cluster. A message can quote another server's response, and so a
+ * credential or a record. So only words from a fixed list are taken from it.
  */
 
 const SIGNS = [

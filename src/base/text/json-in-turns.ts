@@ -1,4 +1,7 @@
-/** Writes and parses JSON that has long lists, in turns. The outermost arrays are split, so each of their elements should be small. */
+/**
+ * Writes and parses JSON that has long lists, in time slices, so that the event loop is not blocked. The outermost arrays are split, so
+ * each of their elements should be small.
+ */
 import type { Turns } from "../turns.ts";
 import { isObject } from "./json.ts";
 

@@ -5,7 +5,7 @@ export function isObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Undefined: it is not JSON. The parser's message is dropped, because it would repeat the text. */
+/** Returns undefined if the text is not JSON. The parser's message is dropped, because it would reveal the text. */
 export function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);

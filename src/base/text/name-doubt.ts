@@ -1,6 +1,6 @@
 /**
- * Names that are valid, and probably not meant. A group, a user or an ACL can have almost any name, so such a mistake would succeed and
- * match nothing. The commands and the console's pages share this file, so it imports nothing.
+ * Detects names that are valid, but probably mistyped. A group, a user or an ACL can have almost any name, so such a mistake would succeed
+ * and match nothing. The commands and the console's pages share this file, so it imports nothing.
  */
 
 export interface NameDoubt {

@@ -1,12 +1,18 @@
 /** Decodes a schema file in the encodings that editors save. The console's pages import this file, so it imports nothing. */
 
-/** By the first two bytes. JSON and .proto files begin with ASCII, so a zero byte shows UTF-16 also without a byte order mark. */
+/**
+ * Detects the encoding from the first two bytes. JSON and .proto files begin with ASCII, so a zero byte shows UTF-16 even without a byte
+ * order mark.
+ */
 function findEncoding([first, second]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
   return (first === 0xfe && second === 0xff) || (first === 0 && Boolean(second)) ? "utf-16be" : "utf-8";
 }
 
-/** With line feeds, and without a byte order mark. Undefined: it is not text. `warning` completes a sentence about the file. */
+/**
+ * Returns the text with line feeds and without a byte order mark, or undefined if the bytes are not text. `warning` completes a sentence
+ * about the file.
+ */
 export function tryDecodeSchema(bytes: Uint8Array): { readonly text: string; readonly warning: string | undefined } | undefined {
   const encoding = findEncoding(bytes);
   let [text, warning]: (string | undefined)[] = [];

@@ -1,4 +1,7 @@
-/** Quotes a name for a command that a person will paste. A shell reads it as one word, and a terminal obeys nothing in it. */
+/**
+ * Quotes a name for a command that a person will paste. A shell reads it as one word, and it has no control characters that a terminal
+ * would interpret.
+ */
 export function toShellWord(text: string): string {
   if (/^[\w./:=,@%+-]+$/.test(text)) return text;
   if (!/\p{Cc}/u.test(text)) return `'${text.replaceAll("'", "'\\''")}'`;

@@ -1,4 +1,4 @@
-/** The end of one call: the caller's signal or a deadline on the boot-time clock, whichever comes first, as one AbortSignal. */
+/** Combines the caller's signal and a deadline on the boot-time clock into one AbortSignal, which aborts at whichever comes first. */
 import type { Clock, TimerHandle } from "../clock.ts";
 import { type Progress, whenSilent } from "./progress.ts";
 
@@ -9,7 +9,10 @@ export class CallTimeout {
   readonly #onOuterAbort = (): void => this.#controller.abort(this.#outer?.reason);
   #expired = false;
 
-  /** `makeReason`: the abort's reason, by default a "TimeoutError". With `progress`, the deadline counts from its last bytes. */
+  /**
+   * `makeReason` creates the abort reason, by default a "TimeoutError". With `progress`, the deadline counts from the last transferred
+   * bytes.
+   */
   constructor(
     clock: Clock,
     deadlineMs: number,

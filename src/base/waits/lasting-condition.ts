@@ -30,7 +30,7 @@ export class LastingCondition {
     return this.#isLasting;
   }
 
-  /** The condition may have begun. */
+  /** Starts checking. Call it whenever the condition may have begun. */
   watch(): void {
     this.#timer ??= this.#options.clock.schedule(CHECK_EVERY_MS, this.#check);
   }

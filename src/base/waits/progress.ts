@@ -1,14 +1,16 @@
 /**
- * Tells a slow request from a dead one: for how long none of its bytes has moved. Time-outs count this time, and not the request's age.
+ * Distinguishes a slow request from a dead one, by how long none of its bytes has been transferred. Timeouts count this time, and not the
+ * request's age.
  *
- * Bytes that an earlier attempt has sent already are no progress. A server that takes each copy and answers none is therefore silent.
+ * Bytes that an earlier attempt has already sent are not progress. So a server that accepts every attempt and answers none counts as
+ * silent.
  */
 import type { Clock } from "../clock.ts";
 
 export interface Movement {
   /** What the other end has acknowledged or sent, since the attempt began. */
   readonly bytes: number;
-  /** Since the last of them. */
+  /** The time since the last of these bytes. */
   readonly agoMs: number;
   /** Several segments wait to be sent or acknowledged. */
   readonly isSending?: boolean;
@@ -16,13 +18,16 @@ export interface Movement {
   readonly waitsForReceiver?: boolean;
 }
 
-/** Undefined: the connection is gone, or is not open yet. It is called only when somebody asks, so a request in time costs nothing. */
+/**
+ * Returns undefined if the connection is closed or not open yet. It is called only on demand, so a request that completes in time costs
+ * nothing.
+ */
 export type ReadMovement = () => Movement | undefined;
 
 export interface GracePeriods {
-  /** The time for the request's bytes. `isWatched`: their movement can be seen. */
+  /** Returns the time that is allowed for sending the request's bytes. `isWatched` says whether their progress can be observed. */
   getSendingMs(isWatched: boolean): number;
-  /** A pause that says nothing at present. */
+  /** Returns the length of a pause that does not currently count as silence. */
   getPauseMs(): number;
 }
 
@@ -53,7 +58,7 @@ export class Progress {
     return this.#sources.length > 0;
   }
 
-  /** As of the last `silentMs`. */
+  /** Whether any bytes had been transferred when `silentMs` was last read. */
   get hasMoved(): boolean {
     return this.#movedBytes > 0;
   }
@@ -88,18 +93,18 @@ export class Progress {
     return this.#sources.map((read) => read()).some((movement) => isMoving(movement, pauseMs) && movement?.waitsForReceiver !== true);
   }
 
-  /** The request begins then, by the monotonic clock. Infinity: it waits for its turn. */
+  /** Sets the request's start time, by the monotonic clock. Infinity means that it is still queued. */
   beginAt(beganMs: number): void {
     this.#beganMs = beganMs;
   }
 
-  /** For one request of several. What it moves also counts here. */
+  /** Returns the progress of one of several attempts. The bytes that it transfers also count for this object. */
   beginAttempt(): Progress {
     this.#attemptCount += 1;
     return new Progress(this.#clock, this.#grace, this);
   }
 
-  /** For a sender that can see its connection. Returns the function that ends that. */
+  /** Registers a sender that can observe its connection. Returns the function that unregisters it. */
   watch(read: ReadMovement): () => void {
     this.#sources = [...this.#sources, read];
     const endWhole = this.#whole?.watch(read);

@@ -48,7 +48,7 @@ export function closedJob(): Error {
   return new Error("the job was closed");
 }
 
-/** Runs all steps on the caller's thread. `getTools` gives what every kind needs. */
+/** Runs all steps on the caller's thread. `getTools` returns the dependencies of all job kinds. */
 export function makeLocalJobs(blocks: BlockJobs, getTools: () => unknown): Jobs {
   return {
     ...pickBlockJobs(blocks),

@@ -1,6 +1,6 @@
 /**
  * Work that is mostly short and sometimes long, written once as a generator. Short work ends synchronously, without a promise. Long work
- * goes on in `Turns`.
+ * continues in time slices (`Turns`).
  */
 import type { Clock } from "../clock.ts";
 import { Turns } from "../turns.ts";
@@ -8,7 +8,7 @@ import { Turns } from "../turns.ts";
 /** A bare `yield` ends a step, after which others may run. The work waits for a promise that it yields, and fails if that rejects. */
 export type Steps<Result> = Generator<Promise<unknown> | undefined, Result, undefined>;
 
-/** Lets the promises that the work has begun advance, so that their time counts for this turn. */
+/** Yielding this lets the work's pending promises advance, so that their time counts for the current time slice. */
 export const MICROTASK: Promise<unknown> = Promise.resolve();
 
 /** The approximate number of list elements that one step processes. */
@@ -87,7 +87,7 @@ export function* everyInSteps<Element>(elements: Iterable<Element>, test: (eleme
   return true;
 }
 
-/** For elements that take steps themselves. */
+/** Maps elements whose conversion itself takes several steps. */
 export function* collectSteps<Element, Result>(elements: Iterable<Element>, make: (element: Element) => Steps<Result>): Steps<Result[]> {
   const results: Result[] = [];
   for (const element of elements) {

@@ -1,5 +1,5 @@
 /**
- * Runs many small tasks in their order, spread over turns of the event loop. If one record wakes 500 fetches, a Produce that arrives
+ * Runs many small tasks in their order, spread over event-loop iterations. If one record wakes 500 fetches, a Produce that arrives
  * meanwhile waits for a few of them and not for all.
  *
  * The caller bounds the queue: a connection has at most one task in it. A task that throws is a bug, and ends the process.
@@ -40,7 +40,7 @@ export class TaskQueue<Task> {
       this.#tasks = [];
       for (const task of tasks) {
         if (count > 0 && count % TASKS_AT_ONCE === 0) {
-          // Most tasks resolve a promise. Its continuations run here, so that their time counts for this turn.
+          // Most tasks resolve a promise. Its continuations run here, so that their time counts for the current time slice.
           await undefined;
           if (turns.isOver) await turns.next();
         }

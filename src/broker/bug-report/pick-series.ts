@@ -3,7 +3,7 @@ import type { ReportParts } from "../../protocol/bug-report-call.ts";
 
 export const SERIES_OF_METRIC = 400;
 const MAX_CHARACTERS = 512 * 1024;
-/** Clients choose the names of the metrics that they push. Only those have this label. */
+/** The label that only client-pushed metrics have. They are left out, because clients choose their names. */
 const PUSHED = 'client_instance_id="';
 
 /** Every metric gets the same number of series, so a large one cannot push out those after it. */

@@ -1,5 +1,5 @@
 /**
- * Makes a restarted broker prove that it can write to the bucket before it registers, if its last process was failed over for failing
+ * Makes a restarted broker prove that it can write to the bucket before it registers, if its previous process was failed over for failing
  * writes. Such a broker is restarted every few seconds. Each registration would make it the controller, and leave a node id and a WAL
  * behind. So it proves that write first.
  */

@@ -27,14 +27,14 @@ interface Findings extends Conditions {
 }
 
 export interface Fitness {
-  /** Undefined: `cluster.brokers=one`. */
+  /** This is undefined with `cluster.brokers=one`. */
   readonly store: Pick<StoreFitness, "isYielding" | "cannotEvacuate"> | undefined;
   /** As in `LoadReport`. */
   getDoubt(): string | undefined;
   describe(): Findings;
   /** Call it when the broker serves. */
   start(): void;
-  /** It gives no partitions away any more. Returns the hand-over that is under way, and does not reject. */
+  /** Stops moving partitions to other brokers. Returns a promise for the hand-over in progress, which does not reject. */
   beginDrain(): Promise<unknown> | undefined;
   close(): void;
 }
@@ -76,7 +76,9 @@ export function wireFitness(parts: ServingParts, shared: { readonly meter: WorkM
   };
 }
 
-/** One archived object can fail every read for a while, so reads alone are only a warning. Storage names uploads that fail. */
+/**
+ * One archived object can fail every read for a while, so stalled reads alone are only a warning. Storage reports failing uploads itself.
+ */
 function describeStalls(stalls: StallWatch, { storage }: OwnedPartitions): Findings {
   const ofUploads = storage.storeTrouble === undefined ? stalls.describe("uploads", IMPAIRED_AFTER_MS) : undefined;
   // A full store does not recover by itself.

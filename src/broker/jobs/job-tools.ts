@@ -24,7 +24,7 @@ export interface JobToolParts {
   readonly keyTables: KeyTables;
   /** The amount of free memory that is kept for the blocks of the next object. */
   readonly objectBytes: number;
-  /** For tests: memory that is used again is filled with poison first. */
+  /** In tests, reused memory is first filled with a poison pattern. */
   readonly poisonReleased?: boolean;
 }
 

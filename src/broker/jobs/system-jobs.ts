@@ -13,7 +13,7 @@ export interface ThreadSettings {
   readonly objectBytes: number;
 }
 
-/** For a broker. */
+/** Creates the job runner of a broker, which uses the job thread. */
 export function makeThreadJobs(objectBytes: number, metrics: Metrics, onBug: (error: unknown) => void): Jobs {
   const entry = Bun.isStandaloneExecutable ? "./broker/jobs/thread-main.ts" : `${import.meta.dir}/thread-main.ts`;
   const getSettings = (): ThreadSettings => ({ addonName: getAddonName(), objectBytes });
@@ -26,7 +26,7 @@ export function makeThreadJobs(objectBytes: number, metrics: Metrics, onBug: (er
   return { ...pickBlockJobs(loadAddon()), start: (kind, input) => thread.start(kind, input) };
 }
 
-/** For a process that serves no clients. A thread would only delay its first request. */
+/** Creates the job runner of a process that serves no clients. It uses no thread, which would only delay its first request. */
 export function makeInlineJobs(objectBytes: number, clock: Clock): Jobs {
   const addon = loadAddon();
   let tools: JobTools | undefined;

@@ -16,7 +16,7 @@ import { type Broker, buildBroker, type StartOptions } from "../wire-up.ts";
 import type { World } from "../world.ts";
 
 export interface LifeOptions extends StartOptions {
-  /** The former life of this process has ended with "left". */
+  /** Whether the previous run of this process ended with "left". */
   readonly isAfterNotice?: boolean;
 }
 
@@ -26,7 +26,7 @@ export type LifeEnd =
   | { readonly kind: "fenced"; readonly trouble: Trouble };
 
 const QUIET_MS = 60_000;
-/** For a drain that begins when its time is already up. */
+/** The minimum time for a drain after a termination notice, even if the notice's deadline has already passed. */
 const LEAST_DRAIN_MS = 2_000;
 
 /** Resolves when the broker serves. Rejects with a Trouble if it cannot start. */
@@ -67,7 +67,7 @@ async function hold(watch: NoticeWatch, config: Config, world: World): Promise<v
 
 export class Life {
   readonly broker: Broker;
-  /** The process must end then, or run its program again. */
+  /** When this resolves, the process must exit or run its program again. */
   readonly whenEnded: Promise<LifeEnd>;
   readonly #config: Config;
   readonly #world: World;
@@ -115,7 +115,7 @@ export class Life {
 
   #judgeDrain(isClean: boolean): LifeEnd {
     if (this.#isStopping) return { kind: "stopped", isClean };
-    // While the log lists this process, it must end. Nobody of its machine would take over from a process that lives.
+    // While the metadata log lists this process, it must exit. No broker on its machine would take over from a process that is still alive.
     return isClean && this.broker.isStopRecorded ? { kind: "left" } : { kind: "stopped", isClean: false };
   }
 }

@@ -18,7 +18,7 @@ import { listOtherBuckets } from "../wal/wanted-buckets.ts";
 import type { Sides } from "../wal/wire-sides.ts";
 
 export interface StoreWatchers extends Service {
-  /** Why this broker acknowledges nothing. */
+  /** Returns why this broker does not trust the store, and so acknowledges nothing. */
   getDistrust(): Trouble | undefined;
 }
 
@@ -29,7 +29,7 @@ export function wireStoreChecks(
 ): StoreWatchers {
   const { clusterId } = log.image;
   const folder = new ScopedStore(store.unguarded, clusterId);
-  /** Only the bucket in use is checked. The others are probed before a side returns to them. */
+  /** Only the bucket in use is checked. The others are probed before the WAL replica returns to them. */
   const findSideBucket = (): string | undefined => {
     const place = owned.wal.sides?.listed.side.listing.place;
     const stores = listOtherBuckets(config);
@@ -41,7 +41,7 @@ export function wireStoreChecks(
     const sideBucket = findSideBucket();
     if (sideBucket === undefined) return;
     await sides.probe(sideBucket, signal, races).catch((error: unknown) => {
-      // A side reports the outages of its bucket itself, and a mirror does not need that bucket.
+      // A WAL replica reports the outages of its bucket itself, and a mirrored WAL does not need that bucket.
       if (!(error instanceof Trouble)) throw error;
       if (error.code === "store-no-conditional-writes") throw blameWalSetting(error, config);
     });

@@ -88,7 +88,10 @@ async function prepareUndelete(inputs: LinkInputs, topicIds: readonly string[]):
   );
 }
 
-/** Releases before 0.2.0 report no commit. The controller passes a table on, so it must have answered. */
+/**
+ * Returns whether a broker runs a release before 0.2.0, which reports no commit. The controller passes a table on, so it must have
+ * responded.
+ */
 async function findsEarlyRelease({ cluster, metadata }: LinkInputs): Promise<boolean> {
   const brokers = await cluster.admin.describeBrokers(PEERS_DEADLINE_MS);
   if (brokers.some(({ nodeId, build }) => nodeId === metadata.image.controllerNodeId && build === undefined))

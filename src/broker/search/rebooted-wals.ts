@@ -12,7 +12,7 @@ import type { MemberInfo } from "../../metadata/record-parts.ts";
 import type { World } from "../world.ts";
 import { type SearchWorld, WalSearch } from "./wal-search.ts";
 
-/** A volume may be attached or mounted long after the boot. */
+/** The interval between searches. A volume may be attached or mounted long after the boot. */
 const SEARCH_EVERY_MS = 5_000;
 
 interface Search {
@@ -32,7 +32,7 @@ export class RebootedWals {
     this.#metadata = metadata;
   }
 
-  /** Undefined: it has not been found. */
+  /** Returns where the broker's WAL is, or undefined if it has not been found. */
   getPlace(member: MemberInfo): string | undefined {
     return this.#searches.get(member)?.place;
   }

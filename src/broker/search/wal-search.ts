@@ -21,18 +21,18 @@ export type SearchWorld = Pick<World, "clock" | "crc32c" | "openWalDevice">;
 export type WalFinding =
   | { readonly kind: "absent" }
   | { readonly kind: "free" | "locked"; readonly place: string }
-  /** The place where it is expected cannot be read. */
+  /** The path where the WAL is expected cannot be read. */
   | { readonly kind: "uncertain"; readonly reason: string };
 
 const ANSWER_WITHIN_MS = 10_000;
-/** These errors show that no usable WAL is at a place. A read error does not, because it may pass. */
+/** These errors show that a path has no usable WAL. A read error does not, because it may be transient. */
 const NO_WAL_CODES = ["wal-device-missing", "wal-device-unsuitable", "wal-device-mounted", "wal-header-damaged", NOT_BLANK];
 
 export class WalSearch {
   readonly #world: SearchWorld;
   readonly #image: ClusterImage;
   readonly #configured: readonly string[];
-  /** By place. */
+  /** The header that was read at each path. */
   readonly #headers = new Map<string, ReturnType<typeof peekHeader>>();
 
   constructor(config: Config, world: SearchWorld, image: ClusterImage) {
@@ -77,7 +77,10 @@ export class WalSearch {
   }
 }
 
-/** The header, or why it is not known. Undefined: no WAL is there. Takes no lock, because the place may belong to another broker. */
+/**
+ * Returns the WAL header, or the error that prevented reading it, or undefined if no WAL is there. It takes no lock, because the path may
+ * belong to another broker.
+ */
 export async function peekHeader(world: SearchWorld, place: string): Promise<WalHeader | Trouble | undefined> {
   const { clock, crc32c } = world;
   const read = async (): Promise<WalHeader | undefined> => {
@@ -98,7 +101,10 @@ export async function peekHeader(world: SearchWorld, place: string): Promise<Wal
   }
 }
 
-/** For `brokers=N` with a list of devices. Brokers that choose their ids take them from any device, so it is empty for those. */
+/**
+ * Reads which node id owns each device, for `brokers=N` with a list of devices. Brokers that choose their ids take them from any device, so
+ * the result is empty for those.
+ */
 export async function readDeviceOwners(config: Config, getWorld: () => SearchWorld): Promise<DeviceOwners> {
   const devices = listDevices(config);
   if (devices.length < 2 || isNodeIdChosen(config)) return new Map();
@@ -110,7 +116,7 @@ export async function readDeviceOwners(config: Config, getWorld: () => SearchWor
   return new Map((await Promise.all(devices.map(read))).flat());
 }
 
-/** With those that `brokers=N` derives (`config/several-brokers.ts`). */
+/** Lists the configured WAL paths, including those that `brokers=N` derives (`config/several-brokers.ts`). */
 function listConfiguredPlaces(config: Config, brokerCount: number): readonly string[] {
   const kind = getWalKind(config.wal);
   if (kind.deriveForBroker(0) === undefined) return listDevices(config);

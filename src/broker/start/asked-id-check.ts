@@ -11,14 +11,14 @@ import { getPeerHost } from "../../peer/open-peers.ts";
 import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import type { World } from "../world.ts";
 
-/** Undefined: the setting is absent or empty. */
+/** Returns the `cluster.id` setting, or undefined if it is absent or empty. */
 export function getAskedId(config: Pick<Config, "get" | "isSet">): string | undefined {
   return (config.isSet("cluster.id") && config.get("cluster.id").trim()) || undefined;
 }
 
 /**
- * Records nothing. `store`: the whole prefix. False: the bucket has no id to compare with. Rejects with Trouble "cluster-id-mismatch", or
- * the store's.
+ * Compares the configured id with the bucket's, and records nothing. `store` is the whole prefix. Returns false if the bucket has no id to
+ * compare with. Rejects with Trouble "cluster-id-mismatch", or with the store's error.
  */
 export async function confirmAskedId(store: ObjectStore, clusterId: string, text: string, crc32c: Crc32c): Promise<boolean> {
   if (text === clusterId) return true;
@@ -40,7 +40,10 @@ export async function checkAskedId(config: Config, world: World, cluster: Opened
   world.logger.warn("config.warning", message, { key: "cluster.id" });
 }
 
-/** By its WAL, or by its address if the WAL does not outlive a process. Of a broker that has stopped cleanly, only the peer host is known. */
+/**
+ * Returns whether this broker was a member before. It is recognized by its WAL, or by its address if the WAL does not outlive a process.
+ * For a broker that has stopped cleanly, only the peer host is known.
+ */
 function hasRunHere(config: Config, { image }: OpenedCluster, { claimedBy }: WalHeader): boolean {
   const isHere = (broker: BrokerView): boolean =>
     broker.listeners.length === 0

@@ -36,7 +36,10 @@ export function openOnFreePort(
   throw new AssertionFailure("the last fallback is port 0, which is never taken");
 }
 
-/** Decides for the broker and for `weir doctor` whether a port must be given up. Any other error of `open` passes, as does each for port 0. */
+/**
+ * Opens a port, or returns "taken" if it is in use. The broker and `weir doctor` share this rule. Any other error of `open` is thrown, as
+ * is every error for port 0.
+ */
 export function openUnlessTaken<Opened>(transport: Transport, port: number, open: () => Opened): Opened | "taken" {
   if (port === 0) return open();
   if (isTakenForIpv6(transport, port)) return "taken";

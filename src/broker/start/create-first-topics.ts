@@ -67,7 +67,7 @@ export class FirstTopicCreation implements Service {
     );
   }
 
-  /** Empty: all topics exist, or have existed. */
+  /** An empty list means that all topics exist, or have existed. */
   getWarnings(): readonly Condition[] {
     return [...this.#mistakes, ...[...this.#missing].map(({ name }) => this.#describe(name))].map(toCondition);
   }

@@ -6,7 +6,7 @@ import type { FirstParts } from "../parts.ts";
 const LOCKED_PAUSE_MS = 100;
 
 export class DeviceLock {
-  /** Undefined while this process does not hold the lock. */
+  /** The device, or undefined while this process does not hold the lock. */
   device: WalDevice | undefined;
   readonly #parts: FirstParts;
 
@@ -14,7 +14,10 @@ export class DeviceLock {
     this.#parts = parts;
   }
 
-  /** Creates the WAL if it does not exist. Another broker may be handing over what this one left, and the WAL is free after that. */
+  /**
+   * Locks the WAL, and creates it if it does not exist. It waits for a locked WAL, because another broker may be handing over the
+   * partitions that this one left.
+   */
   async take(): Promise<WalDevice> {
     const { config, world, hangs, isShared } = this.#parts;
     const { clock, logger } = world;

@@ -23,7 +23,7 @@ interface MoveStep extends Pick<ClusterStep, "config" | "world" | "header"> {
   readonly cluster: OpenedCluster;
 }
 
-/** Rejects like `checkDisk`. A WAL with a remote side needs no check, because its takeover fences the former broker. */
+/** Rejects like `checkDisk`. A WAL with a remote replica needs no check, because its takeover fences the former broker. */
 export async function checkMovedDisk({ config, world, cluster, header }: MoveStep, device: WalDevice): Promise<void> {
   const { image, previous, nodeId } = cluster;
   const known = image.getWal(header.walId);
@@ -33,7 +33,7 @@ export async function checkMovedDisk({ config, world, cluster, header }: MoveSte
   await checkDisk({ crc32c: world.crc32c, clock: world.clock, logger: world.logger, device, header }, known);
 }
 
-/** `known`: what the metadata log says of this WAL. Rejects with Trouble "wal-shared" or "wal-behind", or with the device's. */
+/** `known` is the WAL's state in the metadata log. Rejects with Trouble "wal-shared" or "wal-behind", or with the device's error. */
 async function checkDisk(options: ScanOptions, known: WalState): Promise<void> {
   const { device, header, clock, crc32c } = options;
   const committed = { ...known.committed, lsn: known.committed.lsn as Lsn };
@@ -59,7 +59,7 @@ async function checkDisk(options: ScanOptions, known: WalState): Promise<void> {
   }
 }
 
-/** With a new scanner, because a scanner keeps what it has read. */
+/** Each scan uses a new scanner, because a scanner caches what it has read. */
 async function scanFrom(options: ScanOptions, from: WalPosition): Promise<{ readonly end: WalPosition; readonly continues: boolean }> {
   const scanner = new WalScanner(options);
   try {

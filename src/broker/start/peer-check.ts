@@ -48,7 +48,7 @@ export interface Asker {
   readonly clock: Clock;
 }
 
-/** A living broker answers far sooner; a dead machine must not hold up the start. */
+/** How long a start waits for a response. A live broker responds far sooner, and a dead machine must not delay the start. */
 const START_WAITS_MS = 1500;
 const API_VERSIONS_VERSION = 5;
 const CORRELATION_ID = 1;
@@ -117,7 +117,7 @@ interface AskedPlace extends PeerAddress {
   readonly tls: ClientTls | undefined;
 }
 
-/** Whose certificate it is does not matter, because only the same node accepts the question. */
+/** The certificate is not verified, because only the same node accepts the request. */
 function toPlace({ host, port, securityProtocol }: Listener): AskedPlace {
   return { host, port, tls: securityProtocol.endsWith("SSL") ? { verify: "nothing" } : undefined };
 }

@@ -28,7 +28,7 @@ export async function probeSideStore(config: Config, world: World, clusterId: st
   if (failure !== undefined) throw failure.reason;
 }
 
-/** The troubles of every store name `object.store`. */
+/** Renames the setting in an error, because the errors of every store name `object.store`. */
 export function blameWalSetting(trouble: Trouble, config: Pick<Config, "walRemote" | "zoneBuckets">): Trouble {
   const { code, retryable, exitCode } = trouble;
   const rename = (text: string): string => text.replaceAll("object.store", usesZoneBuckets(config) ? "zone.buckets" : "wal");

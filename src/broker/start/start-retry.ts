@@ -28,7 +28,9 @@ const OUTAGES: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-conflict",
   "store-credentials-expired",
 ]);
-/** Mistakes in a new configuration. In one that worked before, something around it is not ready yet. */
+/**
+ * These errors are mistakes in a new configuration. In a configuration that worked before, they mean that something else is not ready yet.
+ */
 const NOT_READY: ReadonlySet<string> = new Set<StoreTroubleCode>([
   "store-no-credentials",
   "store-access-denied",
@@ -44,7 +46,7 @@ export interface StartRetryOptions {
   readonly logger: Logger;
   /** The WAL belongs to a cluster. */
   readonly isWalClaimed: boolean;
-  /** Default: those of a start. */
+  /** The log events. The default is those of a start. */
   readonly events?: RetryEvents;
 }
 
@@ -62,12 +64,12 @@ export class StartRetry {
     this.startedMs = clock.monotonicMs();
   }
 
-  /** What the start waits for now. */
+  /** The error that currently delays the start. */
   get trouble(): Trouble | undefined {
     return this.retry.trouble;
   }
 
-  /** Repeats `call` while waiting can help. Rejects with the trouble when it cannot. `call` can be made again after a failure. */
+  /** Retries `call` as long as waiting can help, and otherwise rejects with its error. `call` must be safe to repeat after a failure. */
   async run<Value>(what: string, call: () => Promise<Value>): Promise<Value> {
     const value = await this.retry.run(what, new AbortController().signal, (trouble) => this.canPass(trouble), call);
     this.hasAnswered = true;

@@ -25,7 +25,7 @@ import { refuseLivingPeer } from "./peer-check.ts";
 import { probeSideStore } from "./probe-side-store.ts";
 import type { StartRetry } from "./start-retry.ts";
 
-/** Undefined: there is no device yet, or it is blank. */
+/** Returns undefined if there is no device yet, or if it is blank. */
 export async function tryReadHeader(device: WalDevice | undefined, { crc32c }: World): Promise<WalHeader | undefined> {
   const read = device && (await readHeader(device, crc32c));
   return read?.kind === "valid" ? read.header : undefined;
@@ -38,7 +38,7 @@ export async function probeStore(config: Config, world: World, store: ObjectStor
   const { unfitForCluster, keptIn } = config.objectStore;
   if (!found.exists && unfitForCluster !== undefined) throw unfitForCluster;
   const folder = new ScopedStore(store, found.clusterId);
-  // A directory is atomic by link(2).
+  // A directory needs no race probe, because link(2) is atomic.
   const probe = keptIn === "memory" || keptIn === "directory" ? probeConditionalWrites : probeAndRace;
   await retry.run("probing conditional writes", () => probe(folder, random));
   await probeSideStore(config, world, found.clusterId, retry);
@@ -126,7 +126,7 @@ export function reportOtherWals(
   return [...missing];
 }
 
-/** Before the registration, which would fence nobody and help nobody. `openWal` checks again. */
+/** This check runs before the registration, which would fence nobody and help nobody. `openWal` checks again. */
 function refuseOtherNode(nodeId: number, { wal }: Config, { walId, claimedBy }: WalHeader): void {
   if (claimedBy === undefined || claimedBy.nodeId === nodeId) return;
   const place = getWalKind(wal).describe();
@@ -137,7 +137,10 @@ function refuseOtherNode(nodeId: number, { wal }: Config, { walId, claimedBy }: 
   );
 }
 
-/** Before anything is written: the WAL remembers a slot that this bucket has not, or has otherwise. `openWal` checks again. */
+/**
+ * Refuses the start before anything is written, if the WAL has seen a metadata slot that this bucket lacks or has with other content.
+ * `openWal` checks again.
+ */
 function refuseBucketBehind({ image }: OpenedCluster, { walId, metadataSlot: seen }: WalHeader, store: ObjectStore): void {
   if (seen === undefined || seen.slot < image.slot) return;
   if (seen.slot === image.slot && seen.hash === hashText(image.hash)) return;

@@ -1,7 +1,7 @@
 /**
- * Uploads the broker's previous WAL and begins a new one, between steps 4 and 5 of a start. A WAL with a remote side is written by one
- * process only, so its sides never have to be reconciled. A start therefore has the former WAL of its node id evacuated, and begins a WAL
- * with a new id. The same happens when the kind changes.
+ * Uploads the broker's previous WAL and begins a new one, between steps 4 and 5 of a start. A WAL with a remote replica is written by one
+ * process only, so its replicas never have to be reconciled. A start therefore has the former WAL of its node id evacuated, and begins a
+ * WAL with a new id. The same happens when the kind changes.
  *
  * Invariant: the WAL's place on the device is formatted only when the metadata log shows that no record depends on it.
  */
@@ -48,7 +48,7 @@ const DEFAULT_REGION_BYTES = 4 * 1024 ** 3;
 const BACKOFF = { firstPauseMs: 250, maxPauseMs: 10_000 };
 
 /**
- * A used WAL with a remote side may have to be evacuated, and only the metadata log says whether. So the evacuator starts and reads the
+ * A used WAL with a remote replica may have to be evacuated, and only the metadata log says whether. So the evacuator starts and reads the
  * log beside this process. Returns the function that ends it, unless it has been used.
  */
 export function prepareEvacuator(config: Config, { evacuators }: World, header: WalHeader | undefined): () => void {
@@ -57,7 +57,7 @@ export function prepareEvacuator(config: Config, { evacuators }: World, header: 
   return () => evacuators.standBy(undefined);
 }
 
-/** Before anything is changed. A cluster that has no slot yet begins with the newest format. */
+/** This check runs before anything is changed. A cluster that has no metadata slot yet begins with the newest format. */
 export function refuseOldFormat({ config, cluster: { image } }: RenewalStep): void {
   if (image.slot === 0) return;
   const ofBucket = findBucketFormatTrouble(config, image);
@@ -71,8 +71,9 @@ export function refuseOldFormat({ config, cluster: { image } }: RenewalStep): vo
 }
 
 /**
- * Before the evacuation, which may wait for the holder of this broker's WAL. After a power cut that holder waits for this broker in turn.
- * A device that cannot be read now does not end the start, because the running holder tries again.
+ * Uploads the replicas of other brokers' WALs on this device. This comes before the evacuation, which may wait for the broker that holds
+ * this WAL's replica. After a power cut, that broker waits for this one too. An unreadable device does not abort the start, because the
+ * running broker tries again.
  */
 export async function saveFoundReplicas({ world, cluster, header }: RenewalStep, device: WalDevice, retry: StartRetry): Promise<void> {
   if (!header.regionBlocks) return;
@@ -89,7 +90,10 @@ export async function saveFoundReplicas({ world, cluster, header }: RenewalStep,
   }
 }
 
-/** Has the former WAL evacuated, if that is needed. The device is locked before and afterwards. Answers cluster and header as they are then. */
+/**
+ * Has the previous WAL evacuated, if that is needed. The device is locked before and afterwards. Returns the cluster and the header as they
+ * are then.
+ */
 export async function clearFormerWal(first: RenewalStep, retry: StartRetry, lock: DeviceLock): Promise<RenewalStep> {
   let step = first;
   let mustEvacuate = mustEvacuateFirst(step);
@@ -116,7 +120,7 @@ function mustEvacuateFirst({ config, world, cluster, header }: RenewalStep): boo
 }
 
 /**
- * The device must not be locked by this process. Waits for as long as it takes, and answers the cluster as it is then. Rejects with Trouble
+ * The device must not be locked by this process. Waits for as long as it takes, and returns the cluster as it is then. Rejects with Trouble
  * "broker-alive" if the former process answers.
  */
 async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<OpenedCluster> {
@@ -148,12 +152,12 @@ async function evacuateFormerWal(step: RenewalStep, retry: StartRetry): Promise<
   return cluster;
 }
 
-/** Returns the header with which this process registers. It is the one that was found only for a device-only WAL that stays one. */
+/** Returns the header with which this process registers. The existing header is kept only for a device-only WAL that stays device-only. */
 export async function renewWal(step: RenewalStep, device: WalDevice, retry: StartRetry): Promise<WalHeader> {
   const { config, world, cluster, header } = step;
   const { image } = cluster;
   if (config.walRemote === undefined && !hasRemoteSide(header)) return header;
-  // A retired WAL with a remote side leaves the log after a while. A device-only WAL never does.
+  // A retired WAL with a remote replica is removed from the metadata log after a while. A device-only WAL never is.
   const isUnknown = !hasRemoteSide(header) && header.walEpoch > 0 && image.getWal(header.walId) === undefined;
   if (isUnknown || holdsRecords(image, header.walId)) throw stillNeeded(config, header);
   // A new device is claimed only after its registration, because another broker may get the chosen id first.
@@ -171,7 +175,8 @@ export async function renewWal(step: RenewalStep, device: WalDevice, retry: Star
 
 /**
  * A WAL that is larger than the regions of all peers would find no holder. So the new WAL, which is empty, takes only as many bytes as the
- * largest of those. The device's own regions keep their size, and a later start uses the whole first one. Undefined: there is no limit.
+ * largest of those. The device's own regions keep their size, and a later start uses the whole first one. Returns undefined if there is no
+ * limit.
  */
 function fitToPeers({ config, world, cluster }: RenewalStep, regionBlocks: number): number | undefined {
   if (!usesPeers(config) || config.isSet("wal.region.bytes")) return undefined;

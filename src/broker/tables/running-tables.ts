@@ -17,7 +17,7 @@ import { type ServingParts, toCommonOptions } from "../parts.ts";
 import type { Service } from "../services.ts";
 import { type Catalogs, wireCatalog } from "./wire-catalog.ts";
 
-/** Processor time for one record or schema. */
+/** The CPU time limit for one record or schema. */
 const RECORD_MS = 5_000;
 
 export class RunningTables {
@@ -58,7 +58,7 @@ export class RunningTables {
     for (const service of [this.committers, this.jobs, this.catalogs]) service.beginDrain?.();
   }
 
-  /** Before the storage closes, which jobs read. */
+  /** This must be called before the storage closes, because jobs read from it. */
   stopWork(): void {
     this.committers.close();
     this.jobs.close();
@@ -79,7 +79,7 @@ export class RunningTables {
     );
   }
 
-  /** The binding goes last, so a drop that has failed half way can be repeated. */
+  /** The binding is removed last, so that a drop that has failed halfway can be retried. */
   async drop({ topicId }: TopicView, isDryRun: boolean): Promise<StoredTable | undefined> {
     const { image } = this.#metadata;
     const { builtIn } = this.catalogs;

@@ -12,10 +12,10 @@ import type { RegisteredParts } from "../parts.ts";
 import type { Service } from "../services.ts";
 
 export interface Catalogs extends Service {
-  /** The one that `table.catalog.uri` chooses. */
+  /** The catalog that `table.catalog.uri` selects. */
   readonly catalog: Catalog;
   readonly openFiles: OpenTableFiles;
-  /** It exists beside an outside catalog too, because it may have tables from before. */
+  /** The built-in catalog exists even with an external one, because it may still have older tables. */
   readonly builtIn: BuiltInCatalog;
 }
 

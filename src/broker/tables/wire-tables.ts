@@ -30,7 +30,7 @@ export interface TablePorts {
   readonly hold: RecordHold;
   /** Rejects with a Trouble. */
   loadCatalog(): Promise<BuiltInCatalog>;
-  /** For a resync. Undefined: the topic has no table. Rejects with a Trouble. */
+  /** Loads a topic's table for a resync, or returns undefined if it has none. Rejects with a Trouble. */
   loadOwn(topic: TopicView): Promise<ResyncedTable | undefined>;
 }
 

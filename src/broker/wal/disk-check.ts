@@ -9,7 +9,7 @@ import { confirmHeader, DEVICE_TAKEN } from "../../storage/wal/header-store.ts";
 import type { Wal } from "../../storage/wal/wal.ts";
 import type { WalDevice } from "../../storage/wal/wal-device.ts";
 
-/** As long as writes may fail. */
+/** How long the header may stay unreadable before the WAL counts as failed. Writes may fail for the same time. */
 export const UNREADABLE_LIMIT_MS = 30_000;
 
 export interface DiskCheckOptions {
@@ -25,7 +25,7 @@ export interface DiskCheckOptions {
 export function makeDiskCheck({ device, wal, crc32c, clock, onLost }: DiskCheckOptions): () => Promise<void> {
   let failing: { readonly sinceMs: number; readonly submittedLsn: number } | undefined;
   const noteUnreadable = (error: unknown): void => {
-    // While the WAL is written, its writer judges the disk.
+    // While the WAL is being written, its writer decides whether the disk has failed.
     if (failing?.submittedLsn !== wal.submittedLsn) failing = { sinceMs: clock.monotonicMs(), submittedLsn: wal.submittedLsn };
     const failingMs = Math.round(clock.monotonicMs() - failing.sinceMs);
     if (failingMs < UNREADABLE_LIMIT_MS) return;

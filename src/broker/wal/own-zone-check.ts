@@ -16,9 +16,9 @@ type ZoneConfig = Pick<Config, "walRemote" | "zoneBuckets" | "rack" | "objectSto
 type ZoneWorld = Pick<World, "findCloud" | "logger" | "clock" | "onBug">;
 
 export interface OwnZoneCheck {
-  /** Why a bucket must not be used. */
+  /** Returns why the bucket must not be used, or undefined if it may be used. */
   findObstacle(store: string): Promise<string | undefined>;
-  /** The answers of `findObstacle` rest on a guess. Calling it again retries the read. */
+  /** Returns whether the results of `findObstacle` rest on a guess. Calling `findObstacle` again retries the read of the zone id. */
   isProvisional(): boolean;
 }
 

@@ -1,4 +1,4 @@
-/** What `wal` and `zone.buckets` say about the buckets of this broker's WAL: which ones, and at which pace. */
+/** Derives from `wal` and `zone.buckets` which buckets this broker's WAL uses, and how often it writes to them. */
 
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { WantedBucket } from "../../cluster/sides/bucket-preference.ts";
@@ -10,31 +10,40 @@ import { allowsBucket, FORMAT_LEVELS, type FormatSource, formatUpgradeCommand } 
 import type { SidePace } from "../../storage/wal/sides/bucket-side.ts";
 import { CLUSTER_STORE } from "../../storage/wal/sides/wal-side.ts";
 
-/** The default of `wal.s3.interval.ms`. At the fast pace, the cluster's bucket would cost ten times as much. */
+/**
+ * The minimum write interval when the cluster's bucket stands in for a zone bucket. It is the default of `wal.s3.interval.ms`. At a zone
+ * bucket's write rate, the cluster's bucket would cost ten times as much.
+ */
 const STAND_IN_INTERVAL_MS = 50;
 
 type BucketsConfig = Pick<Config, "walRemote" | "zoneBuckets" | "rack">;
 
-/** The best one first. */
+/** Lists the buckets for the WAL's replica, in order of preference. */
 export function listWantedBuckets({ walRemote, zoneBuckets, rack }: BucketsConfig): readonly WantedBucket[] {
   if (walRemote?.kind === "bucket") return [{ store: walRemote.store, name: "the configured bucket" }];
   if (!usesZoneBuckets({ walRemote, zoneBuckets })) return [];
   return listSideBuckets(zoneBuckets, rack).map(({ zone, store }) => ({ store, name: `the bucket of zone ${zone}` }));
 }
 
-/** Those that are not the cluster's. */
+/** Lists the WAL's buckets other than the cluster's own. */
 export function listOtherBuckets(config: BucketsConfig): readonly string[] {
   return listWantedBuckets(config)
     .map(({ store }) => store)
     .filter((store) => store !== CLUSTER_STORE);
 }
 
-/** Where a side may have been begun. The broker that sweeps may have another kind of WAL than the one that began the side. */
+/**
+ * Lists the buckets in which a WAL replica may have been created. The broker that sweeps them may have another kind of WAL than the one
+ * that created the replica.
+ */
 export function listSweptBuckets(config: BucketsConfig): readonly string[] {
   return [...new Set([...config.zoneBuckets.map(({ store }) => store), ...listOtherBuckets(config)])];
 }
 
-/** How the settings spell a bucket that the metadata log names with other options, such as a former endpoint. Undefined: they do not. */
+/**
+ * Returns the configured URL of a bucket that the metadata log names with other options, such as a former endpoint. Returns undefined if
+ * the settings have no such URL.
+ */
 export function tryFindNewAddress(config: BucketsConfig, logged: string): string | undefined {
   const stores = listSweptBuckets(config);
   if (logged === CLUSTER_STORE || stores.includes(logged)) return undefined;
@@ -42,7 +51,7 @@ export function tryFindNewAddress(config: BucketsConfig, logged: string): string
   return stores.find((store) => getName(store) === getName(logged));
 }
 
-/** Undefined: the cluster's format allows the metadata log to name every bucket of these settings. */
+/** Returns undefined if the cluster's format allows the metadata log to name every bucket of these settings. */
 export function findBucketFormatTrouble(config: BucketsConfig, image: FormatSource): Trouble | undefined {
   const store = listSweptBuckets(config).find((each) => !allowsBucket(image, each));
   if (store === undefined) return undefined;

@@ -20,7 +20,7 @@ import { makeDiskCheck } from "./disk-check.ts";
 
 const ASK_LOG_AFTER_MS = 300;
 
-/** Undefined: the WAL has no remote side. */
+/** Returns undefined if the WAL has no remote replica. */
 export function wireLease({ config, world, metadata }: RegisteredParts, peerSides: StreamSides): Lease | undefined {
   if (config.walRemote === undefined) return undefined;
   const lease = new Lease({ ...world, getHolderConfirmedMs: () => peerSides.confirmedAtMs });
@@ -33,7 +33,7 @@ export interface BrokerFencing extends Fencing {
   readonly whenDeviceTaken: Promise<Trouble>;
 }
 
-/** Undefined: nobody can take the WAL over while this process holds its lock. */
+/** Returns undefined if nobody can take over the WAL while this process holds its lock. */
 export function wireFencing(parts: RegisteredParts, lease: Lease | undefined, wal: Wal, device: WalDevice): BrokerFencing | undefined {
   const { config, world, metadata, peers, server } = parts;
   const { sides } = wal;
@@ -66,8 +66,8 @@ export function wireFencing(parts: RegisteredParts, lease: Lease | undefined, wa
 }
 
 /**
- * While the replica is slow, fails or is being replaced, the log confirms. No partition gets another owner before the log has ended this
- * epoch. In an outage of the cluster's bucket the replica may still answer, so a failure of the log alone does not reject.
+ * While the replica is slow, fails or is being replaced, the metadata log confirms instead. No partition gets another leader before the log
+ * has ended this epoch. In an outage of the cluster's bucket the replica may still answer, so a failure of the log alone does not reject.
  */
 function confirmSides(sides: RemoteSides, metadata: BrokerMetadata, clock: Clock): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();

@@ -24,7 +24,9 @@ import { explainNoBucket, listWantedBuckets } from "./wanted-buckets.ts";
 import type { Sides } from "./wire-sides.ts";
 import { getVolumeThroughput } from "./wire-volume.ts";
 
-/** Among other brokers, the metadata log is read four times a second. */
+/**
+ * The metadata log counts as available if it was read within this time. In a cluster of several brokers, it is read four times a second.
+ */
 const LOG_READ_WITHIN_MS = 1_000;
 
 export interface MirrorInputs extends RegisteredParts {
@@ -39,7 +41,7 @@ export interface Mirror extends Service {
   explain(): Pick<SideManager, "reason" | "obstacle">;
 }
 
-/** Undefined: the WAL never changes sides. Close it after the WAL, whose last commits may need another side. */
+/** Returns undefined if the WAL never changes its replica. Close the result after the WAL, whose last commits may need another replica. */
 export function wireMirror(inputs: MirrorInputs): Mirror | undefined {
   const { config, world, metadata, buckets, peerSides, hangs, wal } = inputs;
   const { sides, walId } = wal;

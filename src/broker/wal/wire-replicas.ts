@@ -14,14 +14,14 @@ import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import type { RegisteredParts } from "../parts.ts";
 
 export interface Replicas {
-  /** It refuses every replica if the device has no regions. */
+  /** Stores the WAL replicas of other brokers. It rejects every replica if the device has no regions. */
   readonly holder: RegionHolder;
   readonly peerSides: StreamSides;
-  /** For the own WAL, which closes it. The writes of replicas end first. */
+  /** The device for this broker's own WAL, which closes it. The writes of replicas end first. */
   readonly device: WalDevice;
   /** From now on the writes of replicas count against the budget of that WAL's volume. */
   shareVolumeWith(wal: Pick<Wal, "countReplicaWrite">): void;
-  /** For a broker that stops. It resolves when the bucket has the replicas that the metadata log still lists. */
+  /** Uploads the replicas when the broker stops. It resolves when the bucket has all replicas that the metadata log still lists. */
   uploadAll(): Promise<void>;
   /** The WALs that may have records on this device alone. */
   listDependentWals(): readonly string[];

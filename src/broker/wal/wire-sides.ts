@@ -15,23 +15,29 @@ import { CLUSTER_STORE, type SideListing, type WalSide } from "../../storage/wal
 import type { RegisteredParts } from "../parts.ts";
 import { choosePace, listWantedBuckets } from "./wanted-buckets.ts";
 
-/** Among other brokers, the log is read four times a second. A takeover begins about 2.5 s after its owner has fallen silent. */
+/**
+ * How long the metadata log may go unread before this broker suspects its own takeover. In a cluster of several brokers, the log is read
+ * four times a second. A takeover begins about 2.5 s after a broker has fallen silent.
+ */
 const DOUBT_AFTER_MS = 2_000;
 
 export interface Sides {
-  /** Undefined: the WAL has only its device. */
+  /** The WAL's first remote replica, or undefined if the WAL has only its device. */
   readonly first: WalSide | undefined;
-  /** In the cluster's bucket, or in one that `wal` or `zone.buckets` names. */
+  /** Creates a replica in the cluster's bucket, or in one that `wal` or `zone.buckets` names. */
   makeSide(listing: SideListing): WalSide;
   /** Proves that such a bucket takes conditional writes, with `races` also simultaneous ones. Rejects with a Trouble, or with the reason of `signal`. */
   probe(store: string, signal: AbortSignal, races?: boolean): Promise<void>;
   /** How many of these buckets answer writes with a version id. */
   countVersioned(): number;
-  /** After the WAL is closed. */
+  /** This must be called after the WAL is closed. */
   close(): Promise<void>;
 }
 
-/** What the registration lists. A WAL that changes sides begins in the cluster's bucket, because it has no holder yet, and another bucket may be down. */
+/**
+ * Chooses the replica that the registration lists. A WAL that can change its replica begins in the cluster's bucket, because no peer holds
+ * a replica yet, and another bucket may be down.
+ */
 export function chooseFirstSide(config: Config): SideListing | undefined {
   const { walRemote } = config;
   const store = walRemote?.kind === "bucket" && !changesSides(config) ? walRemote.store : CLUSTER_STORE;
@@ -54,7 +60,8 @@ export async function wireSides({ config, world, metadata, peers, work }: Regist
     metadata.image
       .brokers()
       .some((other) => other.nodeId !== config.nodeId && isRunning(other) && !isAnswering(peers.getState(other.nodeId)));
-  // A late log alone is a slow bucket. Brokers that hear this one wait for longer than its lease lasts.
+  // An overdue read of the metadata log alone only means a slow bucket. Brokers that still hear from this one wait longer than its lease
+  // lasts.
   const mayBeTakenOver = (): boolean => lease !== undefined && lease.unreadMs > DOUBT_AFTER_MS && missesPeer();
   const makeSide = (listing: SideListing): WalSide => {
     assert(listing.place.kind === "bucket", "a peer side is made by its own factory");

@@ -8,7 +8,7 @@ import { listServing } from "../../metadata/broker-status.ts";
 import { isAnswering } from "../../peer/peer-network.ts";
 import type { ServingParts } from "../parts.ts";
 
-/** Undefined: the WAL has no device. */
+/** Returns undefined if the WAL has no device. */
 export function wireVolume({ config, world, metadata, peers, hangs, owned: { wal } }: ServingParts): VolumeWatch | undefined {
   if (getWalKind(config.wal).path === undefined) return undefined;
   const watch = new VolumeWatch({
@@ -27,7 +27,7 @@ export function wireVolume({ config, world, metadata, peers, hangs, owned: { wal
   return watch;
 }
 
-/** In bytes a second. Without a setting it is that of a gp3 volume. */
+/** Returns the volume's throughput in bytes a second. The default is that of a gp3 volume. */
 export function getVolumeThroughput(config: Config): number {
   return readVolumeLimits(config)?.bytesPerSecond ?? GP3_BASELINE.bytes;
 }

@@ -111,7 +111,7 @@ export class StoreCalls {
     }
   }
 
-  /** `signal` is that of the call. */
+  /** Returns the progress of the call that has this abort signal. */
   readonly getProgress = (signal: AbortSignal): Progress | undefined => this.#progresses.get(signal);
 
   /** Returns `StoreCallOptions.isAwaited` for the call that has this abort signal. */
@@ -119,7 +119,7 @@ export class StoreCalls {
     return this.#awaited.has(signal);
   }
 
-  /** `signal` is that of the call. */
+  /** Returns whether a write is sent from the job thread. `signal` identifies the call. */
   isBulkWrite(bytes: Uint8Array, signal: AbortSignal): boolean {
     return this.#isLong(bytes) && !this.#awaited.has(signal);
   }
