@@ -11,10 +11,13 @@ import type { SchemaId } from "./wire-format.ts";
 
 const clip = (text: string, length: number): string => (text.length > length ? `${text.slice(0, length)}…` : text);
 
-/** Other ids are more likely to be the first bytes of other binary data. */
+/** Whether the number is a plausible schema id. Other values are more likely the first bytes of other binary data. */
 export const isLikelyId = (id: SchemaId | undefined): boolean => typeof id === "number" && id > 0 && id < 2 ** 24;
 
-/** `names`: the full names of all messages of a Protobuf schema. `given` may lack the package. It is needed unless the file has one message. */
+/**
+ * Picks a Protobuf message. `names` are the full names of all messages of the schema. `given` may lack the package, and is needed unless
+ * the file has only one message.
+ */
 export function pickMessage(names: readonly string[], given: string | undefined): { readonly name: string } | { readonly problem: string } {
   const all = new Set(names);
   const outermost = names.filter((name) => !all.has(name.replace(/\.?[^.]+$/, "")));

@@ -6,7 +6,7 @@ import { MAX_DEPTH } from "./limits.ts";
 import { SchemaError } from "./schema.ts";
 
 export class ExactNumber {
-  /** As it was written, such as "9007199254740993" or "1.50e3". */
+  /** The number as it was written, such as "9007199254740993" or "1.50e3". */
   readonly text: string;
 
   constructor(text: string) {
@@ -26,7 +26,7 @@ export function parseExactJson(text: string, subject = "The text", maxDepth = MA
   return new Parser(text, subject, maxDepth).readDocument();
 }
 
-/** On one line, without white space. */
+/** Prints the value on one line, without white space. */
 export function printExactJson(value: ExactJson): string {
   if (value instanceof ExactNumber) return value.text;
   if (Array.isArray(value)) return `[${value.map(printExactJson).join(",")}]`;
@@ -36,7 +36,7 @@ export function printExactJson(value: ExactJson): string {
   return `{${members.join(",")}}`;
 }
 
-/** A copy in which the keys of each object are sorted by their UTF-16 code units. */
+/** Returns a copy in which the keys of each object are sorted by their UTF-16 code units. */
 export function sortKeys(value: ExactJson): ExactJson {
   if (Array.isArray(value)) return value.map(sortKeys);
   if (!(value instanceof Map)) return value;
@@ -45,14 +45,14 @@ export function sortKeys(value: ExactJson): ExactJson {
 
 const NUMBER = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y;
 const UNICODE_ESCAPE = /\\u[0-9a-fA-F]{4}/y;
-/** All but the control characters, the quote and the backslash. */
+/** Matches all characters except control characters, the quote and the backslash. */
 const UNESCAPED = /[ !#-[\]-\uffff]*/y;
 /** Up to this length, a loop is faster than a regular expression. */
 const SHORT_STRING_LENGTH = 64;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const SPACE = 0x20;
-/** By the code of the character after a backslash: 1 if the escape ends there. */
+/** A lookup table for the character after a backslash. It has 1 if the escape ends with that character. */
 const SHORT_ESCAPES = Uint8Array.from({ length: 128 }, (_, code) => Number('"\\/bfnrt'.includes(String.fromCharCode(code))));
 
 class Parser {

@@ -4,7 +4,7 @@ import { type ExactJson, ExactNumber } from "./exact-json.ts";
 /** The value is `digits` divided by 10 to the power of `scale`. */
 export interface DecimalParts {
   readonly sign: "" | "-";
-  /** Without leading zeros, so zero is empty. */
+  /** The digits without leading zeros, so they are empty for zero. */
   readonly digits: string;
   readonly scale: number;
 }
@@ -24,7 +24,7 @@ export function trimZeros({ sign, digits, scale }: DecimalParts): DecimalParts {
   return { sign, digits: digits.slice(0, end), scale: scale - (digits.length - end) };
 }
 
-/** The value times 10 to the power of `scale`, if that is a whole number of at most `maxDigits` digits. */
+/** Returns the value times 10 to the power of `scale`, if that is a whole number of at most `maxDigits` digits. */
 export function tryScale(text: string, scale: number, maxDigits: number): bigint | undefined {
   const parts = trySplitDecimal(text);
   if (parts === undefined) return undefined;
@@ -39,7 +39,7 @@ export function fitsBits(value: bigint, bits: number): boolean {
   return BigInt.asIntN(bits, value) === value;
 }
 
-/** For numbers in schemas. There, as in Java, 1.0 is not an integer. */
+/** Whether a number in a schema is an integer of that width. There, as in Java, 1.0 is not an integer. */
 export function isIntegerOf(value: ExactJson | undefined, bits: 32 | 64): value is ExactNumber {
   return value instanceof ExactNumber && /^-?\d{1,19}$/.test(value.text) && fitsBits(BigInt(value.text), bits);
 }
@@ -57,7 +57,10 @@ export function toCanonicalNumber(text: string): string {
   return `${sign}${digits.slice(0, wholeDigits).padEnd(wholeDigits, "0")}.${digits.slice(wholeDigits) || "0"}`;
 }
 
-/** As a Java program writes the number after it has parsed it: 19.90 becomes 19.9. An integer stays exact. Others are rounded to a double. */
+/**
+ * Prints the number as a Java program does after it has parsed it: 19.90 becomes 19.9. An integer stays exact. Others are rounded to a
+ * double.
+ */
 export function toJavaNumber(text: string): string {
   if (!/[.eE]/.test(text)) return toCanonicalNumber(text);
   const value = Number(text);
@@ -74,7 +77,7 @@ export function showDouble(value: number): string {
   return Object.is(value, -0) ? "-0.0" : String(value);
 }
 
-/** With as few digits as give the same 32 bits again. */
+/** Prints a float with the fewest digits that parse to the same 32 bits. */
 export function showFloat(value: number): string {
   if (!Number.isFinite(value) || value === 0) return showDouble(value);
   for (let digits = 1; digits <= 9; digits++) {

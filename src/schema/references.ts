@@ -1,4 +1,7 @@
-/** The walk through the references of a schema. Its caller does the look-ups, because the registry has them at hand and a client must ask. */
+/**
+ * The walk through the references of a schema. Its caller does the look-ups, because the registry has the schemas in memory and a client
+ * must ask.
+ */
 import { MAX_REFERENCED_BYTES, MAX_REFERENCES } from "./limits.ts";
 import type { ReferencedSchema } from "./schema.ts";
 

@@ -18,19 +18,19 @@ import type {
   TagChange,
 } from "./schema.ts";
 
-/** For one record. */
+/** The result for one record. */
 export type Converted<Value> = { readonly value: Value } | { readonly problem: string };
 
 export interface SchemaDecoder {
   print(schema: SchemaSource, form: SchemaForm): Promise<string>;
-  /** Both have the same type. */
+  /** Both schemas have the same type. */
   compare(newer: SchemaSource, older: SchemaSource, direction: Direction, policy?: Policy): Promise<readonly Incompatibility[]>;
   listNames(schema: SchemaSource): Promise<readonly string[]>;
-  /** The names of the fields of the outermost record. */
+  /** Returns the names of the fields of the outermost record. */
   listFields(schema: SchemaSource): Promise<readonly string[]>;
   locateMaps(schema: SchemaSource): Promise<MapPositions>;
   listTags(schema: SchemaSource): Promise<readonly EntityTags[]>;
-  /** Answers the text of the changed schema. */
+  /** Returns the text of the changed schema. */
   changeTags(schema: SchemaSource, changes: readonly TagChange[]): Promise<string>;
   /** A record that is wrong or too costly has a problem, and does not affect the others. */
   decode(schema: SchemaSource, payloads: readonly Uint8Array[], messageName?: string): Promise<readonly Converted<string>[]>;

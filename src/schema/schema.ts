@@ -5,7 +5,7 @@ export type SchemaType = (typeof SCHEMA_TYPES)[number];
 
 /** A schema that another one refers to. */
 export interface ReferencedSchema {
-  /** As the referring text names it: a full Avro name, the path of an import, or the URL of a `$ref`. */
+  /** The name that the referring text uses: a full Avro name, the path of an import, or the URL of a `$ref`. */
   readonly name: string;
   readonly text: string;
 }
@@ -13,9 +13,9 @@ export interface ReferencedSchema {
 /** A schema with all that is needed to parse it. */
 export interface SchemaSource {
   readonly type: SchemaType;
-  /** Protobuf: the text of a .proto file, or a FileDescriptorProto in base64. */
+  /** The schema's text. For Protobuf it is a .proto file, or a FileDescriptorProto in base64. */
   readonly text: string;
-  /** Direct and indirect ones, each name once. A schema comes after those that it refers to. */
+  /** The direct and indirect references, each name once. A schema comes after those that it refers to. */
   readonly references: readonly ReferencedSchema[];
   /** Flaws that other registries accept and that change no record are tolerated, such as an undefined option. In references they always are. */
   readonly isLenient?: boolean;
@@ -47,7 +47,7 @@ export interface MapPositions {
   /** The positions of the maps whose entries the message indexes of records count. */
   readonly counted: string;
   readonly uncounted: string;
-  /** An earlier release has stored the text, for all clients, however they count. */
+  /** Whether an earlier release has stored the text. It then applies to all clients, however they count. */
   readonly isEarlier: boolean;
 }
 
@@ -70,7 +70,7 @@ export interface TagChange extends EntityTags {
 /** A record or a field. */
 export interface Taggable {
   readonly type: EntityType;
-  /** The first one is shown. */
+  /** The paths that name the entity. The first one is shown. */
   readonly paths: readonly string[];
   readonly tags: readonly string[];
   /** The name of a field of the outermost record. */
@@ -79,7 +79,7 @@ export interface Taggable {
 
 export interface TaggedSchema {
   readonly entities: readonly Taggable[];
-  /** The text of a schema in which some entities have other tags. It may be called once. */
+  /** Returns the text of a schema in which some entities have other tags. It may be called once. */
   print(changed: ReadonlyMap<Taggable, readonly string[]>): string;
 }
 
@@ -91,9 +91,9 @@ export type Policy = (typeof POLICIES)[number];
 export type Direction = "backward" | "forward";
 
 export interface Incompatibility {
-  /** Stable and in upper case, such as READER_FIELD_MISSING_DEFAULT_VALUE. */
+  /** The rule's name, which is stable and in upper case, such as READER_FIELD_MISSING_DEFAULT_VALUE. */
   readonly rule: string;
-  /** Where in the schema, as its author would look for it: "Order.customer.email", "#/properties/email". */
+  /** The place in the schema, as its author would look for it: "Order.customer.email", "#/properties/email". */
   readonly path: string;
   /** One sentence that speaks of "the new schema" and "the old schema". */
   readonly reason: string;
@@ -117,16 +117,16 @@ export interface SchemaFormat<Parsed> {
   parse(text: string, references: readonly ReferencedSchema[], isLenient?: boolean): Parsed;
   /** Parsing and printing the result again gives the same text, except for the comparable forms. */
   print(schema: Parsed, form: SchemaForm): string;
-  /** Empty if the change is compatible. At most MAX_INCOMPATIBILITIES. */
+  /** Returns at most MAX_INCOMPATIBILITIES incompatibilities, and none if the change is compatible. */
   compare(newer: Parsed, older: Parsed, direction: Direction, policy?: Policy): Incompatibility[];
-  /** The full names that a record name strategy may use: of Avro's record, of each Protobuf message, or JSON Schema's title. */
+  /** Returns the full names that a record name strategy may use: of Avro's record, of each Protobuf message, or JSON Schema's title. */
   listNames(schema: Parsed): string[];
   locateMaps?(schema: Parsed): MapPositions;
   openTags(schema: Parsed): TaggedSchema;
-  /** JSON text on one line. No number is rounded. With `messageName`, a Protobuf payload has no indexes. */
+  /** Decodes a payload to JSON text on one line. No number is rounded. With `messageName`, a Protobuf payload has no indexes. */
   decode(schema: Parsed, payload: Uint8Array, messageName?: string): string;
   /** Accepts what `decode` returns. `messageName` chooses among Protobuf's messages, by name or by indexes such as "1.0". The default is the first one. */
   encode(schema: Parsed, json: string, messageName?: string, dialect?: Dialect): Uint8Array;
-  /** JSON text for `encode`, for a person to fill in. */
+  /** Returns example JSON text for `encode`, for a person to fill in. */
   makeExample?(schema: Parsed, messageName?: string): string;
 }

@@ -21,13 +21,13 @@ export function toContext(named: string): string {
   return `.${named.replace(/^:|:$/g, "").replace(/^\./, "")}`;
 }
 
-/** The stored form of `subject`. One that names no context is in `context`. */
+/** Returns the stored form of `subject`. One that names no context is in `context`. */
 export function qualify(subject: string, context: string): string {
   const parts = subject.startsWith(":.") ? splitSubject(subject) : { context, name: subject };
   return parts.context === DEFAULT_CONTEXT ? parts.name : `:${parts.context}:${parts.name}`;
 }
 
-/** Why no subject of this name can be stored. */
+/** Returns why no subject of this name can be stored, or undefined if one can. */
 export function findSubjectFault(subject: string, mayBeContext = false): string | undefined {
   const { name } = splitSubject(subject);
   if (subject.length > MAX_SUBJECT_LENGTH) return `it is longer than ${MAX_SUBJECT_LENGTH} characters`;
@@ -40,7 +40,10 @@ export function findSubjectFault(subject: string, mayBeContext = false): string 
   return undefined;
 }
 
-/** "SUBJECT", "SUBJECT:3" or "SUBJECT:latest". The colons of a context belong to the subject. Undefined: no version has that number. */
+/**
+ * Splits "SUBJECT", "SUBJECT:3" or "SUBJECT:latest". The colons of a context belong to the subject. Returns undefined if the number is not
+ * a valid version.
+ */
 export function trySplitVersion(text: string): { readonly subject: string; readonly version: number | "latest" | undefined } | undefined {
   const [, subject, version] = /^(.+):(\d+|latest)$/s.exec(text) ?? [];
   if (subject === undefined || /^:\.[^:]*$/.test(subject)) return { subject: text, version: undefined };

@@ -5,7 +5,7 @@ import { type EntityTags, SchemaError, type SchemaFormat, type TagChange, type T
 const TAGS_KEY = "confluent:tags";
 const MAX_NAMED_PATHS = 5;
 
-/** Those that have any. */
+/** Lists the records and fields that have any tags. */
 export function listTags<Parsed>(format: SchemaFormat<Parsed>, schema: Parsed): EntityTags[] {
   return format
     .openTags(schema)
@@ -43,7 +43,7 @@ function writeTagsOf(object: ExactObject, tags: readonly string[]): void {
   else object.set(TAGS_KEY, [...tags]);
 }
 
-/** For the formats that are JSON. `objects` are parts of `root`, which printing changes. */
+/** This serves the formats that are written in JSON. `objects` are parts of `root`, which printing changes. */
 export function toTaggedSchema(root: ExactJson, objects: ReadonlyMap<Taggable, ExactObject>): TaggedSchema {
   return {
     entities: [...objects.keys()],

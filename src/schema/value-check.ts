@@ -7,7 +7,7 @@ import { isUtf8 } from "node:buffer";
  */
 export type ValueCheck = (bytes: Buffer, start: number, end: number) => void;
 
-/** Beyond it, a view and a call of the runtime cost less than the loop. */
+/** The maximum length that is scanned in a loop. Beyond it, a view and a call of the runtime cost less. */
 const MAX_LOOPED_BYTES = 128;
 
 export function isUtf8Between(bytes: Uint8Array, start: number, end: number): boolean {

@@ -26,7 +26,7 @@ const GUID_MAGIC = 1;
 const ID_BYTES = 5;
 const GUID_BYTES = 17;
 
-/** Undefined: the bytes from `start` to `end` begin with neither an id nor a GUID. */
+/** Returns undefined if the bytes from `start` to `end` begin with neither an id nor a GUID. */
 export function readSchemaId(bytes: Uint8Array, start = 0, end = bytes.length): SchemaId | undefined {
   if (bytes[start] === ID_MAGIC && end - start >= ID_BYTES) {
     return ((bytes[start + 1]! << 24) | (bytes[start + 2]! << 16) | (bytes[start + 3]! << 8) | bytes[start + 4]!) >>> 0;
@@ -36,12 +36,15 @@ export function readSchemaId(bytes: Uint8Array, start = 0, end = bytes.length): 
   return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join("-");
 }
 
-/** Its bytes in a record, with the first one. */
+/** Returns the size of the id in a record, including the magic byte. */
 export function measureSchemaId(id: SchemaId): number {
   return typeof id === "number" ? ID_BYTES : GUID_BYTES;
 }
 
-/** `payload` is what a `SchemaFormat` decodes. "bad-header": the header is there, and holds no id. Undefined: no schema is named. */
+/**
+ * Splits a key or value into its schema id and the `payload` that a `SchemaFormat` decodes. Returns "bad-header" if the header exists but
+ * holds no id, and undefined if no schema is named.
+ */
 export function splitSchemaId(
   part: RecordPart,
   data: Uint8Array,
@@ -62,7 +65,7 @@ export function prefixSchemaId(id: number, payload: Uint8Array): Uint8Array {
   return data;
 }
 
-/** The indexes that a Protobuf payload begins with, such as "1.0". `protobuf/records/message-indexes.ts` has their format. */
+/** Reads the indexes that a Protobuf payload begins with, such as "1.0". `protobuf/records/message-indexes.ts` has their format. */
 export function readMessagePath(payload: Uint8Array): string {
   let at = 0;
   const readIndex = (): number => {

@@ -2,7 +2,10 @@
 import { MAX_DECODED_BYTES } from "../limits.ts";
 import { SchemaError } from "../schema.ts";
 
-/** A value is wrong. The decoder or the encoder adds its path. It is no Error, because a union may try many branches, and stacks cost time. */
+/**
+ * A value is wrong. The decoder or the encoder adds its path. This class does not extend Error, because a union may try many branches, and
+ * stack traces cost time.
+ */
 export class BadValue {
   readonly problem: string;
 
@@ -31,7 +34,7 @@ export class BinaryReader {
     return this.#bytes[this.#advance(1)]!;
   }
 
-  /** Exact. It is a bigint if it takes more than seven bytes. */
+  /** Reads a long exactly. The result is a bigint if its encoding takes more than seven bytes. */
   readLong(): number | bigint {
     let low = 0;
     for (let weight = 1; weight < 2 ** 49; weight *= 128) {
@@ -82,11 +85,11 @@ export class BinaryReader {
 }
 
 export class BinaryWriter {
-  /** Lower it to take back what was written. */
+  /** The number of bytes written. Lowering it undoes the last writes. */
   length = 0;
   #bytes = Buffer.alloc(256);
 
-  /** A copy of what was written from `start` on. */
+  /** Returns a copy of what was written from `start` on. */
   copy(start = 0): Uint8Array {
     return new Uint8Array(this.#bytes.subarray(start, this.length));
   }
@@ -96,7 +99,7 @@ export class BinaryWriter {
     this.#bytes[at] = byte;
   }
 
-  /** A number must be an int or a length. */
+  /** A value of the type `number` must be an int or a length. */
   writeLong(value: number | bigint): void {
     if (typeof value === "number") {
       let zigzag = value < 0 ? -2 * value - 1 : 2 * value;
@@ -129,7 +132,7 @@ export class BinaryWriter {
     this.writeFixed(bytes);
   }
 
-  /** It may replace the buffer. */
+  /** Reserves `size` bytes, and returns where they begin. It may replace the buffer. */
   #advance(size: number): number {
     const start = this.length;
     if (start + size > MAX_DECODED_BYTES) throw new SchemaError(`The encoded record has more than ${MAX_DECODED_BYTES} bytes.`);

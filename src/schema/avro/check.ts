@@ -8,12 +8,12 @@ import { isUtf8Between, type ValueCheck } from "../value-check.ts";
 import type { AvroSchema, AvroType, CollectionType, RecordType } from "./model.ts";
 import { invalidValue, type Step } from "./value-path.ts";
 
-/** Avro has no limit, and a linked list is as deep as it is long. */
+/** The maximum nesting depth of a value. Avro has no limit, and a linked list is as deep as it is long. */
 const MAX_NESTING = 1_000;
-/** The limit for one value. Such items take no bytes, but a consumer allocates each. */
+/** The maximum number of empty items in one value. Such items take no bytes, but a consumer allocates each one. */
 const MAX_EMPTY_ITEMS = 1_000_000;
 const ANY_KEY: Step = { key: "*" };
-/** All walks share it, so only the last batch stays in memory. */
+/** All checks share this cursor, so only the last batch stays in memory. */
 const cursor = new Cursor();
 
 type Skip = () => void;
@@ -29,7 +29,7 @@ class Walk {
   readonly #root: AvroType;
   readonly #skipRoot: Skip;
   readonly #records = new Map<RecordType, Skip>();
-  /** After a failure, its first `#depth` steps lead to the value. */
+  /** The path to the current value. After a failure, its first `#depth` steps lead to the invalid value. */
   readonly #path: Step[] = [];
   #depth = 0;
   #emptyItems = 0;
@@ -108,7 +108,7 @@ class Walk {
       }
       this.#depth = depth;
     };
-    // Before its fields, which may refer to it.
+    // The record is registered before its fields are compiled, because they may refer to it.
     this.#records.set(type, skip);
     for (const field of type.fields.values()) fields.push(this.#compile(field.type));
     return skip;
@@ -138,7 +138,7 @@ class Walk {
     };
   }
 
-  /** Returns the depth before. */
+  /** Goes one level deeper, and returns the previous depth. */
   #descend(): number {
     if (this.#depth >= MAX_NESTING) throw new BadRecord(`The value is nested more than ${MAX_NESTING} levels deep.`);
     return this.#depth++;
@@ -150,7 +150,7 @@ function skipString(): void {
   if (!isUtf8Between(cursor.bytes, start, cursor.at)) throw new BadRecord("A string is not valid UTF-8.");
 }
 
-/** Rounded beyond 2^53, where no count or index is valid. */
+/** Reads a long. It is rounded beyond 2^53, where no count or index is valid. */
 function readLong(): number {
   const low = cursor.readZigzag();
   return cursor.high === low >> 31 ? low : toNumber(low, cursor.high);

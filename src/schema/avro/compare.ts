@@ -33,7 +33,7 @@ class Report {
   readonly #newer: AvroSchema;
   readonly #older: AvroSchema;
   readonly #isBackward: boolean;
-  /** "new" or "old". */
+  /** Which schema is the reader: "new" or "old". */
   readonly #reading: string;
   readonly #writing: string;
 
@@ -44,7 +44,7 @@ class Report {
     [this.#reading, this.#writing] = isBackward ? ["new", "old"] : ["old", "new"];
   }
 
-  /** Breadth first, so a type that is used in several places is reported once, by its shortest path. */
+  /** Lists the incompatibilities breadth first, so a type that is used in several places is reported once, by its shortest path. */
   list(root: Check): Incompatibility[] {
     const found: Incompatibility[] = [];
     const seen = new Set<Check>();
@@ -71,7 +71,7 @@ class Report {
     return found;
   }
 
-  /** The new schema's type, and then the old one's. */
+  /** Returns the new schema's type, and then the old one's. */
   #orderByAge<Type extends AvroType = AvroType>({ reader, writer }: Check): [Type, Type] {
     return (this.#isBackward ? [reader, writer] : [writer, reader]) as [Type, Type];
   }
@@ -174,7 +174,7 @@ class Report {
   }
 }
 
-/** Types of different kinds can have the same name. */
+/** Prints a type with its kind, because types of different kinds can have the same name. */
 function showWithKind(type: AvroType): string {
   return isNamed(type) ? `the ${type.kind} ${showType(type)}` : showType(type);
 }
@@ -183,7 +183,7 @@ function locate({ rule, reason, remedy }: Finding, path: string): Incompatibilit
   return { rule, path: clip(path) || "(top level)", reason, remedy };
 }
 
-/** All options have failed. The one with the writer's full name is the one that the author has changed. */
+/** Picks the option to report when all have failed. The one with the writer's full name is the one that the author has changed. */
 function pickOption({ options }: Need): Check {
   return options.find(({ reader, writer }) => isNamed(reader) && isNamed(writer) && reader.fullName === writer.fullName) ?? options[0]!;
 }
@@ -198,7 +198,7 @@ function suggestDefault(field: Field, reader: RecordType, writer: RecordType): s
   return former === undefined ? `${remedy}.` : `${remedy}, or add ${quote(former.name)} to its "aliases" if it was renamed.`;
 }
 
-/** A field of the same type that only the writer has. Named types are left out, because their definitions may have changed. */
+/** Finds a field of the same type that only the writer has. Named types are left out, because their definitions may have changed. */
 function tryFindFormerField(field: Field, reader: RecordType, writer: RecordType): Field | undefined {
   const claimed = new Set(reader.fields.values().flatMap(({ name, aliases }) => [name, ...aliases]));
   return writer.fields.values().find(({ name, type }) => !claimed.has(name) && isSameUnnamed(field.type, type));

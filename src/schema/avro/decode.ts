@@ -1,6 +1,6 @@
 /**
- * From Avro's binary encoding to JSON text. Some values take no bytes, such as null, so the input alone does not bound the work.
- * But each value adds to the output, and the output is bounded by the size of the input.
+ * Decodes Avro's binary encoding to JSON text. Some values take no bytes, such as null, so the input alone does not bound the work. But
+ * each value adds to the output, and the output is bounded by the size of the input.
  */
 import { isUtf8 } from "node:buffer";
 import { MAX_DECODED_BYTES } from "../limits.ts";
@@ -12,7 +12,7 @@ import { getLayout, getShownKind } from "./unions.ts";
 import { checkDepth, invalidValue, type Step } from "./value-path.ts";
 
 const FREE_OUTPUT_BYTES = 64 * 1024;
-/** One byte can stand for a field and a symbol, each with the longest name. */
+/** The maximum output for each input byte. One byte can stand for a field and a symbol, each with the longest name. */
 const OUTPUT_PER_INPUT_BYTE = 1024;
 
 export function decodeRecord(root: AvroType, payload: Uint8Array): string {
@@ -24,7 +24,7 @@ export function decodeRecord(root: AvroType, payload: Uint8Array): string {
   }
 }
 
-/** A value inside a record. `bytes` begins with it, and may go on behind it. */
+/** Decodes one value inside a record. `bytes` begins with the value, and may continue after it. */
 export function decodePart(type: AvroType, bytes: Uint8Array): { readonly text: string; readonly sizeBytes: number } {
   const decoder = new Decoder(bytes);
   try {
@@ -35,7 +35,7 @@ export function decodePart(type: AvroType, bytes: Uint8Array): { readonly text: 
 }
 
 class Decoder {
-  /** After a failure it still leads to the value. */
+  /** The path to the current value. After a failure it leads to the invalid value. */
   readonly path: Step[] = [];
   readonly #input: BinaryReader;
   readonly #maxOutputBytes: number;
@@ -177,7 +177,7 @@ class Decoder {
     return `{${[...entries.values()].join(",")}}`;
   }
 
-  /** It also counts the brackets and commas. */
+  /** Reads the blocks of an array or a map, and counts the brackets and commas as output. */
   #readBlocks(readItem: () => void): void {
     checkDepth(this.path);
     this.#emit("[]");
@@ -201,7 +201,7 @@ class Decoder {
     return text;
   }
 
-  /** Each part of the output passes here once. */
+  /** Counts text against the output limit. Each part of the output passes through here once. */
   #emit(text: string): string {
     this.#outputBytes += Buffer.byteLength(text);
     this.#checkRoom(0);

@@ -1,4 +1,4 @@
-/** From JSON text to Avro's binary encoding. It takes what decode.ts writes, and Avro's own JSON encoding. */
+/** Encodes JSON text in Avro's binary encoding. It takes what decode.ts writes, and Avro's own JSON encoding. */
 
 import { Budget } from "../budget.ts";
 import { type ExactJson, ExactNumber, type ExactObject, parseExactJson } from "../exact-json.ts";
@@ -21,12 +21,12 @@ import { quote, quoteAll, showValue } from "./wording.ts";
  */
 type Notation = "plain" | "standard" | "wrapped" | "default";
 
-/** Defaults and the branches of unions can make the work much larger than the text. */
+/** The base budget of encoding steps. Defaults and union branches can make the work much larger than the text. */
 const FREE_STEPS = 200_000;
 const STEPS_PER_CHARACTER = 200;
 const MAX_STEPS = 2 * MAX_DECODED_BYTES;
 const FAILED_TRY_STEPS = 20;
-/** A plain value is offered to the branches that would change it least first. */
+/** The order in which branches are tried for a plain value. Those that would change it least come first. */
 const RANKS: Readonly<Partial<Record<Branch["kind"], number>>> = { bytes: 1, fixed: 1, double: 2, float: 3 };
 
 export function encodeRecord(root: AvroType, json: string, dialect?: Dialect): Uint8Array {
@@ -46,18 +46,18 @@ export function encodeRecord(root: AvroType, json: string, dialect?: Dialect): U
 
 interface Failure {
   readonly error: BadValue;
-  /** From the union on. */
+  /** The path from the union to the value that failed. */
   readonly steps: readonly Step[];
 }
 
 class Encoder {
-  /** After a failure it still leads to the value. */
+  /** The path to the current value. After a failure it leads to the invalid value. */
   readonly path: Step[] = [];
   readonly #output = new BinaryWriter();
   readonly #budget: Budget;
-  /** Of the root, and of fields and elements. */
+  /** The notation of the root, and of fields and elements. */
   readonly #notation: Notation;
-  /** Within a value of a union that has no wrapper. The names of its fields then choose the branch. */
+  /** Whether the encoder is inside a union value that has no wrapper. The names of its fields then choose the branch. */
   #isGuessing = false;
 
   constructor(steps: number, notation: Notation) {
@@ -243,7 +243,7 @@ class Encoder {
   }
 }
 
-/** The failure that came furthest into the value, if there is just one. */
+/** Returns the failure that got furthest into the value, if there is exactly one. */
 function pickTelling(failures: readonly Failure[]): Failure | undefined {
   const [first, second] = failures.toSorted((one, other) => other.steps.length - one.steps.length);
   return first?.steps.length === second?.steps.length ? undefined : first;

@@ -11,7 +11,7 @@ export function makeExample(root: AvroType): ExactJson {
   const open = new Set<RecordType>();
   let valuesLeft = MAX_EXAMPLE_VALUES;
 
-  /** Undefined: the type contains itself here, or the example is large enough. */
+  /** Returns undefined if the type contains itself here, or if the example is large enough. */
   const tryMake = (type: AvroType): ExactJson | undefined => {
     if (type.kind === "null") return null;
     if (valuesLeft-- <= 0) return undefined;

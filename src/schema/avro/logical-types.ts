@@ -10,14 +10,14 @@ import { TIME_NOTATIONS, type TimeNotation } from "./times.ts";
 
 export interface BytesNotation {
   readonly shownAs: "number" | "string" | "object";
-  /** For errors: "a UUID". */
+  /** What error messages call the expected value, such as "a UUID". */
   readonly expected: string;
-  /** JSON text. Only a decimal can lack one. */
+  /** Returns the value as JSON text. Only a decimal can fail to have one. */
   tryShow(bytes: Buffer): string | undefined;
   tryRead(value: ExactJson): Uint8Array | undefined;
 }
 
-/** The time to convert a decimal grows with the square of its digits. */
+/** The maximum number of digits of a decimal. The conversion time grows with the square of that number. */
 export const MAX_DECIMAL_DIGITS = 1000;
 export const MAX_DECIMAL_BYTES = 420;
 const DURATION_KEYS = ["months", "days", "milliseconds"];
@@ -74,7 +74,7 @@ export function tryShowDecimal(bytes: Buffer, scale: number, maxDigits: number):
   return `${sign}${padded.slice(0, -scale)}.${padded.slice(-scale)}`;
 }
 
-/** Big-endian. Without a size, in as few bytes as hold the value and its sign. */
+/** Encodes an integer in big-endian two's complement. Without a size, it uses as few bytes as hold the value and its sign. */
 function toTwosComplement(value: bigint, size = ((value < 0n ? ~value : value).toString(2).length >> 3) + 1): Buffer {
   const hex = BigInt.asUintN(8 * size, value).toString(16);
   return Buffer.from(hex.padStart(2 * size, "0"), "hex");

@@ -6,7 +6,7 @@ export type PrimitiveKind = (typeof PRIMITIVE_KINDS)[number];
 
 export interface Name {
   readonly name: string;
-  /** Empty if there is none. */
+  /** The namespace is empty if the type has none. */
   readonly namespace: string;
   readonly fullName: string;
 }
@@ -48,7 +48,7 @@ export interface Field extends Annotated {
 export interface RecordType extends Named {
   readonly kind: "record";
   readonly isError: boolean;
-  /** By name, in the order of the text. */
+  /** The fields by name, in the order of the text. */
   readonly fields: ReadonlyMap<string, Field>;
 }
 
@@ -70,7 +70,7 @@ export type AvroType = Branch | UnionType;
 
 export interface AvroSchema {
   readonly root: AvroType;
-  /** By full name, with those of the references. */
+  /** The named types by full name, including those of the references. */
   readonly named: ReadonlyMap<string, NamedType>;
   /** The full names that the references define. */
   readonly referenced: ReadonlySet<string>;
@@ -84,7 +84,7 @@ export function isNamed(type: AvroType): type is NamedType {
   return "fullName" in type;
 }
 
-/** Unique within a union. Avro's JSON encoding uses it to name the branch. */
+/** Returns the branch's name, which is unique within a union. Avro's JSON encoding uses it. */
 export function getBranchName(branch: Branch): string {
   return isNamed(branch) ? branch.fullName : branch.kind;
 }

@@ -4,10 +4,10 @@ import { SchemaError } from "../schema.ts";
 import { type AvroType, isNamed, type Name, type NamedType } from "./model.ts";
 import { clip, quote } from "./wording.ts";
 
-/** Each type and alias repeats its namespace in memory, so a name needs a limit of its own. */
+/** The maximum length of a name. Each type and alias repeats its namespace in memory, so names need their own limit. */
 export const MAX_NAME_LENGTH = 500;
 
-/** Without the flag `u` in the second pattern, it finds the characters beyond 16 bits. Java does not take those for letters. */
+/** The second pattern has no flag `u`, so it finds the characters beyond 16 bits. Java does not treat those as letters. */
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
 const SURROGATE = /[\ud800-\udfff]/;
 
@@ -26,7 +26,7 @@ export function checkName(name: string, what: string, place: string): void {
   throw invalid(place, `${quote(name)} is not a valid ${what}. Begin with a letter or "_", and use only letters, digits and "_".`);
 }
 
-/** Java checks namespaces only since 1.12, and Debezium makes them of the names of servers and tables. */
+/** Rejects only a few characters. Java checks namespaces only since 1.12, and Debezium builds them from server and table names. */
 export function checkNamespace(namespace: string, place: string): void {
   const [refused] = /["\\\p{Cc}\p{Cs}]/u.exec(namespace) ?? [];
   if (refused !== undefined) throw invalid(place, `The namespace ${quote(namespace)} must not contain ${quote(refused)}.`);
@@ -86,7 +86,7 @@ export function qualify(written: string, namespace: string): string {
   return namespace === "" || written.includes(".") ? written : `${namespace}.${written}`;
 }
 
-/** What two definitions must share. Docs, aliases and the default of an enum may differ, as in Java. */
+/** Returns what two definitions of a type must share. Docs, aliases and the default of an enum may differ, as in Java. */
 function toSignature(type: NamedType): string {
   const parts: ExactJson[] = [type.kind, type.properties];
   if (type.kind === "fixed") parts.push(String(type.size));

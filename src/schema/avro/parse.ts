@@ -29,9 +29,9 @@ const ENUM_KEYS = new Set([...TYPE_KEYS, "default"]);
 const FIELD_KEYS = new Set(["name", "type", "doc", "default", "order", "aliases"]);
 const ORDERS = ["ascending", "descending", "ignore"];
 const NO_PROPERTIES: ExactObject = new Map();
-/** The longest array of Java. */
+/** The maximum size of a `fixed` type, which is the length of the longest Java array. */
 const MAX_FIXED_SIZE = 2 ** 31 - 9;
-/** A record takes three levels of JSON, and the innermost field may have a deep default. */
+/** The maximum JSON depth of a schema. A record takes three levels, and the innermost field may have a deep default. */
 const MAX_JSON_DEPTH = 4 * MAX_DEPTH;
 
 export function parseSchema(text: string, references: readonly ReferencedSchema[]): AvroSchema {
@@ -211,7 +211,7 @@ function readDefault(json: ExactJson, type: AvroType, place: string): ExactJson 
   return new ExactNumber(toCanonicalNumber(`${sign}${whole || 0}.${fraction || 0}${exponent}`));
 }
 
-/** A default or a property, with each number in one notation. */
+/** Reads a default or a property, and puts each number into its canonical notation. */
 function readValue(json: ExactJson, place: string, depth = 1): ExactJson {
   if (json instanceof ExactNumber) return new ExactNumber(toCanonicalNumber(json.text));
   if (json === null || typeof json !== "object") return json;

@@ -24,7 +24,7 @@ export function printSchema(schema: AvroSchema, form: SchemaForm): string {
   }
 }
 
-/** Its objects of types and fields are new, so they may be changed. */
+/** The result has new objects for types and fields, so the caller may change them. */
 export function toCanonicalJson(schema: AvroSchema): ExactJson {
   return new Printer(schema, false, false).writeType(schema.root, "", 1);
 }
@@ -55,7 +55,7 @@ class Printer {
     return toObject([...members, ...this.#writeProperties(type.properties)]);
   }
 
-  /** The shortest name by which `NameTable` finds the type from here. */
+  /** Returns the shortest name by which `NameTable` finds the type from here. */
   #writeUse({ name, namespace, fullName }: Name, from: string): string {
     if (namespace !== "") return namespace === from && !KEYWORDS.has(name) && !this.#schema.named.has(name) ? name : fullName;
     if (from === "" || (this.#ended.has(name) && !this.#ended.has(`${from}.${name}`))) return name;

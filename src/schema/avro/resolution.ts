@@ -17,7 +17,7 @@ export type Problem =
   | { readonly kind: "default"; readonly field: Field }
   | { readonly kind: "alias"; readonly field: Field; readonly matches: readonly Field[] };
 
-/** It is met if one of its options is compatible. */
+/** A requirement of a check. It is met if one of its options is compatible. */
 export interface Need {
   readonly owner: Check;
   readonly options: readonly Check[];
@@ -35,7 +35,7 @@ export interface Check {
   hasFailed: boolean;
 }
 
-/** Besides its own kind, what a reader's kind can read. */
+/** The writer's kinds that each reader's kind can read, besides its own. */
 const PROMOTIONS: Readonly<Partial<Record<AvroType["kind"], readonly string[]>>> = {
   long: ["int"],
   float: ["int", "long"],
@@ -44,7 +44,7 @@ const PROMOTIONS: Readonly<Partial<Record<AvroType["kind"], readonly string[]>>>
   string: ["bytes"],
 };
 const MAX_STEPS = 4_000_000;
-/** A check stays in memory, so it costs more than a step. */
+/** The cost of a check in steps. A check stays in memory, so it costs more than one step. */
 const CHECK_STEPS = 16;
 
 /** Returns the check of the two roots. */
@@ -61,7 +61,7 @@ function listUsableAliases({ aliases, namespace }: NamedType): string[] {
   return aliases.filter((alias) => alias.namespace !== "" || namespace === "").map((alias) => alias.fullName);
 }
 
-/** A reader's branch is for a writer's branch if they share a key. Namespaces count only in aliases. */
+/** A reader's branch matches a writer's branch if they share a key. Namespaces count only in aliases. */
 function listReaderKeys(type: Branch): string[] {
   if (!isNamed(type)) return [type.kind, ...(PROMOTIONS[type.kind] ?? [])];
   return [`${type.kind} ${type.name}`, ...listUsableAliases(type).map((alias) => `${type.kind} alias ${alias}`)];

@@ -63,7 +63,7 @@ const DATE: TimeNotation = {
   },
 };
 
-/** By logical type. */
+/** The notations, by logical type. */
 export const TIME_NOTATIONS: ReadonlyMap<string, TimeNotation> = new Map([
   ["date", DATE],
   ["time-millis", timeOfDay(3, "int")],

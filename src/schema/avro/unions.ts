@@ -11,7 +11,7 @@ import { type Branch, getBranchName, type UnionType } from "./model.ts";
 export type JsonKind = "null" | "boolean" | "number" | "string" | "array" | "object";
 
 export interface UnionLayout {
-  /** The indexes of the branches. */
+  /** The indexes of the branches, by name. */
   readonly byName: ReadonlyMap<string, number>;
   readonly byKind: ReadonlyMap<JsonKind, readonly number[]>;
 }

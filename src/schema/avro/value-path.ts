@@ -12,7 +12,7 @@ export function checkDepth(path: readonly Step[]): void {
   if (path.length >= MAX_DEPTH) throw new SchemaError(`The values of the record are nested more than ${MAX_DEPTH} levels deep.`);
 }
 
-/** With a path such as Order.items[2].tags["colour"]. */
+/** Creates the error for an invalid value, with a path such as Order.items[2].tags["colour"]. */
 export function invalidValue(root: AvroType, path: readonly Step[], problem: string): SchemaError {
   const steps = path.map((step) => (typeof step === "string" ? `.${step}` : `[${typeof step === "number" ? step : quote(step.key)}]`));
   return invalid(`${isNamed(root) ? root.name : ""}${steps.join("")}`.replace(/^\./, ""), problem);

@@ -29,7 +29,7 @@ export function showValue(value: ExactJson | undefined): string {
   return Array.isArray(value) ? "an array" : String(value);
 }
 
-/** As it is written in a schema, with named types as their full names. */
+/** Prints a type as it is written in a schema, with named types as their full names. */
 export function showType(type: AvroType): string {
   return clip(writeType(type));
 }

@@ -3,9 +3,9 @@ import { foldName, isColumnName, isMetadataColumn, MAX_NAME_LENGTH } from "./col
 import { findHighestId, holdsType, isPrimitiveType, MAX_FIELDS, MAX_NESTING } from "./column-types.ts";
 import { type ColumnType, type Field, type ListType, MAX_COLUMNS, type MapType, type TableSchema } from "./table-schema.ts";
 
-/** Iceberg reserves the ids above. */
+/** The highest field id that a table may use. Iceberg reserves the higher ones. */
 const MAX_FIELD_ID = 2 ** 31 - 201;
-/** Each metadata file repeats all schemas of its table, so the size of one is limited. */
+/** The maximum total length of a schema's names, because each metadata file repeats all schemas of its table. */
 const MAX_NAME_CHARACTERS = 128 * MAX_COLUMNS;
 
 type Unchecked = Readonly<Record<string, unknown>>;
@@ -13,8 +13,8 @@ type Unchecked = Readonly<Record<string, unknown>>;
 class Flaw extends Error {}
 
 /**
- * Undefined: `after` is a `TableSchema` that differs from `before`, and only by new optional fields at the end of structs and by wider
- * types. Otherwise one sentence, which quotes only checked names.
+ * Returns undefined if `after` is a `TableSchema` that differs from `before`, and only by new optional fields at the end of structs and by
+ * wider types. Otherwise it returns one sentence, which quotes only checked names.
  */
 export function findEvolutionError(before: TableSchema, after: unknown): string | undefined {
   try {
@@ -71,7 +71,7 @@ class Check {
     }
   }
 
-  /** Also an element, a key or a value. `before` is undefined if it is new. */
+  /** Checks a field, an element, a key or a value. `before` is undefined if it is new. */
   #checkField(before: ColumnType | undefined, after: unknown, id: unknown, path: string, depth: number): void {
     if (++this.#fields > MAX_FIELDS) throw new Flaw(`The table would have more than ${MAX_FIELDS} fields.`);
     if (before === undefined) this.#checkNewId(id, path);
@@ -103,7 +103,7 @@ class Check {
     this.#checkField(before?.element, list.element, list["element-id"], `${path}.element`, depth);
   }
 
-  /** Iceberg's libraries change no key. */
+  /** The key must stay the same, because Iceberg's libraries never change one. */
   #checkMap(before: MapType | undefined, after: unknown, path: string, depth: number): void {
     const open = before === undefined ? ["key", "key-id", "value", "value-id"] : ["value"];
     const map = checkObject(after, before ?? { type: "map", "value-required": false }, open, `The column ${path}`);

@@ -3,9 +3,9 @@
  * with dots, Spark and DuckDB ignore case, and Spark and PyIceberg reject the names of their own metadata columns.
  */
 
-/** The limit for the part that comes from a schema. */
+/** The maximum length of the part of a name that comes from a schema. */
 const MAX_SOURCE_NAME_LENGTH = 128;
-/** With the suffixes that evolution adds. */
+/** The maximum length of a name, including the suffixes that schema evolution adds. */
 export const MAX_NAME_LENGTH = 512;
 
 const FORBIDDEN = /[^\p{L}\p{M}\p{N}_]|[\u{10000}-\u{10ffff}]/gu;
@@ -33,7 +33,10 @@ export function toColumnName(name: string): string {
   return name.replace(FORBIDDEN, "_").slice(0, MAX_SOURCE_NAME_LENGTH) || "_";
 }
 
-/** The comment of a column whose name had to be changed. By it, the column stays with its field when another field gets that name. */
+/**
+ * Returns the comment for a column whose name had to be changed. The comment keeps the column with its field when another field gets that
+ * name.
+ */
 export function tryDescribeOrigin(name: string): string | undefined {
   if (toColumnName(name) === name) return undefined;
   const quoted = JSON.stringify(name);
@@ -44,12 +47,12 @@ export function isColumnName(name: unknown): name is string {
   return typeof name === "string" && name !== "" && name.length <= MAX_NAME_LENGTH && name.search(FORBIDDEN) < 0;
 }
 
-/** The same for all names that some reader takes for one. */
+/** Normalizes a name, so that all names which some reader treats as equal have the same result. */
 export function foldName(name: string): string {
   return name.toLowerCase().toUpperCase().toLowerCase().replaceAll("i\u0307", "i");
 }
 
-/** They matter only at the top of a table. */
+/** Metadata column names matter only at the top level of a table. */
 export function isMetadataColumn(name: string): boolean {
   return METADATA_COLUMNS.has(foldName(name));
 }

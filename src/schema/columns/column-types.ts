@@ -2,9 +2,9 @@
 import { type ColumnType, type DecimalType, MAX_COLUMNS, type PrimitiveType } from "./table-schema.ts";
 
 export const MAX_PRECISION = 38;
-/** The limit for structs, lists and maps within each other, without the table itself. */
+/** The maximum nesting depth of structs, lists and maps, not counting the table itself. */
 export const MAX_NESTING = 16;
-/** Counts fields of any type, with elements, keys and values. */
+/** The maximum number of fields of any type, including elements, keys and values. */
 export const MAX_FIELDS = 4 * MAX_COLUMNS;
 
 const PLAIN_TYPES: readonly string[] = [
@@ -29,7 +29,7 @@ export function toDecimalType({ precision, scale }: Digits): DecimalType {
   return `decimal(${precision}, ${scale})`;
 }
 
-/** Catalogs differ in the space after the comma. */
+/** Parses a decimal type. Catalogs differ in the space after the comma. */
 export function tryGetDigits(type: string): Digits | undefined {
   const match = /^decimal\(([1-9]\d?), ?(0|[1-9]\d?)\)$/.exec(type);
   if (match === null) return undefined;
@@ -48,7 +48,7 @@ export function holdsType(wide: PrimitiveType, narrow: PrimitiveType): boolean {
   return outer !== undefined && outer.scale === inner?.scale && outer.precision >= inner.precision;
 }
 
-/** 0 if the type has no fields, elements or keys. */
+/** Returns 0 if the type has no fields, elements or keys. */
 export function findHighestId(type: ColumnType): number {
   if (typeof type === "string") return 0;
   if (type.type === "list") return Math.max(type["element-id"], findHighestId(type.element));

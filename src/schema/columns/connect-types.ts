@@ -5,12 +5,12 @@ import { createDecimalMeaning, createWidestDecimalMeaning, type DecimalMeaning, 
 import { deriveShape, hasFields, type Shape } from "./shape.ts";
 import { DATE, type IntegerMeaning, LOCAL_MICROS, LOCAL_MILLIS, LOCAL_NANOS, TIME_MILLIS, TIME_NANOS, TIMESTAMP_MILLIS } from "./times.ts";
 
-/** A string of RFC 3339. */
+/** This type is an RFC 3339 string. */
 export const ZONED_TIMESTAMP = "io.debezium.time.ZonedTimestamp";
 export const CONNECT_DECIMAL = "org.apache.kafka.connect.data.Decimal";
 export const VARIABLE_DECIMAL = "io.debezium.data.VariableScaleDecimal";
 
-/** By the name of the type. `io.debezium.time.MicroTime` is a plain long. */
+/** The meanings of integers, by type name. `io.debezium.time.MicroTime` is a plain long. */
 export const CONNECT_INTEGERS: ReadonlyMap<unknown, IntegerMeaning> = new Map([
   ["org.apache.kafka.connect.data.Date", DATE],
   ["org.apache.kafka.connect.data.Time", TIME_MILLIS],
@@ -23,7 +23,7 @@ export const CONNECT_INTEGERS: ReadonlyMap<unknown, IntegerMeaning> = new Map([
   ["io.debezium.time.NanoTimestamp", LOCAL_NANOS],
 ]);
 
-/** Undefined: the parameters have no scale. */
+/** Returns undefined if the parameters have no scale. */
 export function tryGetConnectDecimal(parameters: ExactJson | ReadonlyMap<string, string> | undefined): DecimalMeaning | undefined {
   if (!(parameters instanceof Map)) return undefined;
   const readInteger = (text: unknown) => (typeof text === "string" && /^-?\d{1,9}$/.test(text) ? Number(text) : Number.NaN);

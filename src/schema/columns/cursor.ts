@@ -5,7 +5,7 @@ export class Cursor {
   bytes: Uint8Array = new Uint8Array(0);
   view: DataView = new DataView(this.bytes.buffer);
   at = 0;
-  /** `bytes` goes on behind it, with other records. */
+  /** The end of the record. `bytes` continues after it with other records. */
   end = 0;
   /** The upper half of the last integer of 64 bits. Its reader returns the lower half. */
   high = 0;
@@ -23,7 +23,7 @@ export class Cursor {
     this.#buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
-  /** Returns the position before. */
+  /** Skips `size` bytes, and returns the previous position. */
   advance(size: number): number {
     const { at } = this;
     if (size > this.end - at) throw new BadRecord("The record ends too early.");
@@ -65,18 +65,18 @@ export class Cursor {
     return this.view.getFloat64(this.advance(8), true);
   }
 
-  /** Passes as many bytes as the integer that was just read says. Returns the position before. */
+  /** Skips as many bytes as the integer that was just read says. Returns the previous position. */
   advanceByLength(low: number): number {
     if (this.high !== 0 || low < 0) throw new BadRecord("A length is negative or too large.");
     return this.advance(low);
   }
 
-  /** The bytes from `start` to the cursor. */
+  /** Returns the bytes from `start` to the cursor. */
   getView(start: number): Buffer {
     return this.#buffer.subarray(start, this.at);
   }
 
-  /** By default, from `start` to the cursor. */
+  /** Decodes the text from `start` to `end`, which defaults to the cursor. */
   getText(start: number, end = this.at): string {
     return this.#buffer.toString("utf8", start, end);
   }

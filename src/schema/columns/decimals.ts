@@ -12,9 +12,9 @@ export interface DecimalMeaning {
   readonly type: PrimitiveType;
   /** As in `Shape`. */
   readonly fitsString?: boolean;
-  /** The unscaled number, big-endian, in two's complement. */
+  /** Adds a decimal from the unscaled number, big-endian, in two's complement. */
   putBytes(column: Column, position: number, bytes: Uint8Array, start: number, end: number): void;
-  /** A number of JSON. */
+  /** Adds a decimal from a JSON number. */
   putNumber(column: Column, position: number, text: string): void;
 }
 
@@ -23,7 +23,7 @@ const SAFE_BYTES = 6;
 
 export const UNSIGNED_LONG = toDecimalType({ precision: 20, scale: 0 });
 
-/** A string if Iceberg has no such decimal, or the precision is NaN. */
+/** The column type is a string if Iceberg has no such decimal, or if the precision is NaN. */
 export function createDecimalMeaning(precision: number, scale: number): DecimalMeaning {
   if (!(precision >= 1 && precision <= MAX_PRECISION && scale >= 0 && scale <= precision)) {
     return {
@@ -52,7 +52,10 @@ export function createDecimalMeaning(precision: number, scale: number): DecimalM
   };
 }
 
-/** For a scale without a precision. It gets the most digits that Iceberg has. Tables of release 0.2.0 have a string column for it. */
+/**
+ * Handles a decimal with a scale but not a precision. It gets the most digits that Iceberg has. Tables of release 0.2.0 have a string
+ * column for it.
+ */
 export function createWidestDecimalMeaning(scale: number): DecimalMeaning {
   const [decimal, text] = [createDecimalMeaning(MAX_PRECISION, scale), createDecimalMeaning(Number.NaN, scale)];
   const choose = (column: Column) => (column instanceof BytesColumn ? text : decimal);

@@ -16,17 +16,17 @@ import { findHighestId, holdsType, tryGetDigits } from "./column-types.ts";
 import type { Shape } from "./shape.ts";
 import type { ColumnType, Field, PrimitiveType, TableSchema } from "./table-schema.ts";
 
-/** Fields for the top of a table. */
+/** The fields for the top level of a table. */
 export interface TopFields {
   readonly shapes: readonly Shape[];
-  /** A reserved name gets a trailing `_`. That one must not be reserved. */
+  /** A reserved name gets a trailing `_`. The resulting name must not be reserved. */
   isReserved(name: string): boolean;
 }
 
 const NONE_RESERVED = () => false;
 const WIDEST: Partial<Record<PrimitiveType, PrimitiveType>> = { int: "long", float: "double" };
 
-/** `schema` itself if it has all the columns. A string says why the table cannot have them. */
+/** Returns the schema with the new columns, or `schema` itself if it has them all. A string result says why the table cannot have them. */
 export function evolveSchema(schema: TableSchema, ...parts: readonly TopFields[]): TableSchema | string {
   const evolution = new Evolution(findHighestId(schema));
   const fields = parts.reduce((sofar, { shapes, isReserved }) => evolution.fitFields(sofar, shapes, isReserved), schema.fields);
@@ -76,7 +76,7 @@ class Evolution {
     return fitted;
   }
 
-  /** Both are of one family. */
+  /** Widens a column type to fit a shape of the same family. */
   #fit(type: ColumnType, shape: Shape): ColumnType {
     if (typeof type === "string") {
       if (type === "string" || holdsType(type, shape.type as PrimitiveType)) return type;
@@ -106,7 +106,7 @@ class Evolution {
 
 interface Place {
   readonly name: string;
-  /** In the struct's fields. Undefined: the column is absent. */
+  /** The column's index in the struct's fields, or undefined if the column is absent. */
   readonly index: number | undefined;
   readonly namesFamily: boolean;
 }
@@ -150,7 +150,10 @@ function placeFields(fields: readonly Field[], shapes: readonly Shape[], isReser
   });
 }
 
-/** A count would change when a later version has a further twin, and would then name the column of another field. */
+/**
+ * Returns a hash suffix for fields whose names collide. A counter would change when a later version has another such field, and would then
+ * name the column of another field.
+ */
 function getTwinSuffix(name: string): string {
   return (Bun.hash.crc32(name) & 0xffff).toString(16).padStart(4, "0");
 }

@@ -2,7 +2,7 @@
 
 export const TWO_TO_32 = 2 ** 32;
 
-/** Exact up to 2^53. */
+/** The result is exact up to 2^53. */
 export function toNumber(low: number, high: number): number {
   return high * TWO_TO_32 + (low >>> 0);
 }

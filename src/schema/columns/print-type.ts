@@ -1,7 +1,7 @@
 /** Prints the type of an Iceberg column on one line, for people. */
 import type { ColumnType } from "./table-schema.ts";
 
-/** Such as `list<struct<key: string, value: binary>>`. */
+/** Prints a type such as `list<struct<key: string, value: binary>>`. */
 export function printType(type: ColumnType): string {
   if (typeof type === "string") return type;
   if (type.type === "list") return `list<${printType(type.element)}>`;

@@ -16,7 +16,7 @@ export interface LeafColumn {
   readonly definitionLevels: Int16Array;
   /** Undefined outside lists and maps. */
   readonly repetitionLevels: Int16Array | undefined;
-  /** Nulls have none. */
+  /** The non-null values. Nulls have no entry here. */
   readonly values: Uint8Array;
   readonly ends: Uint32Array | undefined;
 }

@@ -19,13 +19,13 @@ export interface Shape {
   /** The fields of a struct, the element of a list, or the key and the value of a map. */
   readonly members: readonly Shape[];
   readonly read: Read;
-  /** A struct whose fields are the branches of a union. */
+  /** Whether this is a struct whose fields are the branches of a union. */
   readonly isUnion: boolean;
-  /** A decimal that `read` can also write to a string column. It keeps such a column if the table has one. */
+  /** Whether this is a decimal that `read` can also write to a string column. It keeps such a column if the table has one. */
   readonly fitsString?: boolean | undefined;
   /** For a root: the full name of its record or message, if it has one. */
   readonly typeName?: string | undefined;
-  /** As the record's schema spells it. Empty outside a struct. */
+  /** The field's name as the record's schema spells it. It is empty outside a struct. */
   name: string;
   /** It is set before the first record is read. */
   column: Column;
@@ -44,7 +44,7 @@ export function withName(name: string, shape: Shape): Shape {
   return shape;
 }
 
-/** For a `catch` around the fields of a struct. */
+/** Adds the field's name to an error's path. Call it in a `catch` around the fields of a struct. */
 export function addToPath(error: unknown, field: Shape | undefined): unknown {
   const bad = error instanceof SchemaError ? new BadRecord(error.message) : error;
   if (bad instanceof BadRecord && field !== undefined) bad.path.unshift(field.name);
@@ -54,12 +54,12 @@ export function addToPath(error: unknown, field: Shape | undefined): unknown {
 /** The fields of a struct that get shapes, with all that they contain or with a choice of it. The others are skipped, and do not count as lost. */
 export interface FieldChoice extends ReadonlyMap<string, FieldChoice | undefined> {}
 
-/** What the making of one tree has to remember. Types that use each other can make a tree far larger than its schema. */
+/** The state and the limits for building one tree of shapes. Types that use each other can make a tree far larger than its schema. */
 export class ShapeScope {
-  /** What is nested more deeply becomes JSON. */
+  /** Values that are nested more deeply become JSON. */
   readonly maxDepth: number;
   readonly #open: unknown[] = [];
-  /** For the struct that is being made. */
+  /** The chosen fields of the struct that is being built. */
   #choice: FieldChoice | undefined;
   #fieldCount = 0;
   #reachedDepth = 0;
@@ -81,7 +81,7 @@ export class ShapeScope {
     return this.#reachedDepth;
   }
 
-  /** For the struct that is being made. */
+  /** Whether the struct that is being built skips the fields that are not chosen. */
   get skipsOthers(): boolean {
     return this.#choice !== undefined;
   }
@@ -103,7 +103,7 @@ export class ShapeScope {
     if (++this.#fieldCount > MAX_FIELDS) throw new SchemaError(`It needs more than ${MAX_COLUMNS} columns or ${MAX_FIELDS} fields.`);
   }
 
-  /** Makes a struct, a list or a map. Undefined: `type` contains itself or is nested too deeply, so its column holds JSON. */
+  /** Makes a struct, a list or a map. Returns undefined if `type` contains itself or is nested too deeply, so its column holds JSON. */
   tryNest(type: unknown, make: () => Shape): Shape | undefined {
     if (this.#open.length >= this.maxDepth || this.#open.includes(type)) return undefined;
     this.#reachedDepth = Math.max(this.#reachedDepth, this.#open.push(type));

@@ -4,7 +4,7 @@ import type { ColumnType } from "./table-schema.ts";
 /** A column's name, and the family that evolution has appended. */
 const WITH_FAMILY = /^(.+)__(?:boolean|long|double|string|binary|date|timestamp|timestamptz|struct|(?:decimal|list|map)_\w+?)_*$/;
 
-/** For each such field the paths of its columns, the oldest first. */
+/** Returns, for each such field, the paths of its columns with the oldest first. */
 export function listSplitColumns(type: ColumnType, path = ""): string[][] {
   if (typeof type === "string") return [];
   if (type.type === "list") return listSplitColumns(type.element, path);

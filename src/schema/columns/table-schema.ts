@@ -45,10 +45,10 @@ export interface MapType {
 
 export type ColumnType = PrimitiveType | StructType | ListType | MapType;
 
-/** Field ids are the catalog's, so code finds a column by its name. */
+/** The catalog assigns the field ids, so code finds a column by its name. */
 export interface TableSchema extends StructType {
   readonly "schema-id": number;
 }
 
-/** Counts columns of primitive type, at any depth. */
+/** The maximum number of columns of primitive type, at any depth. */
 export const MAX_COLUMNS = 1_000;

@@ -59,7 +59,7 @@ export const LOCAL_MILLIS: IntegerMeaning = { ...TIMESTAMP_MILLIS, type: "timest
 export const LOCAL_MICROS: IntegerMeaning = { ...TIMESTAMP_MICROS, type: "timestamp" };
 export const LOCAL_NANOS: IntegerMeaning = { type: "timestamp", put: putNanos };
 
-/** NaN if there is no such day. */
+/** Returns the days since the epoch, or NaN if there is no such day. */
 export function toDays(year: number, month: number, day: number): number {
   if (year < 0 || year > 9999 || month < 1 || month > 12 || day < 1) return Number.NaN;
   // Date.UTC takes the years below 100 for the 20th century. The calendar repeats after 400 years.
@@ -84,7 +84,10 @@ export function putDateText(column: FixedColumn, position: number, text: string)
   putDays(column, position, match === null ? Number.NaN : toDays(Number(match[1]), Number(match[2]), Number(match[3])));
 }
 
-/** RFC 3339, which needs an offset. As Java and PostgreSQL print them, the seconds may be absent, and the offset may be `+0100` or `+01`. */
+/**
+ * Parses an RFC 3339 timestamp, which needs an offset. As Java and PostgreSQL print them, the seconds may be absent, and the offset may be
+ * `+0100` or `+01`.
+ */
 export function putTimestampText(column: FixedColumn, position: number, text: string): void {
   const match = TIMESTAMP_TEXT.exec(text);
   if (match === null) {
@@ -98,7 +101,7 @@ export function putTimestampText(column: FixedColumn, position: number, text: st
   if (fraction.length > 9) column.state.isPartial = true;
 }
 
-/** Rounds down. */
+/** Converts nanoseconds to microseconds, rounding down. */
 function putNanos(column: FixedColumn, position: number, low: number, high: number): void {
   const upper = Math.floor(high / 1000);
   const rest = toNumber(low, high - 1000 * upper);

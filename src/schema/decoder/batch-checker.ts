@@ -19,20 +19,20 @@ export type StartChecker = DecoderParts["start"];
 /** Stands for the id of a value that has none. */
 export const LATEST = "latest";
 
-/** `mismatched`: the record's value does not match this schema, and `message` may quote the value. */
+/** If `mismatched` is set, the record's value does not match this schema, and `message` may quote the value. */
 export type Fault = readonly [index: number, message: string, mismatched?: SchemaId];
 
 export interface BatchResult {
-  /** If the child lacks a schema: each id of the batch, with its first record. `faults` is empty then. */
+  /** If the child lacks a schema, this lists each id of the batch with its first record. `faults` is empty then. */
   readonly needs: readonly (readonly [id: SchemaId, index: number])[];
   readonly faults: readonly Fault[];
-  /** A value without an id has a fault. */
+  /** Whether a value without a schema id has a fault. */
   readonly blamesLatest: boolean;
   readonly usedMs: number;
 }
 
 export interface PendingCheck {
-  /** Has a problem if the batch was too costly. Rejects as `SchemaDecoder` does. */
+  /** The result has a problem if the batch was too costly. It rejects as `SchemaDecoder` does. */
   readonly result: Promise<Converted<BatchResult>>;
   /** The caller no longer waits, and may reuse the memory of the batch. */
   abandon(): void;
@@ -52,7 +52,7 @@ export class BatchChecker {
     return this.#queue.bytes;
   }
 
-  /** `schemas`: the registry's response for each of the task's ids. */
+  /** `schemas` has the registry's response for each of the task's ids. */
   check(task: CheckTask, schemas: readonly Buffer[], batch: Uint8Array): PendingCheck {
     const { promise: result, resolve, reject } = Promise.withResolvers<Converted<BatchResult>>();
     const records = [batch];
@@ -69,7 +69,7 @@ export class BatchChecker {
 const isTuples = (list: unknown, fits: (tuple: readonly unknown[]) => boolean): boolean =>
   Array.isArray(list) && list.every((tuple) => Array.isArray(tuple) && fits(tuple));
 const isIndex = (value: unknown): boolean => typeof value === "number" && value >= 0 && (value | 0) === value;
-/** It becomes part of a path of the registry. */
+/** Validates an id from the child, because it becomes part of a registry URL. */
 const isId = (value: unknown): boolean =>
   Number.isInteger(value) || value === LATEST || (typeof value === "string" && /^[\da-f-]{36}$/.test(value));
 

@@ -1,4 +1,4 @@
 /** The argument that starts the executable as the schema decoder's child process. No help lists it. */
 export const DECODER_SUBCOMMAND = "schema-decoder-process";
-/** The same for the process that checks produced values. */
+/** The argument that starts the executable as the process that checks produced values. */
 export const CHECKER_SUBCOMMAND = "schema-checker-process";

@@ -36,10 +36,12 @@ export interface DecoderParts {
 const CHECK_EVERY_MS = 50;
 export const IDLE_MS = 60_000;
 export const RESTART_PAUSE_MS = 1_000;
-/** How long a start, a wait or a step may take on the clock: this many time limits, and at least MIN_DEADLINE_MS. */
+/** The wall-clock deadline of a start, a wait or a step, as a multiple of the CPU time limit. It is at least MIN_DEADLINE_MS. */
 const DEADLINE_LIMITS = 30;
 const MIN_DEADLINE_MS = 60_000;
-/** The records of one job may use this many time limits together, and this many of them may be too costly. */
+/**
+ * The CPU time for all records of one job, as a multiple of the time limit. It is also the number of its records that may be too costly.
+ */
 const BATCH_LIMITS = 3;
 const MAX_BATCH_OUTPUT_BYTES = 64 * 1024 ** 2;
 
@@ -54,7 +56,10 @@ interface Child {
 interface Running {
   readonly job: Job;
   readonly child: Child;
-  /** Undefined for a check. It has one record, and a read of /proc would cost more than a small batch. */
+  /**
+   * The process's CPU time at the start of the request. It is undefined for a check, which has one record, because a read of /proc would
+   * cost more than a small batch.
+   */
   readonly startProcessorMs: number | undefined;
 }
 
@@ -71,7 +76,7 @@ export class Dispatcher {
   #outage: { readonly message: string; readonly untilMs: number } | undefined;
   #hasToldGaps = false;
 
-  /** The owner of `queue` reports its size. */
+  /** If `queue` is given, its owner reports its size in the metrics. */
   constructor(parts: DecoderParts, queue?: JobQueue) {
     this.#parts = parts;
     this.#queue = queue ?? new JobQueue();
@@ -250,7 +255,7 @@ export class Dispatcher {
     this.#continueLater(job);
   }
 
-  /** The process is gone or useless, and no limit is the cause. */
+  /** Handles a process that is gone or unusable without having exceeded a limit. */
   #lose(what: string): void {
     const message = `The schema decoder ${what}.`;
     this.#parts.logger.error("decoder.failed", message);

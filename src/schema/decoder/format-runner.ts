@@ -22,19 +22,19 @@ interface Parsed {
   readonly schema: unknown;
 }
 
-/** After this time the records of a request wait for other jobs. */
+/** The time slice of a request. After it, the remaining records wait for other jobs. */
 const TURN_MS = 50;
 const MAX_CACHED_SCHEMAS = 256;
-/** Counts their texts. A parsed schema can be 70 times larger. */
+/** The size limit of the cache, in characters of schema text. A parsed schema can be 70 times larger. */
 const MAX_CACHED_CHARACTERS = 2 * 1024 ** 2;
-/** A larger schema counts as this large, so that both sides of a comparison stay. */
+/** A larger schema counts as this large, so that both sides of a comparison stay cached. */
 const MAX_COUNTED_CHARACTERS = MAX_CACHED_CHARACTERS / 2;
 
 export class FormatRunner {
   readonly #formats: Formats;
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #write: (answer: Buffer) => void;
-  /** By their whole source. */
+  /** The parsed schemas, by their whole source. */
   readonly #cache = new LruCache<Parsed>(MAX_CACHED_CHARACTERS, { maxEntries: MAX_CACHED_SCHEMAS });
 
   constructor(formats: Formats, clock: Pick<Clock, "monotonicMs">, write: (answer: Buffer) => void) {
@@ -60,7 +60,7 @@ export class FormatRunner {
     }
   }
 
-  /** Writes one response. False: it is a failure. */
+  /** Writes one response. Returns false if it is a failure. */
   #step(kind: AnswerKind, work: () => Uint8Array | undefined): boolean {
     let answer: Buffer;
     try {
@@ -108,7 +108,7 @@ function perform(task: Task, parsed: readonly Parsed[], record: Buffer): Uint8Ar
     case "makeExample":
       return limit(format.makeExample?.(schema, task.messageName) ?? "null", MAX_LIST_BYTES);
     case "decode":
-      // A copy, so that a format cannot read into the next record.
+      // The record is copied, so that a format cannot read into the next record.
       return limit(format.decode(schema, new Uint8Array(record), task.messageName), MAX_VALUE_BYTES);
     case "check":
       throw new Error("Only the checker process checks batches.");

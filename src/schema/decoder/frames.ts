@@ -25,7 +25,7 @@ import type { SchemaId } from "../wire-format.ts";
 
 export interface ChildLimits {
   readonly memoryBytes: number;
-  /** Processor time of one request, far above the parent's limit. It ends a child whose parent has stopped or replaced its program. */
+  /** The CPU time limit of one request, far above the parent's limit. It ends a child whose parent has stopped or replaced its program. */
   readonly requestMs: number;
 }
 
@@ -33,7 +33,7 @@ export interface ChildLimits {
 export interface CheckTask {
   readonly verb: "check";
   readonly topic: string;
-  /** Where the ids are valid. */
+  /** The scope in which the ids are valid. */
   readonly scope: string;
   readonly ids: readonly SchemaId[];
 }
@@ -80,7 +80,7 @@ export function encodeRequest(task: Task, schemas: readonly Uint8Array[], record
   return frame([Buffer.from(JSON.stringify(task)), ...schemas, ...records].flatMap((part) => frame([part])));
 }
 
-/** `bytes`: without the request's own length. */
+/** `bytes` does not include the request's own length prefix. */
 export function decodeRequest(bytes: Buffer): { task: Task; schemas: string[]; records: Buffer[] } {
   const parts: Buffer[] = [];
   for (let at = 0; at < bytes.length; ) {

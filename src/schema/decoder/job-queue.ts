@@ -1,18 +1,18 @@
 /**
- * The jobs that wait for the schema decoder or for the checker, in lines that take turns. Each line has its own limits. So jobs with records
- * cannot starve registrations, and the batches of one topic cannot starve those of another.
+ * The jobs that wait for the schema decoder or for the checker, in queues that are served round robin. Each queue has its own limits. So
+ * jobs with records cannot starve registrations, and the batches of one topic cannot starve those of another.
  */
 import { hasRecords } from "./frames.ts";
 import type { Job } from "./job.ts";
 
-/** The limits of each line. */
+/** The limits of each queue. */
 export const MAX_WAITING_JOBS = 1_000;
 export const MAX_WAITING_BYTES = 32 * 1024 ** 2;
 
 const HANDICAP_MS_PER_BYTE = 0.01;
 const [SCHEMAS, RECORDS] = [0, 1];
 
-/** The name of a topic, or one of the decoder's two lines. */
+/** The name of a topic, or one of the decoder's two queues. */
 type LineKey = string | number;
 
 interface Line {
@@ -21,16 +21,16 @@ interface Line {
 }
 
 const getKey = ({ task }: Job): LineKey => (task.verb === "check" ? task.topic : hasRecords(task) ? RECORDS : SCHEMAS);
-/** Slow schemas are mostly large. So a small one passes those that came shortly before it, by 10 s for each MB. */
+/** Slow schemas are mostly large. So a small schema overtakes larger ones that arrived shortly before it, by 10 s for each MB. */
 const getRank = (job: Job): number => job.sinceMs + (getKey(job) === SCHEMAS ? job.inputBytes * HANDICAP_MS_PER_BYTE : 0);
 
 export class JobQueue {
   length = 0;
   bytes = 0;
-  /** The line whose turn is next comes first. The line of a topic is removed when it is empty. */
+  /** The queues, with the one that is served next first. A topic's queue is removed when it is empty. */
   readonly #lines = new Map<LineKey, Line>([SCHEMAS, RECORDS].map((key) => [key, { jobs: [], bytes: 0 }]));
 
-  /** An empty line takes a job of any size. */
+  /** An empty queue accepts a job of any size. */
   hasRoomFor(job: Job): boolean {
     const line = this.#lines.get(getKey(job));
     return !line?.jobs.length || (line.jobs.length < MAX_WAITING_JOBS && line.bytes + job.inputBytes <= MAX_WAITING_BYTES);

@@ -15,7 +15,7 @@ export type RecordInput = Uint8Array | string;
 
 export interface JobOrder<Value> {
   readonly task: Task;
-  /** From `encodeSource`. */
+  /** The schemas, as encoded by `encodeSource`. */
   readonly schemas: readonly Buffer[];
   readonly records: readonly RecordInput[];
   /** Throws BrokenProtocol. */
@@ -31,7 +31,7 @@ export class Job<Value = unknown> {
   readonly task: Task;
   readonly inputBytes: number;
   isSettled = false;
-  /** Since when it waits, or since when its request runs. */
+  /** When the job began to wait, or when its current request began. */
   sinceMs = 0;
   usedMs = 0;
   outputBytes = 0;
@@ -41,7 +41,7 @@ export class Job<Value = unknown> {
   readonly #results: Converted<Value>[] = [];
   #schemaKeys: readonly string[] | undefined;
   #parsedCount = 0;
-  /** The results before and after the current request. */
+  /** The number of results before and after the current request. */
   #requestStart = 0;
   #requestEnd = 0;
 
@@ -69,7 +69,7 @@ export class Job<Value = unknown> {
     return this.isSettled || (!this.isParsing && this.#results.length === this.#requestEnd);
   }
 
-  /** Settles what needs no process. */
+  /** Rejects the steps that were recently too costly, without using a process. */
   applyRefusals(): void {
     for (const step of [...this.#order.schemas.keys(), "task" as const]) {
       if (step === "task" && hasRecords(this.task)) break;

@@ -8,7 +8,7 @@ const MAX_ENTRIES = 1_000;
 export class RecentRefusals {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #keepMs: number;
-  /** The oldest first. */
+  /** The entries, oldest first. */
   readonly #entries = new BoundedMap<string, { readonly message: string; readonly untilMs: number }>(MAX_ENTRIES);
 
   constructor(clock: Pick<Clock, "monotonicMs">, keepMs = KEEP_MS) {
@@ -20,7 +20,7 @@ export class RecentRefusals {
     this.#entries.set(key, { message, untilMs: this.#clock.monotonicMs() + this.#keepMs });
   }
 
-  /** A key is a hash of much text, so it is made only if there are entries. */
+  /** A key is a hash of a long text, so it is computed only if there are entries. */
   tryGet(makeKey: () => string): string | undefined {
     for (const [key, { untilMs }] of this.#entries) {
       if (untilMs > this.#clock.monotonicMs()) break;

@@ -6,7 +6,7 @@ import { isInteger, isMultiple, parseDecimal } from "./decimal.ts";
 import { type Bound, isWithin, listParts, type SchemaNode } from "./schema-node.ts";
 import { clip, FRACTION, getType, INTEGER, NUMBER, show, toValueKey } from "./values.ts";
 
-/** Undefined if the result depends on a pattern that RE2 cannot run. */
+/** The verdict is undefined if it depends on a pattern that RE2 cannot run. */
 export type Verdict = boolean | undefined;
 
 export function acceptsValue(node: SchemaNode, value: ExactJson, budget: Budget): Verdict {
@@ -71,7 +71,7 @@ function* judge(node: SchemaNode, value: ExactJson, budget: Budget): Generator<V
   for (const [, verdict] of judgeUnevaluated(node, value, budget)) yield verdict;
 }
 
-/** A verdict for each property or item to which `unevaluatedProperties` or `unevaluatedItems` applies. */
+/** Yields a verdict for each property or item to which `unevaluatedProperties` or `unevaluatedItems` applies. */
 export function* judgeUnevaluated(node: SchemaNode, value: ExactJson, budget: Budget): Generator<[key: string | number, Verdict]> {
   if (!(value instanceof Map || Array.isArray(value))) return;
   const getRest = (schema: SchemaNode) => (value instanceof Map ? schema.unevaluatedProperties : schema.unevaluatedItems);
@@ -99,10 +99,12 @@ function evaluates(schema: SchemaNode, key: string | number, member: ExactJson, 
   return schema.contains?.evaluatesItems ? acceptsValue(schema.contains.schema, member, budget) : false;
 }
 
-/** Verdicts of branches, for as long as one budget lives. Without them, each level of a recursive value would double the work. */
+/**
+ * Caches the verdicts of branches, for as long as one budget lives. Without them, each level of a recursive value would double the work.
+ */
 const branchVerdicts = new WeakMap<Budget, Map<ExactJson, Map<SchemaNode, Verdict>>>();
 
-/** `node`, its parts, and the branches that match the value. */
+/** Returns `node`, its parts, and the branches that match the value. */
 function findEvaluating(node: SchemaNode, value: ExactJson, budget: Budget): { schemas: SchemaNode[]; isCertain: boolean } {
   const byValue = branchVerdicts.get(budget) ?? new Map<ExactJson, Map<SchemaNode, Verdict>>();
   const verdicts = byValue.get(value) ?? new Map<SchemaNode, Verdict>();
@@ -152,7 +154,7 @@ function* judgeObject(node: SchemaNode, object: ExactObject, budget: Budget): Ge
   }
 }
 
-/** The schemas that `node` applies to a property. Those that depend on a pattern that RE2 cannot run are only possible. */
+/** Returns the schemas that `node` applies to a property. Those that depend on a pattern that RE2 cannot run are only possible. */
 export function findPropertySchemas(node: SchemaNode, name: string, budget: Budget): { certain: SchemaNode[]; possible: SchemaNode[] } {
   budget.spend(1 + (node.patternProperties?.size ?? 0));
   const declared = node.properties?.get(name);

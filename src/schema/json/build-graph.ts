@@ -29,7 +29,7 @@ class GraphBuilder {
   readonly #documents: Documents;
   readonly #nodes = new Map<ExactObject, SchemaNode>();
   readonly #patterns = new Map<string, Pattern>();
-  /** Followed in a loop, because a chain of references can be longer than the stack. */
+  /** The references still to resolve. They are followed in a loop, because a chain of references can be longer than the stack. */
   readonly #referrers: [SchemaNode, Source, keyword: string][] = [];
 
   constructor(documents: Documents) {

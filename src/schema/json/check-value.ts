@@ -7,7 +7,7 @@ import type { SchemaGraph } from "./build-graph.ts";
 import { RecordValidator } from "./record-validator.ts";
 
 const MAX_NESTING = 1_000;
-/** A double keeps 15 digits. A match inside a string only costs time. */
+/** Matches a number that a double may round. A double keeps 15 digits. A false match inside a string only costs time. */
 const MAY_ROUND = /(?:^|[:,[])\s*-?\d(?:[\d.]{15}|[\d.]*[eE])/;
 
 export function makeJsonCheck(graph: SchemaGraph): ValueCheck {
@@ -21,7 +21,7 @@ export function makeJsonCheck(graph: SchemaGraph): ValueCheck {
       if (!(validator.comparesNumbers && MAY_ROUND.test(text)) && validator.acceptsPlain(plain, text.length)) return;
       fault = validator.findFaultWithoutContent(parseExactJson(text, "The value", MAX_NESTING), text.length);
     } catch (error) {
-      // Its message may quote the value.
+      // The error is replaced, because its message may quote the value.
       if (error instanceof SchemaError) throw new SchemaError("The value is too complex to check, or has a number with too many digits.");
       throw error;
     }

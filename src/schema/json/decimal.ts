@@ -47,7 +47,7 @@ export function isMultiple(value: Decimal, divisor: Decimal): boolean {
   return BigInt(value.digits + "0".repeat(zeros)) % BigInt(divisor.digits) === 0n;
 }
 
-/** The first integer that is met from `value` on, upwards (1) or downwards (-1). Undefined if it is too long to write. */
+/** Returns the first integer from `value` on, upwards (1) or downwards (-1). Returns undefined if it is too long to write. */
 export function findNextInteger(value: Decimal, step: 1 | -1, skipsValue: boolean): Decimal | undefined {
   const length = value.digits.length + value.exponent;
   if (length > MAX_NUMBER_CHARACTERS / 2) return undefined;

@@ -17,7 +17,7 @@ interface PropertyDefault {
   readonly name: string;
   readonly value: ExactJson;
   readonly schema: SchemaNode;
-  /** What it adds to the record's text. */
+  /** The bytes that the default adds to the record's text. */
   readonly sizeBytes: number;
 }
 
@@ -68,7 +68,7 @@ export class PropertyDefaults {
   }
 }
 
-/** The properties or items of `value`, each with every schema that `node` applies to it. */
+/** Yields the properties or items of `value`, each with every schema that `node` applies to it. */
 function* listMembers(node: SchemaNode, value: ExactObject | ExactJson[], budget: Budget): Generator<[SchemaNode, ExactJson]> {
   if (value instanceof Map) {
     for (const [name, member] of value) for (const schema of findPropertySchemas(node, name, budget).certain) yield [schema, member];
@@ -84,7 +84,7 @@ function* listMembers(node: SchemaNode, value: ExactObject | ExactJson[], budget
   if (contained !== undefined && first !== undefined) yield [contained, first];
 }
 
-/** The schemas that `node` applies to `value` itself. */
+/** Returns the schemas that `node` applies to `value` itself. */
 function listMatching(node: SchemaNode, value: ExactObject | ExactJson[], budget: Budget): SchemaNode[] {
   const { anyOf = [], oneOf = [], condition } = node;
   // A pattern that cannot run matches everything, as in the validation.

@@ -25,9 +25,9 @@ interface Resource {
 
 type Names = Map<string, Place[]>;
 
-/** The base of a text without `$id`. */
+/** The base URI of a text without `$id`. */
 const DEFAULT_BASE = "registry://schemas/";
-/** A schema within a schema takes two levels of JSON. The third is for values, such as defaults. */
+/** The maximum JSON depth. A schema within a schema takes two levels of JSON. The third is for values, such as defaults. */
 const MAX_JSON_DEPTH = 3 * MAX_DEPTH;
 
 const SCHEMA_MAPS = new Set(["properties", "patternProperties", "definitions", "$defs", "dependencies", "dependentSchemas"]);

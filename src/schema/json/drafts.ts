@@ -29,7 +29,7 @@ export function findDraft(schema: ExactJson, path: string): Draft {
   throw new SchemaError(`The draft ${show(uri!)} at ${path}/$schema is not supported. Use draft 4, 6, 7, 2019-09 or 2020-12.`);
 }
 
-/** The others are ajv's. Generators write "required": [], which only draft 4 forbids. */
+/** The meta-schemas that do not come from ajv. Generators write "required": [], which only draft 4 forbids. */
 const OWN_META_SCHEMAS: Partial<Record<Draft, object>> = {
   4: { ...draft4, definitions: { ...draft4.definitions, stringArray: draft6.definitions.stringArray } },
   6: draft6,
@@ -52,7 +52,7 @@ function compileMetaSchema(draft: Draft): ValidateFunction {
   const options: Options = { strict: false, validateFormats: false, validateSchema: false, logger: false, code: { optimize: false } };
   const own = OWN_META_SCHEMAS[draft];
   const ajv = new { 4: Ajv4, 6: Ajv, 7: Ajv, 2019: Ajv2019, 2020: Ajv2020 }[draft]({ ...options, meta: own === undefined });
-  // ajv needs quadratic time for it, and a repeated value in "enum" or "required" does no harm.
+  // ajv needs quadratic time for `uniqueItems`, and a repeated value in "enum" or "required" does no harm.
   ajv.removeKeyword("uniqueItems");
   return own === undefined ? (ajv.getSchema(ajv.defaultMeta() as string) as ValidateFunction) : ajv.compile(own);
 }

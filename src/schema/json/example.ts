@@ -8,7 +8,7 @@ export function makeExample(root: SchemaNode): ExactJson {
   const open = new Set<SchemaNode>();
   let valuesLeft = MAX_EXAMPLE_VALUES;
 
-  /** Undefined: the schema contains itself here or allows nothing, or the example is large enough. */
+  /** Returns undefined if the schema contains itself here or allows nothing, or if the example is large enough. */
   const tryMake = (node: SchemaNode): ExactJson | undefined => {
     if (open.has(node) || node.types === 0 || valuesLeft-- <= 0) return undefined;
     if (node.values !== undefined) return node.values.values().next().value;

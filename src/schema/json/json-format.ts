@@ -16,7 +16,7 @@ export interface ParsedJsonSchema {
   readonly graph: SchemaGraph;
 }
 
-/** Compiled by the first `encode`, so that a registration does not pay for it. */
+/** A validator is compiled by the first `encode`, so that a registration does not pay for it. */
 const validators = new WeakMap<SchemaGraph, RecordValidator>();
 const defaults = new WeakMap<SchemaGraph, PropertyDefaults>();
 

@@ -9,7 +9,7 @@ export class Pattern {
     this.source = source;
   }
 
-  /** In the syntax of ECMAScript or of RE2. */
+  /** Whether the pattern is valid in the syntax of ECMAScript or of RE2. */
   get isValid(): boolean {
     try {
       new RegExp(this.source);
@@ -20,7 +20,7 @@ export class Pattern {
     }
   }
 
-  /** False for lookaround and backreferences. */
+  /** Whether RE2 can run the pattern. It cannot run lookaround and backreferences. */
   get canRun(): boolean {
     if (this.#compiled === undefined) {
       try {
@@ -34,7 +34,7 @@ export class Pattern {
     return this.#compiled !== null;
   }
 
-  /** Undefined if RE2 cannot run the pattern. */
+  /** Returns undefined if RE2 cannot run the pattern. */
   matches(text: string): boolean | undefined {
     return this.canRun ? this.#compiled!.test(text) : undefined;
   }

@@ -15,17 +15,17 @@ import { ALL_TYPES, clip, NUMBER, nameTypes, show, toExact, toPlain } from "./va
 
 const BASE_STEPS = 1_000_000;
 const STEPS_PER_BYTE = 20;
-/** ajv nests one block of code for each property, and overflows the stack with thousands. */
+/** The maximum number of properties in one group. ajv nests one block of code for each property, and overflows the stack with thousands. */
 const PROPERTIES_PER_GROUP = 100;
 const SUBSCHEMA_KEYWORDS = ["items", "propertyNames", "not"] as const;
-/** Their errors only repeat that a subschema has failed. */
+/** The errors of these keywords only repeat that a subschema has failed. */
 const SUMMARY_KEYWORDS = new Set(["anyOf", "oneOf", "if", "propertyNames"]);
 const MAX_SHOWN_PROBLEMS = 3;
 
 /** One validation. ajv passes it to the keywords as `this`. */
 interface Run {
   readonly record: ExactJson;
-  /** Undefined: ajv has the result of `JSON.parse`, in which no number was rounded. */
+  /** This is undefined if ajv validates a result of `JSON.parse`, in which no number was rounded. */
   readonly originals: ReadonlyMap<unknown, ExactJson> | undefined;
   readonly budget: Budget;
 }
@@ -37,7 +37,7 @@ export class RecordValidator {
   readonly #targetNames = new Map<SchemaNode, string>();
   /** The names of all properties that the schema mentions. */
   readonly #names = new Set<string>();
-  /** ajv would find a name such as "constructor" in every object that has a prototype. */
+  /** Whether the schema mentions a name such as "constructor", which ajv would find in every object that has a prototype. */
   readonly #hasInheritedNames: boolean;
   #skipsPatterns = false;
   /** Whether a rounded number could change the result. */
@@ -64,13 +64,13 @@ export class RecordValidator {
     return this.#findErrors(record, sizeBytes) === undefined;
   }
 
-  /** For a result of `JSON.parse`. False means that the exact record must decide. */
+  /** Validates a result of `JSON.parse`. False means that the exactly parsed record must decide. */
   acceptsPlain(plain: unknown, sizeBytes: number): boolean {
     const run: Run = { record: null, originals: undefined, budget: makeBudget(sizeBytes) };
     return !this.#hasInheritedNames && this.#validate.call(run, plain);
   }
 
-  /** The result names only properties that the schema has. Other keys are content. */
+  /** The result names only properties that the schema has. Other keys are record content, and are hidden. */
   findFaultWithoutContent(record: ExactJson, sizeBytes: number): string | undefined {
     const errors = this.#findErrors(record, sizeBytes);
     return errors && describe(errors.map((error) => hideContent(error, record, this.#names)));

@@ -16,7 +16,7 @@ export interface PatternProperty {
 
 export interface Condition {
   readonly test: SchemaNode;
-  /** `not` of the test. */
+  /** The negation of the test. */
   readonly negated: SchemaNode;
   readonly ifTrue: SchemaNode;
   readonly ifFalse: SchemaNode;
@@ -27,9 +27,9 @@ export type CountKeyword = (typeof COUNT_KEYWORDS)[number];
 
 /** A keyword that the schema lacks is absent. Names are those of draft 2020-12. */
 export interface SchemaNode extends Partial<Record<CountKeyword, number>> {
-  /** Such as "#/properties/email", or "address.json#/properties/zip" in a referenced schema. */
+  /** The node's path, such as "#/properties/email", or "address.json#/properties/zip" in a referenced schema. */
   readonly path: string;
-  /** 0 for the schema `false`. */
+  /** The bit mask of the allowed types. It is 0 for the schema `false`. */
   types: number;
   /** The values of `enum` and `const`, by `toValueKey`. */
   values?: ReadonlyMap<string, ExactJson>;
@@ -42,14 +42,14 @@ export interface SchemaNode extends Partial<Record<CountKeyword, number>> {
   pattern?: Pattern;
 
   prefixItems?: readonly SchemaNode[];
-  /** For the items after `prefixItems`. */
+  /** The schema of the items after `prefixItems`. */
   items?: SchemaNode;
   unevaluatedItems?: SchemaNode;
   uniqueItems?: true;
   contains?: { readonly schema: SchemaNode; readonly min: number; readonly max: number; readonly evaluatesItems: boolean };
 
   properties?: ReadonlyMap<string, SchemaNode>;
-  /** By the source of the pattern. */
+  /** The pattern properties, by the source text of the pattern. */
   patternProperties?: ReadonlyMap<string, PatternProperty>;
   additionalProperties?: SchemaNode;
   unevaluatedProperties?: SchemaNode;

@@ -37,7 +37,7 @@ export function getType(value: ExactJson): number {
   return typeof value === "string" ? STRING : BOOLEAN;
 }
 
-/** Equal for equal values. 1.0 equals 1, and the order of keys does not matter. */
+/** Returns a key that is equal for equal values. 1.0 equals 1, and the order of keys does not matter. */
 export function toValueKey(value: ExactJson): string {
   if (value instanceof ExactNumber) {
     const { sign, digits, exponent } = parseDecimal(value.text);
@@ -49,7 +49,9 @@ export function toValueKey(value: ExactJson): string {
   return `{${members.sort().join()}}`;
 }
 
-/** For ajv. Numbers are rounded, and objects have no prototype. `originals` receives the source of each array and object. */
+/**
+ * Converts a value for ajv. Numbers are rounded, and objects have no prototype. `originals` receives the source of each array and object.
+ */
 export function toPlain(value: ExactJson, originals?: Map<unknown, ExactJson>): unknown {
   if (value instanceof ExactNumber) return Number(value.text);
   if (value === null || typeof value !== "object") return value;
@@ -59,14 +61,14 @@ export function toPlain(value: ExactJson, originals?: Map<unknown, ExactJson>): 
   return plain;
 }
 
-/** For a result of `JSON.parse` in which no number was rounded. */
+/** Converts a result of `JSON.parse` in which no number was rounded. */
 export function toExact(plain: unknown): ExactJson {
   if (typeof plain === "number") return new ExactNumber(String(plain));
   if (plain === null || typeof plain !== "object") return plain as ExactJson;
   return Array.isArray(plain) ? plain.map(toExact) : new Map(Object.entries(plain).map(([key, member]) => [key, toExact(member)]));
 }
 
-/** One line of bounded length, whatever the user wrote. */
+/** Returns one line of bounded length, whatever the user wrote. */
 export function clip(text: string, maxLength = 100): string {
   const line = text.slice(0, maxLength).replace(/[\p{Cc}\u2028\u2029]/gu, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`);
   return text.length > maxLength ? `${line.toWellFormed()}…` : line;

@@ -48,7 +48,10 @@ export function arrangeMembers(
   return members;
 }
 
-/** The same for all clients. Java prints oneofs after the other fields, and gathers the extensions of one message. */
+/**
+ * Lists the members in an order that is the same for all clients. Java prints oneofs after the other fields, and gathers the extensions of
+ * one message.
+ */
 export function listComparableMembers(scope: Scope, isSorted: boolean): Member[] {
   const declared = scope.kind === "message" ? scope.fields : [];
   const fields = gatherOneofs(isSorted ? declared.toSorted(compareNumbers) : declared);

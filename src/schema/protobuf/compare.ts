@@ -38,7 +38,7 @@ interface Pair {
   readonly oldMap?: Field;
 }
 
-/** The reason and the remedy. */
+/** The reason and the remedy of an incompatibility. */
 type Wording = readonly [string, string];
 
 export function compareSchemas(newer: LinkedSchema, older: LinkedSchema, direction: Direction): Incompatibility[] {
@@ -213,7 +213,7 @@ class Comparison {
     }
   }
 
-  /** The new one first. */
+  /** Returns the new schema's part first. */
   #byAge<Part>(reader: Part, writer: Part): [Part, Part] {
     return this.#isBackward ? [reader, writer] : [writer, reader];
   }
@@ -224,7 +224,10 @@ class Comparison {
   }
 }
 
-/** Records do not hold the package of a field's type. That of the schema's own file is reported once, and not again for each field. */
+/**
+ * Records do not hold the package of a field's type. A changed package of the schema's own file is reported once, and not again for each
+ * field.
+ */
 function haveSameName(reader: MessageType, writer: MessageType): boolean {
   return reader.fullName === writer.fullName || getLocalName(reader) === getLocalName(writer);
 }

@@ -9,7 +9,10 @@ import type { MapPositions } from "../schema.ts";
 import type { LinkedSchema } from "./link/link.ts";
 import { isMapEntry, listGroups, listMessages, type MessageType, type Scope } from "./model.ts";
 
-/** In each stored text with a leading entry. Earlier releases stored no comment, and counted the entries of `map<K, V>` too. */
+/**
+ * This comment is in each stored text that has a leading entry. Earlier releases stored no comment, and counted the entries of `map<K, V>`
+ * too.
+ */
 export const INDEX_COMMENT = "// Message indexes count the message blocks of this text.";
 
 export function listLeadingEntries(scope: Scope): MessageType[] {
@@ -23,7 +26,7 @@ export function hasLeadingEntries({ file }: LinkedSchema): boolean {
   return listMessages(file).some((message) => listLeadingEntries(message).length > 0);
 }
 
-/** The messages whose positions records count. No text can move an entry past a group, so beside a group all count. */
+/** Returns the messages whose positions records count. No text can move an entry past a group, so beside a group all count. */
 export function listCounted({ countsShortMaps, shortMaps }: LinkedSchema, scope: Scope): readonly MessageType[] {
   if (countsShortMaps || scope.kind === "file" || listGroups(scope).size > 0) return scope.messages;
   return scope.messages.filter(({ proto }) => !shortMaps.has(proto));

@@ -30,7 +30,7 @@ export const MAX_NESTING = 31;
 interface Declared<Kind, Proto, Parent> {
   readonly kind: Kind;
   readonly proto: Proto;
-  /** Without a leading dot. An enum's values are named as its siblings. A file has the name of its package. */
+  /** The full name, without a leading dot. An enum's values are named as its siblings. A file has the name of its package. */
   readonly fullName: string;
   readonly file: ProtoFile;
   readonly parent: Parent;
@@ -45,13 +45,13 @@ interface Container {
 export interface ProtoFile extends Declared<"file", FileDescriptorProto, undefined>, Container {
   readonly origin: Origin;
   readonly edition: Edition;
-  /** In the order of `proto.dependency`. */
+  /** The imported files, in the order of `proto.dependency`. */
   readonly imports: readonly ProtoFile[];
   /** This file and those that it imports publicly, directly or not. */
   readonly exported: ReadonlySet<ProtoFile>;
   /** The files whose types this one may name. */
   readonly visible: ReadonlySet<ProtoFile>;
-  /** Those and the files of `import option`. */
+  /** The files of `visible`, and those of `import option`. */
   readonly visibleToOptions: ReadonlySet<ProtoFile>;
   readonly services: Service[];
   /** The file and all that it declares, parents first. */
@@ -69,7 +69,7 @@ export interface MessageType extends Declared<"message", DescriptorProto, Scope>
 
 /** A field or an extension. */
 export interface Field extends Declared<"field", FieldDescriptorProto, Scope> {
-  /** Not the oneof that protoc makes up for an optional field of proto3. */
+  /** The field's oneof, except the synthetic one that protoc creates for an optional field of proto3. */
   oneof?: Oneof;
   message?: MessageType;
   enum?: EnumType;
@@ -83,7 +83,7 @@ export interface Oneof extends Declared<"oneof", OneofDescriptorProto, MessageTy
 export interface EnumType extends Declared<"enum", EnumDescriptorProto, Scope> {
   readonly values: EnumValue[];
   readonly valuesByName: Map<string, EnumValue>;
-  /** Among aliases, the first. */
+  /** The values by number. Among aliases, this has the first. */
   readonly valuesByNumber: Map<number, EnumValue>;
 }
 
@@ -117,7 +117,7 @@ type Feature =
   | "enforceNamingStyle"
   | "defaultSymbolVisibility";
 
-/** The value that a declaration or its nearest parent sets. Undefined stands for the default of the edition. */
+/** Returns the value that a declaration or its nearest parent sets. Undefined stands for the default of the edition. */
 export function getFeature(declaration: Declaration, feature: Feature): number | undefined {
   let at: Declaration | undefined = declaration;
   while (at !== undefined) {
@@ -146,7 +146,7 @@ export function hasImplicitPresence(field: Field): boolean {
   return field.file.edition === Edition.EDITION_PROTO3 || getFeature(field, "fieldPresence") === FeatureSet_FieldPresence.IMPLICIT;
 }
 
-/** Numbers, booleans and enums. */
+/** Whether the field is a number, a boolean or an enum. */
 export function isNumeric(field: Field): boolean {
   return field.message === undefined && field.proto.type !== Type.STRING && field.proto.type !== Type.BYTES;
 }
@@ -187,13 +187,13 @@ export function getLocalName(declaration: Declaration): string {
   return packageName === "" ? declaration.fullName : declaration.fullName.slice(packageName.length + 1);
 }
 
-/** The messages that the groups of a scope declare, with their fields. */
+/** Returns the messages that the groups of a scope declare, with their fields. */
 export function listGroups(scope: Scope): Map<MessageType, Field> {
   const fields = [...(scope.kind === "message" ? scope.fields : []), ...scope.extensions];
   return new Map(fields.filter(({ proto }) => proto.type === Type.GROUP).map((field) => [field.message!, field]));
 }
 
-/** All messages of a file but the entries of maps, parents first. */
+/** Returns all messages of a file except map entries, parents first. */
 export function listMessages(file: ProtoFile): MessageType[] {
   return file.declarations.filter((declaration): declaration is MessageType => declaration.kind === "message" && !isMapEntry(declaration));
 }

@@ -5,7 +5,7 @@ import { SchemaError } from "../schema.ts";
 export class Origin {
   /** The offset in the text at which each part of the descriptor is declared. */
   readonly offsets = new Map<object, number>();
-  /** That of each import, by the name of the file. */
+  /** The offset of each import statement, by the name of the file. */
   readonly importOffsets = new Map<string, number>();
   readonly #subject: string;
   readonly #text: string | undefined;
@@ -31,7 +31,7 @@ export function clip(text: string, maxLength = 100): string {
   return text.length > maxLength ? `${text.slice(0, maxLength)}...` : text;
 }
 
-/** A piece of the input, for an error message. */
+/** Quotes a piece of the input for an error message. */
 export function show(text: string): string {
   return JSON.stringify(clip(text));
 }

@@ -33,10 +33,10 @@ const KEYWORDS = new Set([
   ..."optional required repeated map message enum oneof option extend extensions reserved stream export local".split(" "),
 ]);
 
-/** Without any of these, the text is the canonical one. */
+/** Without any of these options, the text is the canonical one. */
 export interface Layout {
   readonly isSorted?: boolean;
-  /** Without what clients lose or move on the way from a .proto file, and without the positions of maps. */
+  /** Leaves out what clients lose or move on the way from a .proto file, and the positions of maps. */
   readonly isComparable?: boolean;
   /** The entries that were written as messages become `map<K, V>`, in their positions or behind the other messages. */
   readonly entries?: "short" | "last";

@@ -45,7 +45,10 @@ export const protobufFormat: SchemaFormat<LinkedSchema> = {
   makeExample: printExample,
 };
 
-/** Such a release stored the canonical text with `map<K, V>` for every map, and without the comment. */
+/**
+ * Whether an earlier release has stored the schema. Those stored the canonical text with `map<K, V>` for every map, and without the
+ * comment.
+ */
 function isOfEarlierRelease(schema: LinkedSchema): boolean {
   if (schema.text.includes(INDEX_COMMENT) || schema.text.includes("map_entry") || !hasLeadingEntries(schema)) return false;
   try {

@@ -14,7 +14,7 @@ export function readInt(cursor: Cursor): number {
   return value;
 }
 
-/** Moves behind a length and its bytes. Returns where the bytes begin. */
+/** Skips a length and its bytes. Returns where the bytes begin. */
 export function passBytes(cursor: Cursor): number {
   return cursor.advanceByLength(cursor.readZigzag());
 }
@@ -25,7 +25,7 @@ export function readIndex(cursor: Cursor, count: number, lack: string): number {
   return index;
 }
 
-/** The item count of the next block of an array or a map. 0 is its end. */
+/** Reads the item count of the next block of an array or a map. A count of 0 marks the end. */
 export function readBlockCount(cursor: Cursor): number {
   const low = cursor.readZigzag();
   if (cursor.high === 0 && low >= 0) return low;

@@ -39,7 +39,7 @@ const LOGICAL_INTEGERS: ReadonlyMap<unknown, times.IntegerMeaning> = new Map([
   ["local-timestamp-micros", times.LOCAL_MICROS],
 ]);
 
-/** Avro's decimal needs a precision. Connect's converter writes this one for a Decimal that has none. */
+/** The precision that Connect's converter writes for a Decimal that has none, because Avro's decimal needs one. */
 const CONNECT_DEFAULT_PRECISION = 64;
 
 export function createAvroShape(root: AvroType, scope: ShapeScope): Shape {
@@ -110,7 +110,7 @@ function shapeInteger(type: Branch): Shape {
   return createShape("long", (cursor, column: FixedColumn, position) => column.addLong(position, cursor.readZigzag(), cursor.high));
 }
 
-/** `pass` moves the cursor behind the bytes, and returns where they begin. */
+/** `pass` moves the cursor past the bytes, and returns where they begin. */
 function shapeBytes(type: Branch, pass: (cursor: Cursor) => number): Shape {
   const decimal = tryGetDecimal(type);
   if (decimal !== undefined) {
@@ -122,7 +122,7 @@ function shapeBytes(type: Branch, pass: (cursor: Cursor) => number): Shape {
   if (notation === undefined || notation.shownAs === "object") {
     return createShape("binary", (cursor, column: BytesColumn, position) => column.addBytes(position, cursor, pass(cursor), cursor.at));
   }
-  // A UUID, or a decimal with its own scale.
+  // The value is a UUID, or a decimal with its own scale.
   return createShape("string", (cursor, column: BytesColumn, position) => {
     const json = notation.tryShow(cursor.getView(pass(cursor)));
     if (json === undefined) column.state.countNulled();
@@ -202,7 +202,7 @@ function shapeUnion(type: UnionType, scope: ShapeScope): Shape {
   return { ...inner, read };
 }
 
-/** A struct with one field for each branch but null. */
+/** Maps a union to a struct with one field for each branch except null. */
 function shapeBranches({ branches }: UnionType, scope: ShapeScope): Shape {
   const getName = (branch: Branch) => (isNamed(branch) ? branch.name : branch.kind);
   const byName = Map.groupBy(branches, getName);

@@ -6,7 +6,7 @@
  * position. `levels.ts` derives Parquet's levels from the positions.
  */
 
-/** A record cannot become a row. It is no Error, because stacks cost time. */
+/** This is thrown if a record cannot become a row. It does not extend Error, because stack traces cost time. */
 export class BadRecord {
   readonly problem: string;
   /** The names of the fields that lead to the value. */
@@ -17,18 +17,21 @@ export class BadRecord {
   }
 }
 
-/** Some values take no bytes in a record, and one byte can stand for a whole struct. So the record's size alone bounds nothing. */
+/**
+ * The base allowance for how much one record may grow the columns. Some values take no bytes in a record, and one byte can stand for a
+ * whole struct. So the record's size alone bounds nothing.
+ */
 const FREE_GROWTH_BYTES = 1024 ** 2;
 const GROWTH_PER_INPUT_BYTE = 4096;
 const MAX_GROWTH_BYTES = 64 * 1024 ** 2;
 
-/** What the columns of a table share. */
+/** The state that all columns of a table share. */
 export class RowState {
-  /** About the memory that all rows take, with their levels. */
+  /** The approximate memory of all rows, including their levels. */
   sizeBytes = 0;
-  /** The columns lack some of the key or the value that is being read. */
+  /** Whether the columns lack some part of the key or the value that is being read. */
   isPartial = false;
-  /** How many parts of it are null, because their columns cannot hold them. */
+  /** The number of its parts that became null, because their columns cannot hold them. */
   nulledCount = 0;
   /** Counts the keys and values that were read. */
   serial = 0;
@@ -37,7 +40,7 @@ export class RowState {
   #limitBytes = Infinity;
   readonly #maps: { dropRepeatedKeys(): void }[] = [];
 
-  /** Before a key or a value is read. */
+  /** Call it before a key or a value is read. */
   begin(inputBytes: number): void {
     this.isPartial = false;
     this.nulledCount = 0;
@@ -48,18 +51,18 @@ export class RowState {
     if (this.#maps.length > 0) this.#maps.length = 0;
   }
 
-  /** A column cannot hold a value, and has a null in its place. */
+  /** Notes that a column cannot hold a value, and has a null in its place. */
   countNulled(): void {
     this.isPartial = true;
     this.nulledCount++;
   }
 
-  /** After the columns have dropped what was added since `begin`. */
+  /** Call it after the columns have dropped what was added since `begin`. */
   restoreSize(): void {
     this.sizeBytes = this.#startBytes;
   }
 
-  /** For work that leaves nothing in the columns. */
+  /** Charges the row's limit for work that leaves nothing in the columns. */
   spend(bytes: number): void {
     this.#limitBytes -= bytes;
     this.checkGrowth();
@@ -74,7 +77,7 @@ export class RowState {
     this.#maps.push(map);
   }
 
-  /** After a key or a value was read. */
+  /** Call it after a key or a value was read. */
   finish(): void {
     while (this.#maps.length > 0) this.#maps.pop()!.dropRepeatedKeys();
   }
@@ -82,14 +85,14 @@ export class RowState {
 
 export const FIRST_CAPACITY = 16;
 const POSITION_BYTES = 4;
-/** Smaller arrays are never released. */
+/** Arrays up to this capacity are never shrunk. */
 const KEPT_CAPACITY = 4096;
 
 export function isOversized(capacity: number, used: number): boolean {
   return capacity > KEPT_CAPACITY && capacity > 4 * used;
 }
 
-/** A new array with the first `used` items of the old one. */
+/** Returns a new array with the first `used` items of the old one. */
 export function resized<Items extends Uint8Array | Int32Array | Uint32Array>(items: Items, used: number, capacity: number): Items {
   const copy = new (items.constructor as new (length: number) => Items)(capacity);
   copy.set(items.subarray(0, used));
@@ -107,7 +110,7 @@ export abstract class Column {
     this.#valueBytes = POSITION_BYTES + valueBytes;
   }
 
-  /** Only for the newest position. */
+  /** Whether the position has a value. This works only for the newest position. */
   has(position: number): boolean {
     return this.count > 0 && this.positions[this.count - 1] === position;
   }
@@ -153,12 +156,12 @@ export abstract class Column {
     this.positions = resized(this.positions, this.count, capacity);
   }
 
-  /** Otherwise each column would keep the most memory that it has ever needed. */
+  /** Shrinks oversized arrays. Otherwise each column would keep the most memory that it has ever needed. */
   protected trim(): void {
     if (isOversized(this.positions.length, this.count)) this.resize(2 * this.count + FIRST_CAPACITY);
   }
 
-  /** `count` is lowered already. */
+  /** `count` has already been lowered when this is called. */
   protected abstract truncateContent(position: number): void;
 
   /** The values with the indexes `kept` move to `first` and the following indexes. `count` is still the old one. */

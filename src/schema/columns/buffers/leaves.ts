@@ -19,7 +19,7 @@ export function toSource(bytes: Uint8Array): Source {
   return { bytes, view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) };
 }
 
-/** Booleans, numbers and times. A column may be wider than the values that it receives. */
+/** A column of booleans, numbers or times. It may be wider than the values that it receives. */
 export class FixedColumn extends Column {
   readonly width: number;
   #bytes: Uint8Array;
@@ -40,7 +40,7 @@ export class FixedColumn extends Column {
     return this.#bytes.subarray(0, this.count * this.width);
   }
 
-  /** The first value of an int or a long. It is exact up to 2^53, and NaN without a value. */
+  /** Returns the first value of an int or long column. It is exact up to 2^53, and NaN if there is no value. */
   getFirstInteger(): number {
     if (this.count === 0) return Number.NaN;
     return this.width === 8 ? toNumber(this.#words[0]!, this.#words[1]!) : this.#words[0]!;
@@ -59,7 +59,7 @@ export class FixedColumn extends Column {
     }
   }
 
-  /** The two halves of 64 bits. */
+  /** Adds a 64-bit integer, given as two halves. */
   addLong(position: number, low: number, high: number): void {
     const at = 2 * this.claim(position);
     this.#words[at] = low;
@@ -71,14 +71,14 @@ export class FixedColumn extends Column {
     this.addLong(position, multiply(value, factor, rest, product), product.high);
   }
 
-  /** A float or a double. */
+  /** Adds a float or a double. */
   addFloat(position: number, value: number): void {
     const index = this.claim(position);
     if (this.width === 8) this.#doubles[index] = value;
     else this.#floats[index] = value;
   }
 
-  /** A decimal, by the four quarters of its 128 bits. */
+  /** Adds a decimal, given as the four quarters of its 128 bits. */
   addWords(position: number, first: number, second: number, third: number, fourth: number): void {
     const at = 4 * this.claim(position);
     const words = this.#words;
@@ -88,7 +88,7 @@ export class FixedColumn extends Column {
     words[at + 3] = fourth;
   }
 
-  /** A long or a decimal. It must fit. */
+  /** Adds a long or a decimal, which must fit the column. */
   addBigInt(position: number, value: bigint): void {
     const wordCount = this.width / 4;
     const at = wordCount * this.claim(position);
@@ -105,7 +105,7 @@ export class FixedColumn extends Column {
 
   protected override resize(capacity: number): void {
     super.resize(capacity);
-    // Rounded up, so that the views fit.
+    // The size is rounded up, so that all typed views fit.
     this.#bytes = resized(this.#bytes, this.count * this.width, 8 * Math.ceil((capacity * this.width) / 8));
     this.#words = new Int32Array(this.#bytes.buffer);
     this.#floats = new Float32Array(this.#bytes.buffer);
@@ -120,7 +120,7 @@ export class FixedColumn extends Column {
   }
 }
 
-/** Strings and binary values. */
+/** A column of strings or binary values. */
 export class BytesColumn extends Column {
   #bytes = new Uint8Array(8 * FIRST_CAPACITY);
   #view = new DataView(this.#bytes.buffer);
@@ -152,7 +152,7 @@ export class BytesColumn extends Column {
     this.#close(position, end - start);
   }
 
-  /** False: the bytes are not UTF-8, and nothing was added. */
+  /** Returns false, and adds nothing, if the bytes are not UTF-8. */
   tryAddUtf8(position: number, source: Source, start: number, end: number): boolean {
     if ((this.#copy(source, start, end) & HIGH_BITS) !== 0 && !isUtf8(source.bytes.subarray(start, end))) return false;
     this.#close(position, end - start);
@@ -198,7 +198,7 @@ export class BytesColumn extends Column {
     }
   }
 
-  /** Copies behind the last value. If the result has none of HIGH_BITS, the bytes are ASCII. */
+  /** Copies the bytes after the last value. If the result has none of HIGH_BITS, the bytes are ASCII. */
   #copy(source: Source, start: number, end: number): number {
     this.#reserve(end - start);
     if (end - start > SHORT_BYTES) {

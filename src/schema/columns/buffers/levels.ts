@@ -11,7 +11,7 @@ import { ListColumn, MapColumn, StructColumn } from "./nested.ts";
 interface Levels {
   readonly definition: Int16Array;
   readonly repetition: Int16Array | undefined;
-  /** By position, its index in the two arrays. Undefined outside lists, where they are the same. */
+  /** Maps a position to its index in the two arrays. It is undefined outside lists, where position and index are the same. */
   readonly entryIndexes: Int32Array | undefined;
   readonly maxDefinition: number;
   readonly maxRepetition: number;
@@ -52,7 +52,7 @@ function raiseLevels({ positions, count }: Column, { definition, entryIndexes, m
   return raised;
 }
 
-/** A list with elements takes one entry for each. Any other entry of the parent stays one. */
+/** Expands the parent's levels. A non-empty list gets one entry for each element, and any other entry stays a single entry. */
 function expandLists(column: ListColumn, parent: Levels): Levels {
   const { positions, count } = column;
   const maxDefinition = parent.maxDefinition + 2;

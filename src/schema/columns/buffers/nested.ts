@@ -4,7 +4,7 @@ import { Column, FIRST_CAPACITY, type RowState, resized } from "./column.ts";
 import { BytesColumn, FixedColumn } from "./leaves.ts";
 
 const LEVEL_BYTES = 2;
-/** Its two levels and its position, while `levels.ts` works. */
+/** The memory of an element's two levels and its position while `levels.ts` runs. */
 const ELEMENT_BYTES = 8;
 /** Up to this size, the keys of a map are compared in pairs. */
 const SMALL_MAP = 12;
@@ -26,7 +26,7 @@ export function createStruct(state: RowState, { fields }: StructType): StructCol
 
 export abstract class NestedColumn extends Column {
   readonly children: readonly Column[];
-  /** What the levels of all descendants take for one of their positions, with a value or without. */
+  /** The memory that the levels of all descendants take for one position, whether or not it has a value. */
   readonly levelBytes: number;
 
   constructor(state: RowState, valueBytes: number, children: readonly Column[]) {
@@ -60,7 +60,7 @@ export class StructColumn extends NestedColumn {
   }
 }
 
-/** The elements of all its lists are numbered through. Those numbers are the positions of its children. */
+/** The elements of all its lists are numbered consecutively. Those numbers are the positions of its children. */
 export class ListColumn extends NestedColumn {
   #ends = new Int32Array(FIRST_CAPACITY);
 
@@ -85,7 +85,7 @@ export class ListColumn extends NestedColumn {
     return this.#ends[this.count - 1]!++;
   }
 
-  /** For elements whose number the size of the record does not bound. */
+  /** Adds an element and checks the growth limit. Use it where the record's size does not bound the number of elements. */
   addCheckedElement(): number {
     this.state.checkGrowth();
     return this.addElement();
@@ -156,7 +156,7 @@ export class MapColumn extends ListColumn {
   }
 }
 
-/** No key is null, so the index of a key is its position. */
+/** Whether the key at `position` occurs again before `end`. No key is null, so the index of a key is its position. */
 function recursBefore(keys: FixedColumn | BytesColumn, position: number, end: number): boolean {
   const { bytes } = keys;
   const start = keys.getStart(position);

@@ -32,7 +32,10 @@ export class ConnectRecords {
   #lastSchema = "";
   #lastSchemaBytes = Buffer.alloc(0);
 
-  /** Returns the text of the schema, and narrows the cursor to the payload. Undefined: the record has another form, and the cursor stays. */
+  /**
+   * Returns the text of the schema, and narrows the cursor to the payload. If the record has another form, it returns undefined and leaves
+   * the cursor unchanged.
+   */
   trySplit(cursor: Cursor): string | undefined {
     const { at } = cursor;
     try {

@@ -7,7 +7,7 @@ import { addToPath, createShape, createUnionShape, type Read, type Shape } from 
 import { shapeString, tryAddString } from "./json-scalars.ts";
 import * as json from "./json-text.ts";
 
-/** The root of a record. */
+/** Wraps the root shape, so that it reads a whole JSON document. */
 export function shapeDocument(root: Shape, name: unknown): Shape {
   const read: Read = (cursor, column, position) => {
     json.skipByteOrderMark(cursor);
@@ -21,7 +21,7 @@ function readValue(cursor: Cursor, shape: Shape, position: number): void {
   if (!json.tryTakeNull(cursor)) shape.read(cursor, shape.column, position);
 }
 
-/** If a key occurs twice, the last value counts. @param skipsOthers Other keys do not count as lost. */
+/** Creates the shape of an object. If a key occurs twice, the last value counts. With `skipsOthers`, other keys do not count as lost. */
 export function shapeObject(members: readonly Shape[], skipsOthers: boolean): Shape {
   const indexes = new Map(members.map(({ name }, index) => [name, index]));
   const keys = members.map(({ name }) => new TextEncoder().encode(JSON.stringify(name)));
@@ -95,7 +95,7 @@ const KINDS_BY_BYTE: Readonly<Record<number, JsonKind>> = {
   [json.OPEN_OBJECT]: "object",
 };
 
-/** A struct with one field for each kind of value. */
+/** Creates a struct with one field for each kind of value. */
 export function shapeKinds(branches: ReadonlyMap<JsonKind, Shape>): Shape {
   const read: Read<StructColumn> = (cursor, column, position) => {
     const branch = branches.get(KINDS_BY_BYTE[json.peek(cursor)] ?? "number");

@@ -27,7 +27,7 @@ import {
 
 /** The most decimal digits that a double always holds exactly. */
 const SAFE_DIGITS = 15;
-/** Those that a double holds exactly. */
+/** The powers of ten that a double holds exactly. */
 const POWERS_OF_TEN = Array.from({ length: 23 }, (_, power) => Number(`1e${power}`));
 const NEARLY_2_TO_63 = 9.22e18;
 
@@ -35,7 +35,7 @@ export function shapeBoolean(): Shape {
   return createShape("boolean", (cursor, column: FixedColumn, position) => column.addBoolean(position, readBoolean(cursor)));
 }
 
-/** Any value, as its text. */
+/** Stores any JSON value as its text. */
 export function shapeJson(): Shape {
   return createShape("string", (cursor, column: BytesColumn, position) => {
     const start = cursor.at;
@@ -51,7 +51,7 @@ export function shapeString(): Shape {
   });
 }
 
-/** False: the string has a lone surrogate, which UTF-8 cannot hold. */
+/** Returns false if the string has a lone surrogate, which UTF-8 cannot hold. */
 export function tryAddString(cursor: Cursor, column: BytesColumn, position: number): boolean {
   const start = cursor.at;
   if (!passString(cursor)) {
@@ -80,7 +80,7 @@ export function shapeInteger({ type, put }: IntegerMeaning = LONG): Shape {
   });
 }
 
-/** The lower half of the number that was just passed. Undefined: it has more than 64 bits. */
+/** Returns the lower half of the number that was just skipped, or undefined if it has more than 64 bits. */
 function tryGetLong(cursor: Cursor, start: number): number | undefined {
   const { isNegative, digits, digitCount, isPlainInteger } = lastNumber;
   const sign = isNegative ? -1 : 1;
@@ -124,7 +124,7 @@ export function shapeDouble(): Shape {
   });
 }
 
-/** Connect's type `bytes`, with the name and the parameters of its schema. */
+/** Creates the shape of Connect's type `bytes`, given the name and the parameters of its schema. */
 export function shapeConnectBytes(name: ExactJson | undefined, parameters: ExactJson | undefined): Shape {
   const decimal = name === CONNECT_DECIMAL ? tryGetConnectDecimal(parameters) : undefined;
   if (decimal !== undefined) return shapeConnectDecimal(decimal);
@@ -167,7 +167,7 @@ function checkInteger(text: string): string {
   return text;
 }
 
-/** Java's and Protobuf's printers write them as strings. */
+/** Reads NaN or an infinity, which Java's and Protobuf's printers write as strings. */
 function readNonFinite(cursor: Cursor): number {
   const text = readString(cursor);
   if (!isNonFiniteName(text)) throw new BadRecord("Expected a number, but found a string.");

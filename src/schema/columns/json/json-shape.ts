@@ -29,7 +29,7 @@ export function createJsonShape(graph: SchemaGraph, scope: ShapeScope): Shape {
   return shapeDocument(new Mapping(graph, scope).shapeField([graph.root]), graph.sources.get(graph.root)?.get("title"));
 }
 
-/** Its `nodes` are the schemas that declare one value. A value needs to match only one of them. */
+/** In this class, `nodes` are the schemas that declare one value. A value needs to match only one of them. */
 class Mapping {
   readonly #graph: SchemaGraph;
   readonly #scope: ShapeScope;
@@ -123,7 +123,7 @@ class Mapping {
     });
   }
 
-  /** The schemas, with their parts and branches, that can apply to a value of these types. */
+  /** Returns the schemas, with their parts and branches, that can apply to a value of these types. */
   #listApplying(nodes: readonly SchemaNode[], types: number): SchemaNode[] {
     const found = new Set<SchemaNode>();
     const visit = (node: SchemaNode): void => {
@@ -140,14 +140,17 @@ class Mapping {
     return [...found];
   }
 
-  /** Only if all schemas that state a type agree on it. Otherwise one branch's annotation would change the values of another. */
+  /**
+   * Returns an annotation only if all schemas that state a type agree on it. Otherwise one branch's annotation would change the values of
+   * another.
+   */
   #findAnnotation(nodes: readonly SchemaNode[], keyword: string): ExactJson | undefined {
     const stating = nodes.filter((node) => node.types !== ALL_TYPES || node.values !== undefined);
     const [first, ...others] = stating.map((node) => this.#graph.sources.get(node)?.get(keyword));
     return others.every((other) => Bun.deepEquals(other, first)) ? first : undefined;
   }
 
-  /** The same for the same schemas, so that recursion is noticed. */
+  /** Returns a key that is the same for the same schemas, so that recursion is detected. */
   #identify(kind: string, nodes: readonly SchemaNode[]): string {
     return `${kind} ${nodes.map((node) => this.#numbers.getOrInsert(node, this.#numbers.size))}`;
   }
@@ -157,7 +160,7 @@ function listValueSchemas({ additionalProperties, patternProperties }: SchemaNod
   return [...(additionalProperties ? [additionalProperties] : []), ...(patternProperties?.values().map(({ schema }) => schema) ?? [])];
 }
 
-/** Its maximum has 20 digits. */
+/** An unsigned long is recognized by a maximum of 20 digits. */
 function isUnsignedLong({ maximum }: SchemaNode): boolean {
   return maximum !== undefined && maximum.value.sign === 1 && maximum.value.digits.length + maximum.value.exponent === 20;
 }

@@ -1,4 +1,4 @@
-/** The tokens of JSON (RFC 8259) in UTF-8, read without making objects. Each function leaves the cursor behind what it has read. */
+/** The tokens of JSON (RFC 8259) in UTF-8, read without making objects. Each function leaves the cursor after what it has read. */
 import { isUtf8 } from "node:buffer";
 import { MAX_DEPTH } from "../../limits.ts";
 import { BadRecord } from "../buffers/column.ts";
@@ -14,7 +14,7 @@ export const LETTER_N = 0x6e;
 export const LETTER_T = 0x74;
 export const MINUS = 0x2d;
 export const ZERO = 0x30;
-/** What `peek` returns behind the last byte. */
+/** What `peek` returns after the last byte. */
 export const END = -1;
 export const SPACE = 0x20;
 const PLUS = 0x2b;
@@ -61,7 +61,7 @@ export function refuseSyntax(expected: string): BadRecord {
   return new BadRecord(`The text is not valid JSON. Expected ${expected}.`);
 }
 
-/** For a value that begins at the cursor and has another type than its schema says. */
+/** Creates the error for a value that begins at the cursor and has another type than its schema says. */
 export function refuseType(cursor: Cursor, expected: string): BadRecord {
   const byte = peek(cursor);
   const kinds = {
@@ -76,7 +76,7 @@ export function refuseType(cursor: Cursor, expected: string): BadRecord {
   return new BadRecord(`Expected ${expected}, but found ${found}.`);
 }
 
-/** Passes the bracket at the cursor. False: the closing one follows, and is passed too. */
+/** Skips the opening bracket at the cursor. If the closing one follows, it skips that too and returns false. */
 export function enter(cursor: Cursor, closing: number): boolean {
   cursor.at++;
   if (peek(cursor) !== closing) return true;
@@ -84,7 +84,7 @@ export function enter(cursor: Cursor, closing: number): boolean {
   return false;
 }
 
-/** Passes a comma or the closing bracket. */
+/** Skips a comma or the closing bracket. Returns true after a comma. */
 export function hasNext(cursor: Cursor, closing: number): boolean {
   const byte = peek(cursor);
   if (byte !== COMMA && byte !== closing) throw refuseSyntax(`"," or "${String.fromCharCode(closing)}"`);
@@ -101,7 +101,7 @@ export function passColon(cursor: Cursor): void {
   cursor.at++;
 }
 
-/** False: the cursor is at the first byte of another value. */
+/** Skips a null. If it returns false, the cursor is at the first byte of another value. */
 export function tryTakeNull(cursor: Cursor): boolean {
   return peek(cursor) === LETTER_N && tryTake(cursor, NULL);
 }
@@ -112,7 +112,7 @@ export function readBoolean(cursor: Cursor): boolean {
   throw refuseType(cursor, "a boolean");
 }
 
-/** The cursor is at a quote. True: the string has escapes. */
+/** Skips the string that begins at the cursor. Returns true if it has escapes. */
 export function passString(cursor: Cursor): boolean {
   const { bytes, end, at: start } = cursor;
   let hasEscapes = false;
@@ -140,7 +140,7 @@ export function readString(cursor: Cursor): string {
   return passString(cursor) ? JSON.parse(cursor.getText(start)) : cursor.getText(start + 1, cursor.at - 1);
 }
 
-/** It may look behind the record. The string then has no end. */
+/** Returns the length of an escape sequence. It may read past the record's end, but the string is then unterminated anyway. */
 function measureEscape(bytes: Uint8Array, at: number): number {
   if (SHORT_ESCAPES.includes(bytes[at]!)) return 1;
   if (bytes[at] === LETTER_U && isHex(bytes[at + 1]!) && isHex(bytes[at + 2]!) && isHex(bytes[at + 3]!) && isHex(bytes[at + 4]!)) return 5;
@@ -194,7 +194,7 @@ function readExponent(cursor: Cursor): number {
   return sign === MINUS ? -exponent : exponent;
 }
 
-/** It checks the syntax too. */
+/** Skips a value, and checks its syntax. */
 export function skipValue(cursor: Cursor, depth = 0): void {
   const byte = peek(cursor);
   if (byte === QUOTE) passString(cursor);

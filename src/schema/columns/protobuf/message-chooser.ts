@@ -10,14 +10,14 @@ const MAX_SHORT_BYTES = 4;
 
 export class MessageChooser {
   readonly #schema: LinkedSchema;
-  /** By short indexes that all clients count alike. */
+  /** Caches the message types of short indexes that all clients count in the same way. */
   readonly #known = new Map<number, MessageType>();
 
   constructor(schema: LinkedSchema) {
     this.#schema = schema;
   }
 
-  /** Moves the cursor behind the indexes. Throws a SchemaError. */
+  /** Moves the cursor past the indexes. Throws a SchemaError. */
   choose(cursor: Cursor): MessageType {
     const { bytes, at, end } = cursor;
     // The first byte is twice the number of the indexes.

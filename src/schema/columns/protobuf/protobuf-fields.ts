@@ -20,12 +20,12 @@ interface Handler {
   readonly element: Shape | undefined;
   readonly isPacked: boolean;
   readonly merges: boolean;
-  /** The members of its oneof, with itself. */
+  /** The members of the field's oneof, including the field itself. */
   readonly rivals: readonly Shape[] | undefined;
   readonly nulled: NulledMark;
 }
 
-/** Lower tags are looked up in an array. */
+/** Tags below this number are looked up in an array. */
 const DENSE_TAGS = 1024;
 /** Read as any type, these bytes are its default. */
 const ZEROS = new Uint8Array(8);
@@ -124,7 +124,7 @@ function readElements(cursor: Cursor, handler: Handler, position: number): void 
   const element = handler.element!;
   if (!list.has(position)) list.open(position);
   if (!handler.isPacked) {
-    // The entry of a map has no column of its own.
+    // A map entry has no column of its own.
     element.read(cursor, element.column ?? list, list.addCheckedElement());
     return;
   }

@@ -37,7 +37,7 @@ function readMessageBytes(cursor: Cursor, framing: Framing): Uint8Array {
   return cursor.bytes.subarray(start, passGroup(cursor, framing));
 }
 
-/** Undefined: the message is whole and has no JSON, such as a Value with NaN. */
+/** Returns undefined if the message is valid but has no JSON form, such as a Value with NaN. */
 function tryDecode(schema: LinkedSchema, message: MessageType, bytes: Uint8Array): { text: string; unknownFields: number } | undefined {
   try {
     return decodeMessage(schema, message, bytes);

@@ -1,4 +1,4 @@
-/** Reads one scalar or enum value of Protobuf into a column of an Iceberg table. The cursor is behind the tag. */
+/** Reads one scalar or enum value of Protobuf into a column of an Iceberg table. The cursor is after the tag. */
 import { type EnumType, type Field, isClosed, Type } from "../../protobuf/model.ts";
 import { type BytesColumn, type FixedColumn, type Source, toSource } from "../buffers/leaves.ts";
 import { CONNECT_DECIMAL, CONNECT_INTEGERS, tryGetConnectDecimal, ZONED_TIMESTAMP } from "../connect-types.ts";

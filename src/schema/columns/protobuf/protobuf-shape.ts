@@ -21,7 +21,7 @@ const UNTYPED = /^google\.protobuf\.(?:Struct|Value|ListValue)$/;
 const PARAMETERS_FIELD = "confluent.Meta.params";
 const NO_PARAMETERS: Parameters = new Map();
 
-/** It reads the bytes behind the message indexes. */
+/** The shape reads the bytes after the message indexes. */
 export function createProtobufShape(schema: LinkedSchema, message: MessageType, scope: ShapeScope): Shape {
   return { ...new Mapping(schema, scope).shapeMessage(message, "root", NO_PARAMETERS), typeName: message.fullName };
 }
@@ -76,7 +76,7 @@ class Mapping {
     })!;
   }
 
-  /** It has no column of its own, and receives that of the map. */
+  /** A map entry has no column of its own, and receives the map's column. */
   #shapeEntry(entry: MessageType): Shape {
     const reader = new FieldReader("length");
     const members = [1, 2].map((number) => {

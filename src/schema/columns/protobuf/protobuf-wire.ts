@@ -14,12 +14,12 @@ export function readTag(cursor: Cursor): number {
   return tag;
 }
 
-/** Moves behind a length and its bytes. Returns where the bytes begin. */
+/** Skips a length and its bytes. Returns where the bytes begin. */
 export function passBytes(cursor: Cursor): number {
   return cursor.advanceByLength(cursor.readVarint());
 }
 
-/** Narrows the cursor to the bytes behind a length. Returns the end that the caller restores. */
+/** Narrows the cursor to the bytes after a length. Returns the end that the caller must restore. */
 export function enterBytes(cursor: Cursor): number {
   const { end } = cursor;
   const start = passBytes(cursor);
@@ -28,7 +28,7 @@ export function enterBytes(cursor: Cursor): number {
   return end;
 }
 
-/** The cursor is behind the tag. */
+/** Skips a field. The cursor is after its tag. */
 export function skipField(cursor: Cursor, tag: number, depth = 0): void {
   const wireType = tag & 7;
   if (wireType === WireType.Varint) cursor.readVarint();
@@ -38,7 +38,7 @@ export function skipField(cursor: Cursor, tag: number, depth = 0): void {
   else throw new BadRecord("A tag is damaged.");
 }
 
-/** Moves behind the tag that ends a group. Returns where that tag begins. */
+/** Moves past the tag that ends a group. Returns where that tag begins. */
 export function passGroup(cursor: Cursor, endTag: number, depth = 0): number {
   if (depth > MAX_DEPTH) throw new BadRecord(`The values of the record are nested more than ${MAX_DEPTH} levels deep.`);
   for (;;) {

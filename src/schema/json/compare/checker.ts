@@ -13,7 +13,7 @@ export interface Checker {
   readonly strict: Checker;
   /** Under the policy LENIENT, the writer's records are taken to lack a property that only the reader declares. */
   readonly allowsNewProperties: boolean;
-  /** Empty if the reader accepts every value of the writer. */
+  /** The result is empty if the reader accepts every value of the writer. */
   check(writer: Writer, reader: SchemaNode): readonly Finding[];
   fits(writer: Writer, reader: SchemaNode): boolean;
   /** True if the writer has no value at all. False means unknown. */

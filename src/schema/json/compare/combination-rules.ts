@@ -5,7 +5,7 @@ import type { Checker } from "./checker.ts";
 import { type Finding, report, reportKeyword } from "./finding.ts";
 import type { Writer } from "./writer.ts";
 
-/** One demand of a reader. It can be put to a whole writer or to each of its alternatives. */
+/** One requirement of the reader. It can be checked against a whole writer or against each of its alternatives. */
 export type Demand = (writer: Writer) => readonly Finding[];
 
 const TYPE_FILTERS: readonly SchemaNode[] = [...TYPES_BY_NAME]
@@ -47,7 +47,7 @@ function needsExclusiveBranches(checker: Checker, writer: Writer, branches: read
   return unions.length === 0 && writer.choices.some(({ keyword, alternatives }) => keyword === "anyOf" && alternatives.length > 1);
 }
 
-/** The branch that the author changed, if that is clear. Its findings say more than "no branch fits". */
+/** Returns the branch that the author changed, if that is clear. Its findings say more than "no branch fits". */
 function findMeantBranch(checker: Checker, writer: Writer, branches: readonly SchemaNode[]): SchemaNode | undefined {
   const sameTarget = branches.find((branch) => branch.references && followReferences(branch).path === writer.path);
   if (sameTarget || writer.choices.some(({ keyword }) => keyword !== "if")) return sameTarget;

@@ -19,7 +19,10 @@ import { checkScalars, findBound, reportTypes, reportValues } from "./scalar-rul
 import { Writer, WriterContext } from "./writer.ts";
 
 const MAX_STEPS = 3_000_000;
-/** Beyond MAX_DEPTH, because a walk through definitions that refer to each other can be longer than any record is deep. */
+/**
+ * The maximum number of nested checks. It exceeds MAX_DEPTH, because a walk through definitions that refer to each other can be longer than
+ * any record is deep.
+ */
 const MAX_OPEN_CHECKS = 1000;
 /** How many properties and unions deep `excludes` looks for a contradiction, such as two different tags. */
 const EXCLUSION_DEPTH = 3;
@@ -38,7 +41,7 @@ interface Shared {
   readonly context: WriterContext;
   readonly sameness: Sameness;
   readonly policy: Policy;
-  /** In the order in which they passed. */
+  /** The checks that have passed, in the order in which they passed. */
   readonly passed: Answer[];
   openChecks: number;
 }
@@ -104,7 +107,9 @@ class Comparison implements Checker {
     return answer.findings;
   }
 
-  /** Tries each value of a writer that has few. Undefined if that does not decide, or if the keywords explain a rejection better. */
+  /**
+   * Tries each value of a writer that has few. Returns undefined if that does not decide, or if the keywords explain a rejection better.
+   */
   #checkValues(writer: Writer, reader: SchemaNode): Finding[] | undefined {
     const { values } = writer;
     if (!values) return undefined;

@@ -9,7 +9,7 @@ interface Located {
 }
 
 interface Wording {
-  /** Two rules if the name says what was added or removed: for backward, and for forward. */
+  /** The rule's name. If the name says what was added or removed, this is a pair for backward and forward. */
   readonly rule: string | readonly [string, string];
   readonly reason: string;
   /** The remedy if the reader is the new schema. */
@@ -41,7 +41,7 @@ export function prefixWriterPath(finding: Finding, prefix: string): Finding {
   };
 }
 
-/** For a keyword of the reader that the writer is not known to meet. */
+/** Reports a keyword of the reader that the writer is not known to meet. */
 export function reportKeyword(writer: Located, reader: Located, keyword: string): Finding {
   return report(writer, reader, (w, r) => ({
     rule: nameRule(keyword),
@@ -56,7 +56,7 @@ export function nameRule(keyword: string): string {
   return `${keyword.replace(/[A-Z]/g, "_$&").toUpperCase()}_MISMATCH`;
 }
 
-/** The keyword that holds a subschema, as its author wrote it. Drafts differ in that. */
+/** Returns the keyword that holds a subschema, as its author wrote it. Drafts differ in that. */
 export function getKeyword(node: SchemaNode): string {
   return node.path.slice(node.path.lastIndexOf("/") + 1);
 }

@@ -48,7 +48,7 @@ function reportEnum(writer: Writer, reader: SchemaNode): Finding {
   }));
 }
 
-/** For values that the writer lists and that the reader rejects. */
+/** Reports values that the writer lists and that the reader rejects. */
 export function reportValues(writer: Writer, reader: SchemaNode, refused: readonly ExactJson[]): Finding {
   return report(writer, reader, (w, r) => {
     const values = showValues(refused);
@@ -95,7 +95,7 @@ function* checkPattern(writer: Writer, reader: SchemaNode): Generator<Finding> {
   }));
 }
 
-/** The writer's tightest bound. Between integers, "more than 0" becomes "at least 1". */
+/** Returns the writer's tightest bound. Between integers, "more than 0" becomes "at least 1". */
 export function findBound(writer: Writer, keyword: "minimum" | "maximum"): Bound | undefined {
   const side = keyword === "minimum" ? 1 : -1;
   const bound = writer.collect(keyword).reduce<Bound | undefined>((a, b) => pickTighter(a, b, side), undefined);

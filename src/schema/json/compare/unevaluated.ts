@@ -9,7 +9,7 @@ import { ALL_TYPES } from "../values.ts";
 
 type Role = "writer" | "reader";
 
-/** Undefined if the keyword is absent or has nothing left to restrict. */
+/** Returns undefined if the keyword is absent or has nothing left to restrict. */
 export function closeProperties(node: SchemaNode, role: Role, budget: Budget): SchemaNode | undefined {
   if (!node.unevaluatedProperties) return undefined;
   const properties = new Map<string, SchemaNode>();
@@ -33,7 +33,9 @@ export function closeTuple(node: SchemaNode, role: Role, budget: Budget): Schema
   return { path: node.path, types: ALL_TYPES, prefixItems: Array(length).fill(ANYTHING), items: node.unevaluatedItems };
 }
 
-/** Only the keywords whose evaluation depends on the value. If two schemas agree in them, the branches can be left out on both sides. */
+/**
+ * Extracts the keywords whose evaluation depends on the value. If two schemas agree in them, the branches can be left out on both sides.
+ */
 export function extractBranches(node: SchemaNode, budget: Budget): SchemaNode {
   const allOf: SchemaNode[] = [];
   for (const part of listEvaluating(node, "reader", budget)) {

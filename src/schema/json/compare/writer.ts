@@ -56,7 +56,7 @@ export class WriterContext {
 
 export class Writer {
   readonly path: string;
-  /** With the parts of `allOf` and the targets of references. */
+  /** The schemas, including the parts of `allOf` and the targets of references. */
   readonly nodes: readonly SchemaNode[];
   /** The unions that can still be split. */
   readonly choices: readonly Choice[];
@@ -91,14 +91,14 @@ export class Writer {
     return new Writer(context, schemas, first ? followReferences(first).path : pathIfNone);
   }
 
-  /** Equal for writers with the same schemas and choices. */
+  /** The key is equal for writers with the same schemas and choices. */
   get key(): string {
     const listIds = (things: readonly object[]) => things.map((thing) => this.#context.getId(thing)).sort((a, b) => a - b);
     this.#key ??= `${listIds(this.nodes)}|${listIds(this.choices)}`;
     return this.#key;
   }
 
-  /** The values that match `schemas` too. */
+  /** Returns a writer with only the values that also match `schemas`. */
   narrow(...schemas: SchemaNode[]): Writer {
     return new Writer(this.#context, schemas, this.path, this);
   }
@@ -109,7 +109,7 @@ export class Writer {
     return new Writer(this.#context, alternative, path, this, []);
   }
 
-  /** The value of a keyword in each schema that has it. */
+  /** Returns the value of a keyword in each schema that has it. */
   collect<Key extends keyof SchemaNode>(keyword: Key): NonNullable<SchemaNode[Key]>[] {
     this.#context.budget.spend(this.nodes.length >> 3);
     return this.nodes.map((node) => node[keyword]).filter((value) => value !== undefined) as NonNullable<SchemaNode[Key]>[];
@@ -153,7 +153,7 @@ export class Writer {
     return Writer.of(this.#context, schemas, `${this.path}/items`);
   }
 
-  /** Has no keyword that restricts values. */
+  /** Whether no keyword restricts the values. */
   get isUnrestricted(): boolean {
     return this.types === ALL_TYPES && this.nodes.every((node) => countKeywords(node) === (node.references ? 1 : 0));
   }

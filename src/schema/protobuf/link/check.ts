@@ -37,7 +37,7 @@ export function checkFile(file: ProtoFile): void {
   checkExtensions(file);
 }
 
-/** A file that breaks only these rules can still be compared, and its records can be read. */
+/** A file that breaks only the rules of this function can still be compared, and its records can be read. */
 export function checkNamesAndNumbers(file: ProtoFile): void {
   for (const declaration of file.declarations) {
     if (declaration.kind === "enum") checkEnum(declaration);

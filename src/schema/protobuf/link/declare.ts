@@ -15,7 +15,7 @@ import { type Origin, show } from "../origin.ts";
 import { isIdentifier } from "../syntax/tokens.ts";
 import type { Symbols } from "./symbols.ts";
 
-/** Each declaration repeats the names of its parents, so a long name would multiply the memory. */
+/** The maximum length of a full name. Each declaration repeats the names of its parents, so a long name would multiply the memory. */
 const MAX_FULL_NAME_LENGTH = 1000;
 /** protoc's limits. */
 const MAX_PACKAGE_LENGTH = 511;
@@ -91,7 +91,7 @@ function declareMessage(proto: DescriptorProto, parent: Scope, symbols: Symbols)
     oneof.fields.push(field);
     if (!part.proto3Optional) field.oneof = oneof;
   }
-  // After the fields, so that an error names a repeated field name and not the oneof that was made up for it.
+  // The oneofs are added after the fields, so that an error names a repeated field name and not the oneof that was made up for it.
   for (const oneof of message.oneofs) add(oneof, symbols);
   for (const part of proto.extensionRange) {
     const range = { kind: "range", proto: part, fullName: message.fullName, file: message.file, parent: message } as const;

@@ -22,13 +22,13 @@ const META_OPTION = /^\.?confluent\.(?:file|message|field|enum|enum_value)_meta$
 export interface LinkedSchema {
   readonly file: ProtoFile;
   readonly symbols: Symbols;
-  /** What was compiled. */
+  /** The text that was compiled. */
   readonly text: string;
   /** The entries that `map<K, V>` has declared. The others were written as messages, or came in a descriptor. */
   readonly shortMaps: ReadonlySet<DescriptorProto>;
   /** Whether the message indexes of records count those entries. `../map-entries.ts` explains it. */
   readonly countsShortMaps: boolean;
-  /** By the part of the descriptor that they belong to. They are only in the text. */
+  /** The undefined or wrong options, by the part of the descriptor that they belong to. They exist only in the text. */
   readonly flawedOptions: ReadonlyMap<object, readonly WrittenOption[]>;
 }
 
@@ -57,7 +57,7 @@ class Linker {
   readonly shortMaps = new Set<DescriptorProto>();
   readonly flawedOptions = new Map<object, WrittenOption[]>();
   readonly #references: ReadonlyMap<string, string>;
-  /** Undefined while the imports of the file are compiled. */
+  /** The compiled files. An entry is undefined while the file's imports are being compiled. */
   readonly #files = new Map<string, ProtoFile | undefined>();
 
   constructor(references: readonly ReferencedSchema[]) {

@@ -13,7 +13,7 @@ export class Ranges<Part> {
     this.#spans = spans.toSorted((a, b) => a.first - b.first);
   }
 
-  /** A range that overlaps the one before it. */
+  /** Finds a range that overlaps the one before it. */
   findOverlap(): Span<Part> | undefined {
     return this.#spans.find((span, index) => index > 0 && span.first <= this.#spans[index - 1]!.last);
   }

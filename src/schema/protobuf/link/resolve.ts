@@ -31,7 +31,7 @@ export function resolveFile(file: ProtoFile, symbols: Symbols): void {
 
 function resolveField(field: Field, symbols: Symbols): void {
   const { proto } = field;
-  // Checked this early because options are encoded with these numbers. An extension is checked against its range later.
+  // The number is checked this early because options are encoded with these numbers. An extension is checked against its range later.
   if (proto.number < 1 || (proto.number > MAX_FIELD_NUMBER && proto.extendee === "")) {
     throw refuse(field, `The field number ${proto.number} is not between 1 and ${MAX_FIELD_NUMBER}.`);
   }

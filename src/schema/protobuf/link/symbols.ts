@@ -5,7 +5,7 @@ import { show } from "../origin.ts";
 
 interface Package {
   readonly kind: "package";
-  /** Those in the package or below it. */
+  /** The files in the package or below it. */
   readonly files: Set<ProtoFile>;
 }
 
@@ -16,10 +16,13 @@ export type Purpose = "type" | "option" | "other";
 
 /** The names of one schema and of all the files that it imports. */
 export class Symbols {
-  /** Each after the files that it imports. */
+  /** The files, each after those that it imports. */
   readonly files: ProtoFile[] = [];
   readonly #named = new Map<string, Named>();
-  /** By the full name of the message that they extend, and then by number. Files that do not import each other may use the same number. */
+  /**
+   * The extensions, by the full name of the message that they extend, and then by number. Files that do not import each other may use the
+   * same number.
+   */
   readonly #extensions = new Map<string, Map<number, Field[]>>();
 
   addFile(file: ProtoFile): void {

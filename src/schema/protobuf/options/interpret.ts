@@ -135,7 +135,7 @@ class Interpreter {
     return values;
   }
 
-  /** `[type.googleapis.com/NAME] { ... }` */
+  /** Packs an Any that is written as `[type.googleapis.com/NAME] { ... }`. */
   #packAny(any: MessageType, { name, values: [literal], isList, offset }: Entry, values: Values): void {
     const [host, typeName] = name.text.split("/");
     const type = this.#symbols.find(`.${typeName}`, "", this.owner.file, "option");
@@ -153,7 +153,7 @@ class Interpreter {
   }
 
   #refuse(problem: string, offset: number): SchemaError {
-    // Finding the line takes as long as the text is, and a stored text may have thousands of flawed options.
+    // Finding the line takes time linear in the text, and a stored text may have thousands of flawed options.
     return this.#isTolerant ? new SchemaError(problem) : this.owner.file.origin.error(problem, offset, this.owner.fullName);
   }
 }

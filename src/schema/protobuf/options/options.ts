@@ -31,7 +31,7 @@ export function getOptionsType(declaration: Declaration): MessageType {
   return STANDARD.get(SCHEMAS[declaration.kind].typeName) as MessageType;
 }
 
-/** For `Symbols.find`. The options of a file are looked up in its package. */
+/** Returns the scope for `Symbols.find`. The options of a file are looked up in its package. */
 export function getOptionsScope(declaration: Declaration): string {
   return declaration.kind === "file" ? `${declaration.fullName}.` : declaration.fullName;
 }

@@ -9,7 +9,7 @@ import type { Literal, WrittenOption } from "../syntax/parse-option.ts";
 import { getOptionsScope, readOptions } from "./options.ts";
 import { listValues, type Value, type Values } from "./values.ts";
 
-/** A longer value is spread over lines. */
+/** The maximum length of a value on one line. A longer value is spread over several lines. */
 const MAX_LINE_VALUE_LENGTH = 80;
 
 /** The canonical text is stored and parsed again, so the limit of a schema applies to it. */
@@ -19,7 +19,7 @@ export function checkPrintedSize(size: number): void {
 
 export const TAGS_FIELD = "confluent.Meta.tags";
 
-/** Each as `name = value`. A value can have several lines. */
+/** Prints each option as `name = value`. A value can have several lines. */
 export function printOptions(declaration: Declaration, symbols: Symbols, isDropped: (field: Field) => boolean): string[] {
   if (declaration.proto.options === undefined) return [];
   const values = readOptions(declaration, symbols);
@@ -36,7 +36,7 @@ function drop(values: Values, isDropped: (field: Field) => boolean): void {
   }
 }
 
-/** An option that has no definition. */
+/** Prints an option that has no definition. */
 export function printWrittenOption({ name, value }: WrittenOption): string {
   return `${name.map(({ text, isExtension }) => (isExtension ? `(${text})` : text)).join(".")} = ${printLiteral(value)}`;
 }
@@ -56,7 +56,7 @@ function printBytes(bytes: Uint8Array, mayBeText: boolean): string {
   return text === undefined ? `"${escapeBytes(bytes)}"` : quote(text);
 }
 
-/** On one line if that is short. */
+/** Encloses the items, on one line if they are short. */
 export function enclose(opening: string, items: readonly string[], closing: string): string {
   const line = items.join(", ");
   if (line.length <= MAX_LINE_VALUE_LENGTH && !line.includes("\n")) return opening + line + closing;
@@ -109,7 +109,7 @@ class OptionPrinter {
     return enclose("{", entries, "}");
   }
 
-  /** The full name, or a shorter one if an inner scope hides it. */
+  /** Returns the full name, or a shorter one if an inner scope hides it. */
   #nameExtension(field: Field, from: string): string | undefined {
     const parts = field.fullName.split(".");
     return parts
@@ -117,7 +117,7 @@ class OptionPrinter {
       .find((name) => this.#symbols.find(name, from, this.#owner.file, "option") === field);
   }
 
-  /** One byte of a descriptor can stand for a long name. */
+  /** Counts a name against the size limit, because one byte of a descriptor can stand for a long name. */
   #count(name: string): string {
     this.#size += name.length;
     checkPrintedSize(this.#size);

@@ -33,13 +33,16 @@ export function setValue(values: Values, field: Field, value: Value): void {
   else values.set(field, [value]);
 }
 
-/** The message in a field that is not repeated. It is added if it is absent. */
+/** Returns the message in a field that is not repeated. It is added if it is absent. */
 export function enterMessage(values: Values, field: Field): Values {
   if (!values.has(field)) setValue(values, field, new Map());
   return values.get(field)![0] as Values;
 }
 
-/** What is written and printed. Equal messages give equal lists, in whatever order their fields and the keys of their maps were set. */
+/**
+ * Lists the values that are written and printed. Equal messages give equal lists, in whatever order their fields and the keys of their maps
+ * were set.
+ */
 export function listValues(values: Values): [Field, Value[]][] {
   const listed: [Field, Value[]][] = [];
   for (const [field, list] of values) {

@@ -92,7 +92,7 @@ class Walk {
     }
   }
 
-  /** `group`: the field number, if the fields end with a tag. Otherwise 0. */
+  /** `group` is the field number if the fields end with an end-group tag, and otherwise 0. */
   #checkFields({ name, byNumber, required, message }: Fields, end: number, depth: number, group: number): void {
     if (depth > MAX_DEPTH) throw invalid(name, `The value is nested more than ${MAX_DEPTH} levels deep.`);
     const missing = required.length === 0 ? undefined : new Set(required);
@@ -137,7 +137,7 @@ class Walk {
     }
   }
 
-  /** Reads a length. */
+  /** Reads a length, and returns where the value ends. */
   #readEnd(name: string, end: number): number {
     const valueEnd = this.#readVarint(name, end, 5) + this.#at;
     if (valueEnd > end) throw invalid(name, "The value ends too early.");

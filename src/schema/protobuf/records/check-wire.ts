@@ -11,7 +11,7 @@ import { Type } from "../model.ts";
 import { show } from "../origin.ts";
 import { getWireType } from "../wire-types.ts";
 
-/** The library fills in every field of every message, set or not. */
+/** The maximum number of fields in all messages of a record. The library fills in every field of every message, set or not. */
 const MAX_PROPERTIES = 16_000_000;
 
 /** What the walk needs to know of a field. */
@@ -19,12 +19,12 @@ export interface WireField {
   readonly name: string;
   readonly wireType: WireType;
   readonly isRepeated: boolean;
-  /** A string that parsers validate. Those of proto2 may hold any bytes. */
+  /** Whether the field is a string that parsers validate as UTF-8. Strings of proto2 may hold any bytes. */
   readonly isUtf8?: boolean;
   readonly message?: DescMessage | undefined;
   /** The key and the value of a map. */
   readonly entry?: ReadonlyMap<number, WireField>;
-  /** The JSON text that the field adds apart from its values, at least. */
+  /** The minimum length of the JSON text that the field adds apart from its values. */
   readonly keyLength: number;
   readonly enum?: DescEnum | undefined;
 }
@@ -58,7 +58,7 @@ class Walk {
   unknownFields = 0;
   /** The first unknown field whose number is not reserved. */
   undeclared: { readonly owner: string; readonly number: number } | undefined;
-  /** The record has a field whose number is declared or reserved. */
+  /** Whether the record has a field whose number is declared or reserved. */
   hasDeclaredField = false;
   readonly #registry: Registry;
   #jsonLength = 0;

@@ -12,7 +12,10 @@ import type { LinkedSchema } from "../link/link.ts";
 import { listCounted } from "../map-entries.ts";
 import { isMapEntry, MAX_NESTING, type MessageType, type ProtoFile, type Scope } from "../model.ts";
 
-/** The first message is the one that the schema has at that position. The others are what clients mean that count otherwise. */
+/**
+ * The first message is the one that the schema has at that position. The others are those meant by clients that count positions
+ * differently.
+ */
 export function readMessageIndexes(schema: LinkedSchema, payload: Uint8Array): { messages: MessageType[]; rest: Uint8Array } {
   const reader = new BinaryReader(payload);
   const indexes = tryReadIndexes(reader);

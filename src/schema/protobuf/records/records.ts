@@ -1,4 +1,4 @@
-/** Between a payload and Protobuf's JSON mapping, with the field names of the .proto file. */
+/** Converts between a payload and Protobuf's JSON mapping, with the field names of the .proto file. */
 
 import { isUtf8 } from "node:buffer";
 import {
@@ -26,7 +26,7 @@ import { makeExample } from "./example.ts";
 import { fromLibrary, toLibrary } from "./json-numbers.ts";
 import { followIndexes, readMessageIndexes, writeMessageIndexes } from "./message-indexes.ts";
 
-/** An Any may hold these without an import. */
+/** An Any may hold these types without an import. */
 const WELL_KNOWN = createRegistry(
   wkt.file_google_protobuf_any,
   wkt.file_google_protobuf_duration,
@@ -111,7 +111,7 @@ function isTextLine(bytes: Uint8Array): boolean {
   return bytes.subarray(0, end).every((byte) => byte >= 0x20) && isUtf8(bytes);
 }
 
-/** The other messages of the file that repeat all of its fields, as a value repeats those of its key. */
+/** Returns the other messages of the file that repeat all of its fields, as a value repeats those of its key. */
 function listLongerMessages(schema: LinkedSchema, message: MessageType): readonly MessageType[] {
   const repeats = (other: MessageType) =>
     other.fields.length > message.fields.length &&
@@ -119,7 +119,7 @@ function listLongerMessages(schema: LinkedSchema, message: MessageType): readonl
   return longerMessages.getOrInsertComputed(message, () => listMessages(schema.file).filter(repeats));
 }
 
-/** False also if the bytes are no such message. */
+/** Also returns false if the bytes are not such a message. */
 function holds(check: () => boolean): boolean {
   try {
     return check();

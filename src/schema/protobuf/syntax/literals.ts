@@ -6,7 +6,7 @@ const ESCAPE =
   /\\(?:([0-7]{1,3})|[xX](\p{AHex}{1,2})|u([dD][89abAB]\p{AHex}{2})\\u([dD][c-fC-F]\p{AHex}{2})|u(\p{AHex}{4})|U(\p{AHex}{8})|(.?))/gsu;
 const SHORT_ESCAPES = new Map(Object.entries({ "\n": "\\n", "\r": "\\r", "\t": "\\t", '"': '\\"', "'": "\\'", "\\": "\\\\" }));
 
-/** The bytes that the text between two quotes stands for. Undefined if an escape sequence is wrong. */
+/** Returns the bytes that the text between two quotes stands for, or undefined if an escape sequence is wrong. */
 export function tryUnescape(text: string): Uint8Array | undefined {
   const parts: Uint8Array[] = [];
   let end = 0;
@@ -28,7 +28,7 @@ export function tryUnescape(text: string): Uint8Array | undefined {
   return Buffer.concat(parts);
 }
 
-/** ASCII only. A descriptor holds the default of a bytes field in this form. */
+/** Escapes bytes, so that the result is only ASCII. A descriptor holds the default of a bytes field in this form. */
 export function escapeBytes(bytes: Uint8Array): string {
   return Buffer.from(bytes)
     .toString("latin1")
@@ -43,7 +43,7 @@ export function quote(text: string): string {
   return `"${escaped}"`;
 }
 
-/** Decimal, octal or hexadecimal, with an optional minus. */
+/** Parses a decimal, octal or hexadecimal integer with an optional minus. */
 export function tryParseInteger(text: string): bigint | undefined {
   const match = /^(-?)(?:0([0-7]{1,400})|(0[xX][0-9a-fA-F]{1,400}|0|[1-9][0-9]{0,400}))$/.exec(text);
   if (match === null) return undefined;
@@ -51,7 +51,7 @@ export function tryParseInteger(text: string): bigint | undefined {
   return match[1] === "" ? value : -value;
 }
 
-/** Undefined if the type is not an integer. */
+/** Returns undefined if the type is not an integer. */
 export function getIntegerRange(type: Type): readonly [min: bigint, max: bigint] | undefined {
   switch (type) {
     case Type.INT32:
@@ -73,14 +73,14 @@ export function getIntegerRange(type: Type): readonly [min: bigint, max: bigint]
   }
 }
 
-/** Decimal, "inf" or "nan", with an optional minus. */
+/** Parses a decimal number, "inf" or "nan", with an optional minus. */
 export function tryParseFloat(text: string): number | undefined {
   if (text === "nan" || text === "-nan") return Number.NaN;
   if (text === "inf" || text === "-inf") return text === "inf" ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
   return /^-?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/.test(text) ? Number(text) : undefined;
 }
 
-/** As protoc writes it: C's %g with 6 or 15 digits, or with 9 or 17 if fewer would change the value. */
+/** Prints a float as protoc does. That is C's %g with 6 or 15 digits, or with 9 or 17 if fewer would change the value. */
 export function formatFloat(value: number, type: Type): string {
   const narrow = type === Type.FLOAT ? Math.fround : Number;
   const exact = narrow(value);

@@ -4,7 +4,7 @@ import type { Tokens } from "./tokens.ts";
 
 export interface NamePart {
   readonly text: string;
-  /** In parentheses, or in square brackets within a value. */
+  /** Whether the name is in parentheses, or in square brackets within a value. */
   readonly isExtension: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** From the text of a .proto file to its descriptor. Names are not resolved yet, and options are kept as they are written. */
+/** Parses the text of a .proto file into its descriptor. Names are not resolved yet, and options are kept as they are written. */
 import { create } from "@bufbuild/protobuf";
 import {
   type DescriptorProto,
@@ -29,7 +29,7 @@ import { Tokens } from "./tokens.ts";
 
 export interface ParsedText {
   readonly proto: FileDescriptorProto;
-  /** By the part of the descriptor that they belong to. */
+  /** The options, by the part of the descriptor that they belong to. */
   readonly options: ReadonlyMap<object, readonly WrittenOption[]>;
   /** The entries that `map<K, V>` has declared. */
   readonly shortMaps: ReadonlySet<DescriptorProto>;
@@ -46,7 +46,7 @@ const EDITIONS = new Map(Object.entries({ 2023: Edition.EDITION_2023, 2024: Edit
 /** Stands for the end of `N to max` until the options of the message are known. */
 const OPEN_END = -1;
 
-/** Where the messages of a file or of a message go. */
+/** The lists that receive the declarations of a file or a message. */
 interface Nest {
   readonly messages: DescriptorProto[];
   readonly enums: EnumDescriptorProto[];
@@ -126,7 +126,7 @@ class Parser {
     tokens.expect(";");
   }
 
-  /** A message, an enum or `extend`. */
+  /** Parses a message, an enum or an `extend` block, if one follows. */
   #takeNested(nest: Nest): boolean {
     const tokens = this.#tokens;
     let visibility: SymbolVisibility | undefined;

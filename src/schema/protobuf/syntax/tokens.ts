@@ -17,7 +17,7 @@ export function isIdentifier(text: string): boolean {
 /** The tokens of a .proto file, one at a time. */
 export class Tokens {
   kind: TokenKind = "end";
-  /** A string has its quotes. */
+  /** The token's text. A string includes its quotes. */
   text = "";
   offset = 0;
   readonly #source: string;
@@ -30,7 +30,7 @@ export class Tokens {
     this.next();
   }
 
-  /** Returns the text of the token that it leaves. */
+  /** Advances to the next token, and returns the text of the previous one. */
   next(): string {
     const left = this.text;
     this.offset += left.length;
