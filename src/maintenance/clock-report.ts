@@ -7,7 +7,7 @@ const LOOK_EVERY_MS = 10_000;
 const LOG_EVERY_MS = 600_000;
 
 export interface ClockReportOptions extends PeriodicOptions {
-  /** False: only a jump of this machine's clock can be noticed. */
+  /** Returns whether the store reports its time. If it does not, only a jump of this machine's clock can be noticed. */
   readonly hasStoreTime: () => boolean;
   readonly logger: Logger;
 }
@@ -23,7 +23,7 @@ export class ClockReport {
     this.#tasks.nowAndEvery(LOOK_EVERY_MS, () => this.#report());
   }
 
-  /** Undefined: the clocks agree. */
+  /** The warning text, or undefined if the clocks agree. */
   get warning(): string | undefined {
     const { clock, hasStoreTime } = this.#options;
     const aheadMs = 2 * clock.wallMs() - clock.earliestWallMs() - clock.latestWallMs();

@@ -9,12 +9,12 @@ import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { FindFault } from "./store-checks.ts";
 
 const RESTORE = "Stop whatever deletes objects there, such as a lifecycle rule, and restore them.";
-/** One probe in this number also tests concurrent creates, which costs four times as much. */
+/** One in this number of probes also tests concurrent creates, which costs four times as much. */
 const RACE_EVERY = 15;
-/** A race can be passed by luck. */
+/** The number of probes that must pass after a failure, because a faulty store can pass a race by luck. */
 const PASSES_AFTER_FAILURE = 10;
 
-/** One GET. `store`: the whole prefix. */
+/** This check costs one GET. `store` is the whole prefix. */
 export function findLostClusterObject(clusterId: string, parts: { store: ObjectStore; random: Random; crc32c: Crc32c }): FindFault {
   return async () => {
     const found = await findClusterId(parts).catch((error: unknown) => {
@@ -30,12 +30,15 @@ export function findLostClusterObject(clusterId: string, parts: { store: ObjectS
   };
 }
 
-/** Usually one GET, of the slot that was the newest at the check before. A newer one may have been written after the loss. */
+/**
+ * This check usually costs one GET, of the slot that was the newest at the previous check. A newer slot may have been written after the
+ * loss.
+ */
 export function findLostSlot(log: Pick<MetadataLog, "mark" | "findLoss">, storeDescription: string): FindFault {
   let { mark } = log;
   return async () => {
     const next = log.mark;
-    // One wrong answer does not stop a broker.
+    // The loss is checked twice, so that one wrong response does not stop a broker.
     const key = (await log.findLoss(mark)) && (await log.findLoss(mark));
     if (key === undefined) {
       mark = next;

@@ -1,7 +1,7 @@
 /**
- * The bytes a second that merging and log compaction may read and write together. A `merge.bytes.per.second` that is set is that limit.
- * Otherwise the limit is the setting's default, plus all that the broker's recent uploads can cause. The default is then left for a backlog,
- * for merging again and for reclaiming.
+ * The rate limit in bytes a second for the reads and writes of merging and log compaction together. If `merge.bytes.per.second` is set, it
+ * is the limit. Otherwise the limit is the setting's default, plus all that the broker's recent uploads can cause. The default is then left
+ * for a backlog, for merging again and for reclaiming.
  */
 import type { Clock } from "../base/clock.ts";
 import type { Config } from "../config/config.ts";
@@ -17,7 +17,7 @@ export interface MergeLimitOptions {
 
 /** Merging reads and writes an uploaded byte once. Log compaction moves about four more. */
 const MOVED_PER_UPLOADED_BYTE = 2 + 4;
-/** The exponential average spans several checks of merging, so that the limit is still high when a burst is merged. */
+/** The time constant of the exponential average. It spans several merge checks, so that the limit is still high when a burst is merged. */
 const AVERAGE_MS = 300_000;
 
 export class MergeLimit {
@@ -45,7 +45,7 @@ export class MergeLimit {
     return bytesPerSecond + Math.round(MOVED_PER_UPLOADED_BYTE * this.#uploadedBytesPerSecond);
   }
 
-  /** The bytes since the last call count as if they had come evenly. */
+  /** The bytes since the last call count as if they had arrived at an even rate. */
   #updateAverage(): void {
     const { clock, getUploadedBytes } = this.#options;
     const [nowMs, bytes] = [clock.monotonicMs(), getUploadedBytes()];

@@ -4,11 +4,11 @@
  * 1. It merges the small objects of its uploads. That happens earlier when many have gathered, or the cluster is crowded.
  * 2. It merges ranges again where a partition has many (`storage/merge/tier-plan.ts`).
  * 3. It rewrites objects that are mostly dead or hold deleted records (`reclaiming/`).
- * 4. While processors are spare, it compresses what uploads left uncompressed for lack of them.
+ * 4. While CPU is spare, it compresses the objects that uploads left uncompressed for lack of CPU.
  * 5. It gives large ranges, and the small ones between them, objects of their own where they share one. Only such ranges are paged out.
  *
- * Each broker works on its own partitions, so that nobody hands out work and a takeover needs no care: whoever owns a partition next finds its
- * ranges as they are. A merged range is kept or dropped whole. It spans an eighth of what retention keeps at most.
+ * Each broker works on its own partitions, so that nobody hands out work and a takeover needs no care: whoever owns a partition next finds
+ * its ranges as they are. A merged range is kept or dropped whole. It spans an eighth of what retention keeps at most.
  */
 import { PeriodicTasks } from "../base/periodic.ts";
 import { Trouble } from "../base/trouble.ts";
@@ -43,10 +43,10 @@ const RETENTION_SHARE = 1 / 8;
 /** Merging again and reclaiming each pause after about this time, so that new uploads are merged in between. */
 const STEP_SECONDS = 120;
 
-/** Compressed in one pass. Between passes the processors are looked at again. */
+/** The number of uncompressed objects that one pass compresses. Spare CPU is checked again between passes. */
 const YIELDED_INPUTS = 8;
 
-/** What one range of a topic may span. */
+/** Returns the limits for the time span and the size of one range of a topic. */
 export function findRangeLimits({ isDeleted, retentionMs, retentionBytes }: TopicRules): RangeLimits {
   const shareOf = (limit: number): number => (isDeleted && limit >= 0 ? limit * RETENTION_SHARE : Number.POSITIVE_INFINITY);
   return { maxSpanMs: shareOf(retentionMs), maxBytes: shareOf(retentionBytes) };
@@ -68,11 +68,11 @@ export class Merging {
   readonly #options: MergingOptions;
   readonly #tasks: PeriodicTasks;
   readonly #reclaimer: Reclaimer;
-  /** Ranges of partitions that were looked at for merging them again. */
+  /** The partitions' range lists that were already checked for merging again. */
   readonly #tiered = new WeakSet<object>();
   /** The last pass has left work for the next check. */
   #isBehind = false;
-  /** What was uploaded before this time is merged, or is too little to be due. */
+  /** All uploads before this time are merged, or are too few for a merge to be due. */
   #caughtUpMs: number;
   #checks = 0;
   #hasToldFormat = false;
@@ -97,13 +97,13 @@ export class Merging {
     this.#tasks.close();
   }
 
-  /** The next passes take the range. */
+  /** Returns whether the next passes will merge the range. */
   isMergedSoon(range: CommittedRange): boolean {
     const { config, merger } = this.#options;
     return config.getNumber("merge.interval.ms") >= 0 && merger.isPending(range);
   }
 
-  /** Undefined: merging is turned off. */
+  /** Returns the pause between checks, or undefined if merging is turned off. */
   #getPauseMs(): number | undefined {
     const intervalMs = this.#options.config.getNumber("merge.interval.ms");
     return intervalMs < 0 ? undefined : Math.max(intervalMs / CHECKS_PER_INTERVAL, 1);
@@ -129,7 +129,7 @@ export class Merging {
     this.#options.logger.warn("merge.format-old", message);
   }
 
-  /** `isDue`: an interval has passed. The checks between do only what cannot wait. A step that fails is tried again later. */
+  /** `isDue` is true if a merge interval has passed. The checks in between do only what cannot wait. A step that fails is retried later. */
   async #run(isDue: boolean): Promise<void> {
     const { signal } = this.#tasks;
     const isThorough = isDue || this.#isBehind;
@@ -279,11 +279,11 @@ export class Merging {
       if (isWanted(stream)) {
         const { image } = metadata;
         const { maxSpanMs, maxBytes } = findLimits(topicRules.get(image.getTopicById(stream.topicId)!));
-        // Deleted batches above the checkpoint hold producer state that lies nowhere else.
+        // Deleted batches above the checkpoint hold producer state that is stored nowhere else.
         const keepFrom = Math.min(image.getPartition(stream.topicId, stream.partition)!.logStartOffset, ranges.getStateEnd(stream));
         streams.push({ stream, maxSpanMs, maxBytes, keepFrom, border: metadata.getCompactedEnd(stream) });
       }
-      // The pause comes last, so that the next partition is still owned when it is looked at.
+      // The pause comes last, so that this broker still leads the next partition when it is checked.
       if (turns.isOver) await turns.next();
     }
     return streams;

@@ -1,6 +1,6 @@
 /**
- * Makes a shortened retention undoable. Before a pass of retention deletes a record that the topic's noted retention would keep, the topic gets a
- * hidden fork (`metadata/undelete/topic-retention.ts`). If that fails, the pass deletes nothing.
+ * Makes a shortened retention undoable. Before a pass of retention deletes a record that the topic's recorded retention would keep, the
+ * topic gets a hidden fork (`metadata/undelete/topic-retention.ts`). If that fails, the pass deletes nothing.
  */
 import type { Config } from "../config/config.ts";
 import { allows } from "../metadata/cluster-format.ts";
@@ -33,7 +33,9 @@ export class RetentionGuard {
     this.#isOn = getUndeleteMs(options.config) > 0 && allows(options.metadata.image, "pages");
   }
 
-  /** Called in the same turn in which the pass plans the topic's deletions, so that both see the same settings. */
+  /**
+   * This must be called in the same synchronous section in which the pass plans the topic's deletions, so that both see the same settings.
+   */
   check({ topicId, name, configs, isInternal, retention: noted }: TopicView, deletesMore: DeletesMore): void {
     if (!this.#isOn || isInternal) return;
     const { config, ownership } = this.#options;

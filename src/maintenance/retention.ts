@@ -1,17 +1,18 @@
 /**
- * Retention (`cleanup.policy` with `delete`): every `log.retention.check.interval.ms` the owner of a partition lets its log begin later, where committed
- * ranges have outlived `retention.ms` or the log is larger than `retention.bytes` without them. A committed range stands where Kafka has a segment: it is
- * kept or dropped whole, and what is not yet in an object is never dropped. The new start is in the metadata log before anybody sees it; whether an
- * object may then be deleted follows from its references.
+ * Retention (`cleanup.policy` with `delete`): every `log.retention.check.interval.ms` the leader of a partition advances its log start
+ * offset, if committed ranges have outlived `retention.ms` or the log is larger than `retention.bytes` without them. A committed range
+ * stands where Kafka has a segment: it is kept or dropped whole, and what is not yet in an object is never dropped. The new start is in the
+ * metadata log before anybody sees it; whether an object may then be deleted follows from its references.
  *
- * Rules as in UnifiedLog: oldest first, stopping at the first range that stays; a range has expired when its newest record is older than `retention.ms`; for
- * `retention.bytes` a range goes while the rest is still at least that large.
+ * Rules as in UnifiedLog: oldest first, stopping at the first range that stays; a range has expired when its newest record is older than
+ * `retention.ms`; for `retention.bytes` a range goes while the rest is still at least that large.
  *
  * A topic with a table keeps the ranges that the table lacks, as long as the hold says (`partition/record-hold.ts`).
  *
  * A page that is not dropped whole is read, and its members are judged. `paging/` pages it in afterwards.
  *
- * Ranges above the newest checkpoint keep the producer state that lies nowhere else; they are released once producers of that age have expired anyway.
+ * Ranges above the newest checkpoint keep the producer state that lies nowhere else; they are released once producers of that age have
+ * expired anyway.
  */
 
 import { assert } from "../base/assert.ts";
@@ -34,11 +35,11 @@ export interface RetentionOptions extends PeriodicOptions, RetentionGuardOptions
   readonly hold?: RecordHold;
 }
 
-/** In Java's longs: -1 is "no limit". */
+/** The retention limits of a topic. As in Kafka, -1 means no limit. */
 export interface RetentionRules {
   readonly retentionMs: number;
   readonly retentionBytes: number;
-  /** A range that ends above it stays. */
+  /** A range that ends above this offset is kept. */
   readonly limit?: number;
 }
 
@@ -46,7 +47,7 @@ export interface RetentionRules {
 interface TopicTrim {
   readonly topic: string;
   readonly hasTimeLimit: boolean;
-  /** Partitions whose log begins later. */
+  /** The number of partitions whose log start offset advances. */
   partitions: number;
   /** Greatest timestamp of their deleted records; undefined when there are none. */
   newestMs: number | undefined;
@@ -60,29 +61,31 @@ type ReadPages = ReadonlyMap<StreamKey, ReadonlyMap<string, readonly CommittedRa
 /** What a pass has learned before it plans. */
 interface Findings {
   readonly pages: ReadPages;
-  /** The answers of the hold. A log that it covers and that has no answer keeps everything. */
+  /** The offset from which each log is held for its table. A held log without an entry keeps everything. */
   readonly limits: ReadonlyMap<StreamKey, number>;
 }
 
 interface DueLog {
   readonly topic: TopicView;
   readonly stream: StreamId;
-  /** Where it would begin without the hold. */
+  /** The log start offset that retention would choose without the hold. */
   readonly offset: number;
 }
 
 const PAGES_AT_ONCE = 8;
 const KEEPS_ALL: RetentionRules = { retentionMs: -1, retentionBytes: -1 };
 
-/** No server of this protocol is older: earlier timestamps are mostly seconds, taken for milliseconds. */
+/**
+ * The earliest plausible timestamp. No Kafka server is older, so earlier timestamps are mostly seconds that were taken for milliseconds.
+ */
 const FIRST_PLAUSIBLE_MS = Date.UTC(2011, 0);
 const DAY_MS = 86_400_000;
 
-/** Changes sent to the metadata log at once. */
+/** The number of log start offsets in one change of the metadata log. */
 const STARTS_PER_CHANGE = 1_000;
 const CHANGE_DEADLINE_MS = 60_000;
 
-/** Where a log should begin: at least `logStartOffset`. `ranges` in offset order. */
+/** Returns the log start offset after retention, which is at least `logStartOffset`. `ranges` must be in offset order. */
 export function findRetainedStart(
   ranges: readonly CommittedRange[],
   logStartOffset: number,
@@ -98,13 +101,13 @@ export function findRetainedStart(
     const isSurplus = retentionBytes >= 0 && sizeBytes - range.sizeBytes >= retentionBytes;
     if ((!hasExpired && !isSurplus) || range.endOffset > limit) break;
     sizeBytes -= range.sizeBytes;
-    // A gap has no age, and goes with the records behind it. Until then, consumers whose position lies in it are not reset.
+    // An offset gap has no age, and is deleted with the records after it. Until then, consumers whose position lies in it are not reset.
     if (!isGapRange(range)) start = range.endOffset;
   }
   return start;
 }
 
-/** With the members of `pages` in their place. */
+/** Returns the ranges, with each page of `pages` replaced by the ranges that it lists. */
 function openPages(
   ranges: readonly CommittedRange[],
   pages: ReadonlyMap<string, readonly CommittedRange[]> | undefined,
@@ -171,7 +174,7 @@ export class Retention {
     const turns = new Turns(clock, "retention");
     for (const { topicId } of metadata.image.topics()) {
       if (turns.isOver) await turns.next();
-      // A topic is planned within one turn, by the settings that it has then.
+      // A topic is planned within one time slice, by the settings that it has then.
       const topic = metadata.image.getTopicById(topicId);
       if (topic === undefined) continue;
       const first = starts.length;
@@ -193,7 +196,7 @@ export class Retention {
     }
   }
 
-  /** A copy begins where its source does (`partition/copies/copy-upkeep.ts`). */
+  /** A cluster link's copy of a topic takes its log start from its source (`partition/copies/copy-upkeep.ts`). */
   #getRules(topic: TopicView, limit?: number): RetentionRules {
     const { metadata, topicRules } = this.#options;
     const rules = findCopy(metadata.image, topic.topicId) === undefined ? topicRules.get(topic) : KEEPS_ALL;
@@ -207,7 +210,7 @@ export class Retention {
     return offset > findRetainedStart(opened, logStartOffset, rules, nowMs);
   }
 
-  /** The logs with a table in which records are due. */
+  /** Lists the logs that have a table, and records that are due for deletion. */
   async #listHeld(pages: ReadPages): Promise<readonly DueLog[]> {
     const { metadata, ownership, ranges, topicRules, hold, clock } = this.#options;
     const turns = new Turns(clock, "retention");
@@ -231,7 +234,7 @@ export class Retention {
     return new Map(await Promise.all(held.map(ask)));
   }
 
-  /** Reads the pages in which the logs will begin. */
+  /** Reads the pages that will contain the new log start offsets. */
   async #readFrontPages(): Promise<ReadPages> {
     const { metadata, ownership, topicRules, clock } = this.#options;
     const turns = new Turns(clock, "retention");

@@ -7,8 +7,8 @@
  * | `metadata-log`       | a slot that it has seen is gone, and was not pruned | acknowledges and writes nothing |
  * | `conditional-writes` | the bucket, or the WAL's, lets a key be made twice  | acknowledges and writes nothing |
  *
- * It does not exit. The fault may be the store's passing mistake, its image may be the last copy of the metadata, and its consumers can still
- * read. It continues by itself when the check passes again.
+ * It does not exit. The fault may be a transient error of the store, its image may be the last copy of the metadata, and its consumers can
+ * still read. It continues by itself when the check passes again.
  *
  * A broker that writes checks often. An idle one acknowledges nothing, so it checks seldom or never, and again as soon as it writes.
  * Some stores ignore the condition of a create while they keep versions. So the first answer with a version id makes that check due.
@@ -28,18 +28,18 @@ const LOOK_EVERY_MS = 2_000;
 const FAULTY_EVERY_MS = 10_000;
 const LOG_EVERY_MS = 60_000;
 
-/** Returns what is wrong, or undefined. It rejects with a Trouble if the store does not say. */
+/** Returns what is wrong, or undefined. It rejects with a Trouble if the store does not respond. */
 export type FindFault = (signal: AbortSignal) => Promise<Trouble | undefined>;
 
 export interface StoreChecksOptions extends PeriodicOptions {
   readonly finders: Readonly<Record<StoreFault, FindFault>>;
   /** A number that changes whenever this broker writes, or sees a new slot. */
   readonly getProgress: () => number;
-  /** How many of its stores answer writes with a version id. */
+  /** Returns how many of the broker's stores return a version id for writes. */
   readonly countVersioned: () => number;
-  /** False: an idle broker sends no request for this. */
+  /** If this is false, an idle broker sends no request for these checks. */
   readonly checksWhenIdle: boolean;
-  /** Called after each check with the fault that stops writes. Undefined: there is none. */
+  /** Called after each check with the fault that stops writes, or with undefined if there is none. */
   readonly onDistrust: (trouble: Trouble | undefined) => void;
   readonly logger: Logger;
   readonly metrics: Metrics;
@@ -50,7 +50,7 @@ export class StoreChecks {
   readonly #tasks: PeriodicTasks;
   readonly #faults = new Map<StoreFault, { readonly trouble: Trouble; readonly loggedMs: number }>();
 
-  /** The start has just made all checks. */
+  /** The first checks are not due at once, because the broker's start has just made them all. */
   constructor(options: StoreChecksOptions) {
     this.#options = options;
     this.#tasks = new PeriodicTasks(options);
@@ -92,7 +92,7 @@ export class StoreChecks {
     });
   }
 
-  /** False: the store has not answered, and all stays as it was. */
+  /** Returns false if the store did not respond, in which case nothing changes. */
   async #check(fault: StoreFault, signal: AbortSignal): Promise<boolean> {
     const { finders, onDistrust } = this.#options;
     try {

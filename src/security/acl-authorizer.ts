@@ -19,9 +19,12 @@ import { GROUPS_IGNORED, isGroup, UNKNOWN_GROUPS } from "./sasl/token-groups.ts"
 import { TenantBoundary } from "./tenants/tenant-boundary.ts";
 import { VerdictCache } from "./verdict-cache.ts";
 
-/** With `authorizer.log.only`, refusals that are remembered as logged. Above it new ones are only counted, since clients choose the names. */
+/**
+ * The number of denials that are remembered as logged with `authorizer.log.only`. Further ones are only counted, because clients choose the
+ * names.
+ */
 const MAX_LOGGED = 10_000;
-/** A resource that nobody names. As in Kafka, who may use it may use some resource. */
+/** A resource name that nobody uses. As in Kafka, a principal that may use it may use some resource of the type. */
 const ANY_NAME = "hardcode";
 /** The most groups that the log line of a denied request names. */
 const MAX_LOGGED_GROUPS = 20;
@@ -29,7 +32,7 @@ const MAX_LOGGED_GROUPS = 20;
 /** The groups of a login that ACLs or `super.users` name. */
 interface NamedGroups {
   readonly groups: readonly string[];
-  /** Logins of one user share their verdicts only if this is the same. */
+  /** Sessions of one user share their cached decisions only if this key is the same. */
   readonly key: string;
   readonly hasSuperUser: boolean;
 }
@@ -72,7 +75,7 @@ export class AclAuthorizer implements Authorizer {
       "weir_acls_invalid_host",
       "Stored ACLs that apply to no client, because their host is neither an IP address nor a valid network.",
     );
-    // Many ACLs take a moment: now, and not when the first client asks.
+    // Indexing many ACLs takes a moment, so it is done now, and not at the first client's request.
     this.#current();
   }
 
@@ -122,12 +125,12 @@ export class AclAuthorizer implements Authorizer {
     if (known !== undefined) return known;
     const verdict = index.judge(this.#toCounted(who), operation, type, name);
     const isAllowed = verdict === "none" ? isAllowedWithoutAcl : verdict === "allowed";
-    // A listing asks quietly about every name. Its verdicts would displace those of producers and consumers.
+    // A listing checks every name with `isQuiet`. Its decisions would evict those of producers and consumers from the cache.
     if (!isQuiet || named !== undefined) this.#verdicts.set(asker, operation, type, name, isAllowed);
     return isAllowed;
   }
 
-  /** With only the groups that count. */
+  /** Returns `who` with only the groups that can affect a decision. */
   #toCounted(who: Who): Who {
     return who.groups === undefined ? who : { principal: who.principal, host: who.host, groups: this.#findNamedGroups(who)?.groups };
   }
@@ -158,7 +161,7 @@ export class AclAuthorizer implements Authorizer {
     return this.#index;
   }
 
-  /** Logs each such ACL once. A DENY among them keeps nobody out. */
+  /** Logs each ACL with an invalid host once. Such a DENY blocks nobody. */
   #reportHostless(): void {
     this.#hostless.set(this.#index.hostless.size);
     for (const acl of this.#index.hostless) {
@@ -178,7 +181,7 @@ export class AclAuthorizer implements Authorizer {
     }
   }
 
-  /** Answers whether it is allowed all the same. `name` undefined: any resource of the type. */
+  /** Records a denial, and returns whether the operation is allowed anyway. An undefined `name` means any resource of the type. */
   #refuse(
     who: Who,
     operation: Operation,
@@ -193,7 +196,7 @@ export class AclAuthorizer implements Authorizer {
     if (isQuiet) return isLogOnly;
     this.#refusals.add(1);
     if (!isLogOnly) who.activity?.noteDenial({ operation, type, name, isOutsideTenant: isOutside });
-    // What would be refused is a list of ACLs that are missing: each once. What is refused is paced by the logger, and so seen again later.
+    // In log-only mode the log lists each missing ACL once. Real denials are rate-limited by the logger, and so appear again later.
     if (isLogOnly && !this.#isNews(JSON.stringify([who.principal, operation, type, name]))) return true;
     const fields = {
       principal: who.principal,
@@ -211,7 +214,7 @@ export class AclAuthorizer implements Authorizer {
     return isLogOnly;
   }
 
-  /** Those that can have decided come first. */
+  /** The groups that may have affected the decision come first. */
   #describeGroups(groups: readonly string[]): string {
     const rank = (group: string): number => (group === UNKNOWN_GROUPS ? 0 : this.#index.groups.has(group) ? 1 : 2);
     const shown = groups.toSorted((left, right) => rank(left) - rank(right)).slice(0, MAX_LOGGED_GROUPS);

@@ -2,7 +2,7 @@
 import { type IpNetwork, parseNetwork, tryParseAddress } from "../base/ip-address.ts";
 import { WILDCARD } from "./acl.ts";
 
-/** An address is a network of one. "none": no client has this host. */
+/** A single address is a network of one address. "none" means that no client can have this host. */
 export type AclHost = IpNetwork | "every" | "none";
 
 export function parseAclHost(host: string): AclHost {

@@ -34,7 +34,10 @@ interface IndexedAcl extends Acl {
   readonly hosts: AclHost;
 }
 
-/** Who asks. `address` is undefined where no ACL needs it, and for a connection that was reset before its address was known. */
+/**
+ * The client that is being authorized. `address` is undefined if no ACL needs it, or if the connection was reset before its address was
+ * known.
+ */
 interface Asker {
   readonly principal: string;
   readonly groups: Who["groups"];
@@ -47,9 +50,9 @@ type ByPrincipal = Map<string, IndexedAcl[]>;
 interface TypeIndex {
   readonly literal: Map<string, ByPrincipal>;
   readonly prefixed: Map<string, ByPrincipal>;
-  /** How many names in `prefixed` have a length. */
+  /** Maps a prefix length to the number of names in `prefixed` that have it. */
   readonly prefixLengths: Map<number, number>;
-  /** All of the type. */
+  /** All ACLs of the resource type, by principal. */
   readonly byPrincipal: Map<string, Set<IndexedAcl>>;
 }
 
@@ -68,7 +71,7 @@ export class AclIndex {
   /** How many ACLs each group has. */
   readonly #groupCounts = new Map<string, number>();
   #hostCount = 0;
-  /** Of the ACLs that were followed last. */
+  /** The change token of the ACLs that were indexed last. */
   #token: object = {};
 
   constructor(acls: Iterable<Acl> = []) {
@@ -90,7 +93,7 @@ export class AclIndex {
     return this.#groupCounts;
   }
 
-  /** Takes over what has changed in the metadata image: a resource without changes has the same settings object as before. */
+  /** Applies the changes in the metadata image. An unchanged resource has the same settings object as before. */
   follow(source: MapSource): void {
     const before = this.#token;
     this.#token = ACLS.getToken(source);
@@ -145,7 +148,7 @@ export class AclIndex {
     return acl;
   }
 
-  /** `acl`: what `#add` has answered. A pattern without ACLs must go: the default applies to it again. */
+  /** `acl` must be a result of `#add`. A pattern without ACLs must be removed, so that the default applies to it again. */
   #remove(acl: IndexedAcl): void {
     const { resourceType, resourceName, principal } = acl;
     const index = this.#byType.get(resourceType);
@@ -230,7 +233,7 @@ export class AclIndex {
   }
 }
 
-/** "unmatched": there are ACLs, and none of them speaks of this principal, host and operation. */
+/** "unmatched" means that there are ACLs, but none of them matches this principal, host and operation. */
 type PatternVerdict = AclVerdict | "unmatched";
 
 function judgePattern(acls: ByPrincipal | undefined, who: Asker, operation: Operation): PatternVerdict {

@@ -35,7 +35,7 @@ export function* readAcls(source: ResourceSource): Generator<Acl> {
   }
 }
 
-/** Only this file's functions write such names, and a rule that cannot be read must not be passed over: it may be a DENY. */
+/** Only this file's functions write such names. An unreadable ACL must not be skipped, because it may be a DENY. */
 export function parsePattern(text: string): AclPattern {
   const [, resourceType, patternType, resourceName] = /^(\d+):(\d+):(.+)$/s.exec(text) ?? [];
   if (resourceName === undefined) return refuse(text);

@@ -6,7 +6,7 @@ export const PatternType = { ANY: 1, MATCH: 2, LITERAL: 3, PREFIXED: 4 } as cons
 /** AclPermissionType, as on the wire. ANY is for filters only. */
 export const Permission = { ANY: 1, DENY: 2, ALLOW: 3 } as const;
 
-/** As a resource name, a host, or the name of a user: all of them. */
+/** The resource name, host or user name that matches all. */
 export const WILDCARD = "*";
 export const EVERY_USER = "User:*";
 
@@ -32,7 +32,7 @@ export interface Acl extends AclPattern {
   readonly permission: number;
 }
 
-/** null: any. */
+/** A filter for ACLs. A null field matches any value. */
 export interface AclFilter {
   readonly resourceType: number;
   readonly patternType: number;

@@ -27,7 +27,7 @@ export type Operation = (typeof Operation)[keyof typeof Operation];
 export const AclResource = { ANY: 1, TOPIC: 2, GROUP: 3, CLUSTER: 4, TRANSACTIONAL_ID: 5, DELEGATION_TOKEN: 6, USER: 7 } as const;
 export type AclResource = (typeof AclResource)[keyof typeof AclResource];
 
-/** "READ" for 3; the number itself when it has no name. */
+/** Returns the name of a value, such as "READ" for 3, or the number itself if it has no name. */
 export function nameOf(table: Readonly<Record<string, number>>, value: number): string {
   return Object.keys(table).find((name) => table[name] === value) ?? String(value);
 }
@@ -47,7 +47,7 @@ export function resolveUser(principal: string): Required<User> {
   return { principal, tenantName: getTenantName({ principal }) };
 }
 
-/** `shop` for `User:shop.alice`, also while no such tenant exists. Empty: the user cannot be a member of any tenant. */
+/** Returns `shop` for `User:shop.alice`, even if no such tenant exists. Returns "" if the user cannot be a member of any tenant. */
 export function getTenantName({ principal, tenantName }: User): string {
   return tenantName ?? tryReadMemberTenant(principal) ?? "";
 }
@@ -55,7 +55,9 @@ export function getTenantName({ principal, tenantName }: User): string {
 export interface Who extends User {
   /** IP address, without a port. */
   readonly host: string;
-  /** The groups of its token as principals, such as "Group:kafka-admins". Undefined: its login has none. See also `UNKNOWN_GROUPS`. */
+  /**
+   * The groups of its token as principals, such as "Group:kafka-admins". It is undefined if the login has none. See also `UNKNOWN_GROUPS`.
+   */
   readonly groups?: readonly string[] | undefined;
   /** Receives each denial that rejects a request, for `weir cluster clients`. */
   readonly activity?: { noteDenial(denial: Denial): void } | undefined;
@@ -64,21 +66,21 @@ export interface Who extends User {
 export interface Denial {
   readonly operation: Operation;
   readonly type: AclResource;
-  /** Undefined: any resource of the type. */
+  /** The resource's name, or undefined for any resource of the type. */
   readonly name: string | undefined;
-  /** No ACL can allow it. */
+  /** Whether the resource is outside the user's tenant, so that no ACL can allow the operation. */
   readonly isOutsideTenant: boolean;
 }
 
-/** "silent": no ACL speaks of this principal, host and operation. */
+/** "silent" means that no ACL matches this principal, host and operation. */
 export type StatedVerdict = "allowed" | "denied" | "silent";
 
 export interface Authorizer {
-  /** False: there are no ACLs, everybody may do everything, and the ACL APIs answer SECURITY_DISABLED. */
+  /** If this is false, there are no ACLs, everybody may do everything, and the ACL APIs return SECURITY_DISABLED. */
   readonly isEnabled: boolean;
   /**
-   * `isQuiet`: the answer decides what is shown, and refuses nothing that was asked for. So a "no" is not logged. `request`: what `who` has asked for, for the log:
-   * "Fetch".
+   * With `isQuiet`, a denial is not logged, because the result only filters what is shown and rejects no request. `request` names the API
+   * for the log, such as "Fetch".
    */
   isAllowed(who: Who, operation: Operation, type: AclResource, name: string, isQuiet?: boolean, request?: string): boolean;
   /** Whether `who` may do it on at least one resource of the type that there is or could be. */
@@ -94,7 +96,7 @@ export interface Authorizer {
   listAdministered(who: Who): readonly Tenant[];
 }
 
-/** A cluster without `authorizer.class.name`. */
+/** The authorizer of a cluster without `authorizer.class.name`. */
 export const ALLOW_ALL: Authorizer = {
   isEnabled: false,
   isAllowed: () => true,
@@ -104,7 +106,7 @@ export const ALLOW_ALL: Authorizer = {
   listAdministered: () => [],
 };
 
-/** Also of a closed tenant. */
+/** Returns whether `who` is a member of a tenant, even a closed one. */
 export function isMember(authorizer: Pick<Authorizer, "findTenant">, who: User): boolean {
   return authorizer.findTenant(who) !== undefined;
 }

@@ -1,17 +1,20 @@
 /** When a chain of certificates is valid, and when it must be renewed. The broker, the doctor and the checklist share this rule. */
 import { X509Certificate } from "node:crypto";
 
-/** No certificate is due earlier than this before its end. */
+/** A certificate is due for renewal at most this number of days before it expires. */
 export const RENEWAL_DAYS = 14;
 const DAY_MS = 86_400_000;
-/** Tools that renew certificates usually do so when a third of the lifetime is left. */
+/** The remaining share of its lifetime at which a certificate is due. Tools that renew certificates usually do so when a third is left. */
 const RENEWAL_SHARE = 1 / 4;
 
-/** Wall times. */
+/** The validity dates of a certificate chain, as wall times. */
 export interface ChainDates {
   /** The latest start of a certificate. */
   readonly startsMs: number;
-  /** From then on, one of the certificates expires soon. One for a year is due 14 days before its end, and one for 7 days 42 hours before. */
+  /**
+   * The time from which one of the certificates is due for renewal. A one-year certificate is due 14 days before its expiry, and a 7-day
+   * one 42 hours before.
+   */
   readonly dueMs: number;
   /** The earliest end of a certificate. */
   readonly expiresMs: number;

@@ -43,13 +43,13 @@ export function loadTls(config: TlsConfig, readFile: ReadFile = readFileSync, no
   return { ...identity, ca, clientAuth, minVersion, maxVersion, ciphers };
 }
 
-/** The key without its password, and its certificate before the others. */
+/** Returns the decrypted key, and the chain with the key's own certificate first. */
 export function loadIdentity({ keystore }: Pick<TlsConfig, "keystore">, readFile: ReadFile = readFileSync, nowMs?: number): Identity {
   const { key, own, issuers } = loadKeyPair(keystore, readFile, nowMs);
   return { cert: joinCertificates([own, ...issuers]), key: key.export({ type: "pkcs8", format: "pem" }) as string };
 }
 
-/** The trust anchors. Each certificate is one, whether it is a root or not. Undefined: no trust store is set. */
+/** The trust anchors. Each certificate is one, whether it is a root or not. Returns undefined if no trust store is set. */
 export function loadTrusted({ truststore }: Pick<TlsConfig, "truststore">, readFile: ReadFile = readFileSync): string | undefined {
   const { location, certificates, names = {} } = truststore;
   const password = truststore.password || undefined;
@@ -63,7 +63,7 @@ export function loadTrusted({ truststore }: Pick<TlsConfig, "truststore">, readF
     return texts.join("\n");
   }
   const { keys, trusted } = openStore(content, password, "ssl.truststore.password");
-  // The certificate authorities that signed a key's certificate are not trusted for that.
+  // A certificate authority is not trusted merely because it has signed a key's certificate.
   const anchors = [...trusted, ...keys.flatMap((entry) => entry.certificates.slice(0, 1))];
   if (anchors.length === 0) throw badCertificate(`${content.name} holds no certificate`, "add the authority with keytool -importcert");
   return joinCertificates(parseCertificates(anchors, content.name));

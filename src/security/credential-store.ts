@@ -39,7 +39,7 @@ const FILE_CREDENTIALS = new MetadataMap<readonly [user: string, mechanism: Scra
   codec: CREDENTIALS.layout.codec,
 });
 
-/** `credential` undefined: it is removed. */
+/** An undefined `credential` removes the credential. */
 export interface CredentialChange {
   readonly user: string;
   readonly mechanism: ScramMechanism;
@@ -49,7 +49,7 @@ export interface CredentialChange {
 export class CredentialStore {
   readonly #metadata: Pick<ClusterMetadata, "image" | "alterConfigs">;
   readonly random: Random;
-  /** Until the cluster has a key, which it gets with its first user. */
+  /** The decoy key that this broker uses until the cluster has one, which it gets with its first user. */
   #ownDecoyKey: Uint8Array | undefined;
   readonly #getUsualIterations = CREDENTIALS.derive(() => this.#countIterations());
 
@@ -74,7 +74,10 @@ export class CredentialStore {
     return user === NOBODY ? undefined : CREDENTIALS.get(image, [user, mechanism]);
   }
 
-  /** What somebody who does not exist is asked for: always the same, and like that of others, so that nobody learns who exists. No password fits. */
+  /**
+   * Returns a fake credential for a user who does not exist. It is always the same and looks like a real one, so that nobody learns which
+   * users exist. No password matches it.
+   */
   makeDecoy(user: string, mechanism: ScramMechanism): ScramCredential {
     const { image } = this.#metadata;
     const key = DECOY_KEYS.get(image, NOBODY) ?? this.#getOwnDecoyKey();
@@ -84,7 +87,10 @@ export class CredentialStore {
     return { iterations, salt, storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) };
   }
 
-  /** 32 bytes that change with each of the user's credentials. Only the bucket's content gives them. Undefined: no such user. */
+  /**
+   * Derives 32 bytes that change with each of the user's credentials, and that only the bucket's content reveals. Returns undefined if the
+   * user does not exist.
+   */
   deriveKey(user: string): Uint8Array | undefined {
     if (!this.has(user)) return undefined;
     const { image } = this.#metadata;
@@ -95,7 +101,7 @@ export class CredentialStore {
       .digest();
   }
 
-  /** All changes of one user, or none. "conflict": somebody else was quicker. Rejects with a Trouble. */
+  /** Applies all changes of one user atomically. Returns "conflict" if a concurrent change came first. Rejects with a Trouble. */
   async change(user: string, changes: readonly Omit<CredentialChange, "user">[], deadlineMs: number): Promise<"done" | "conflict"> {
     const { image } = this.#metadata;
     const edits = changes.map(({ mechanism, credential }) => [[user, mechanism], credential] as const);
@@ -109,7 +115,7 @@ export class CredentialStore {
     return FILE_CREDENTIALS.get(this.#metadata.image, [user, mechanism]);
   }
 
-  /** "conflict": somebody else was quicker. Rejects with a Trouble. */
+  /** Returns "conflict" if a concurrent change came first. Rejects with a Trouble. */
   async setOfFile({ user, mechanism, credential }: CredentialChange, deadlineMs: number): Promise<"done" | "conflict"> {
     const change = FILE_CREDENTIALS.change(this.#metadata.image, NOBODY, [[[user, mechanism], credential]]);
     const [outcome] = await this.#metadata.alterConfigs([change], deadlineMs);
@@ -121,7 +127,7 @@ export class CredentialStore {
     return this.#ownDecoyKey;
   }
 
-  /** The number that most users have, by mechanism. */
+  /** Returns the iteration count that most users have, by mechanism. */
   #countIterations(): ReadonlyMap<string, number> {
     const usual = new Map<string, number>();
     for (const mechanism of SCRAM_MECHANISMS) {
@@ -141,7 +147,7 @@ function formatCredential({ iterations, salt, storedKey, serverKey }: ScramCrede
   return [iterations, ...[salt, storedKey, serverKey].map((bytes) => Buffer.from(bytes).toString("base64"))].join(",");
 }
 
-/** Undefined: a later release has written something else. */
+/** Returns undefined if a later release has written another format. */
 function parseCredential(text: string): ScramCredential | undefined {
   const [iterations, salt, storedKey, serverKey, rest] = text.split(",");
   if (!/^\d{1,9}$/.test(iterations ?? "") || !salt || !storedKey || !serverKey || rest !== undefined) return undefined;

@@ -27,7 +27,7 @@ export interface FirstUser {
   readonly user: string;
   readonly mechanism: ScramMechanism;
   readonly credential: ScramCredential;
-  /** Undefined: only the salted password was given. */
+  /** This is undefined if only the salted password was given. */
   readonly password?: string | undefined;
   /** The path of password-file. */
   readonly file?: string | undefined;
@@ -89,7 +89,7 @@ export async function makeFirstUser(
   return { user, mechanism, password, credential: makeCredential(mechanism, { saltedPassword, salt, iterations }) };
 }
 
-/** "a=b,c="d,e"" */
+/** Parses options such as `a=b,c="d,e"`. */
 function readOptions(text: string): ReadonlyMap<string, string> {
   const options = new Map<string, string>();
   let end = 0;
@@ -131,7 +131,10 @@ export async function createMissingUsers(firstUsers: readonly FirstUser[], { cre
   }
 }
 
-/** Somebody who has replaced a leaked password in a file or a variable must learn that it still works. */
+/**
+ * Warns if the stored password differs, because an operator who has replaced a leaked password in a file or a variable must learn that the
+ * old one still works.
+ */
 export async function warnIfOtherPassword({ user, mechanism, password }: FirstUser, { credentials, logger }: UserParts): Promise<void> {
   const stored = credentials.find(user, mechanism);
   if (password === undefined || stored === undefined || (await isPasswordOf(mechanism, password, stored))) return;

@@ -5,13 +5,16 @@
 import { type JaasEntry, parseJaasEntry } from "../config/security/jaas-syntax.ts";
 import { loadTrusted, type ReadFile } from "./certificates.ts";
 
-/** Undefined: it is no entry. Where that matters, reading the settings has refused it already. */
+/** Returns undefined if the text is not a JAAS entry. Where that matters, the validation of the settings has already rejected it. */
 export function parseJaas(text: string): JaasEntry | undefined {
   const entry = parseJaasEntry(text);
   return "mistake" in entry ? undefined : entry;
 }
 
-/** `ssl.truststore.*` of an entry for OAUTHBEARER: who may sign the certificate of an issuer. Undefined: public certificate authorities. Throws Trouble "tls-bad-certificate". */
+/**
+ * Loads the certificate authorities that may sign an issuer's certificate, from `ssl.truststore.*` of an OAUTHBEARER entry. Returns
+ * undefined if the public ones apply. Throws Trouble "tls-bad-certificate".
+ */
 export function loadTrustedOf(options: JaasEntry["options"] | undefined, readFile?: ReadFile): string | undefined {
   const find = (name: string): string | undefined => options?.get(`ssl.truststore.${name}`);
   return loadTrusted(

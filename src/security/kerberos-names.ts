@@ -21,7 +21,7 @@ export interface NameRefusal {
 /** `principal`: such as `alice@EXAMPLE.COM` or `app/host@EXAMPLE.COM`. */
 export type KerberosNames = (principal: string) => string | NameRefusal;
 
-/** `parts`: the realm, then the components. Undefined: the rule does not apply. */
+/** `parts` holds the realm, then the components. A rule returns undefined if it does not apply. */
 type Rule = (parts: readonly string[]) => string | NameRefusal | undefined;
 
 const SETTING = "sasl.kerberos.principal.to.local.rules";
@@ -75,7 +75,7 @@ function tryFill(format: string, parts: readonly string[]): string | undefined {
 function compileRulePattern(pattern: string, rule: string): LinearPattern {
   const compiled = compilePattern(pattern);
   if (compiled.kind === "invalid-pattern") throw badRule(rule, `its pattern is wrong in RE2's syntax: ${compiled.reason}`);
-  // RE2 takes these too, with another meaning than Java. A user would get another name than from Kafka.
+  // RE2 accepts these constructs too, but with another meaning than Java. A user would get another name than in Kafka.
   const unescaped = pattern.replace(/\\Q.*?(?:\\E|$)|\\./g, "x");
   if (/\[\^?\]?[^\]]*(?:\[|&&)/.test(unescaped)) throw badRule(rule, "write its character class without && and without a class inside it");
   return compiled;

@@ -1,14 +1,14 @@
 /**
- * The quota for partitions that a client creates and deletes (KIP-599), as one request sees it. A client may begin as long as it is not above its quota, however much it then
- * does at once; afterwards it waits until its rate is below the quota.
+ * The controller mutation quota (KIP-599) for one request, which limits the partitions that a client creates and deletes. A client that is
+ * not above its quota may begin an operation of any size. Afterwards it waits until its rate is below the quota.
  */
 import type { Clock } from "../base/clock.ts";
 import type { RateMeter } from "../base/rates/rate-meter.ts";
 
 export interface MutationQuota {
-  /** Counts the partitions of one topic. False: the client is above its quota, and nothing may be done for this topic. */
+  /** Counts the partitions of one topic. Returns false if the client is above its quota, and then nothing may be done for this topic. */
   tryCount(partitions: number): boolean;
-  /** For the answer: how long the client is throttled, in ms; its connection waits from now on. */
+  /** Returns the throttle time for the response, in ms. The client's connection is paused from now on. */
   throttle(): number;
 }
 
@@ -35,7 +35,7 @@ export function meterMutations({ clock, meter, rate, windowS, isStrict, throttle
         return false;
       }
       meter.count(nowMs, partitions);
-      // As in Kafka: a strict quota throttles nobody who was refused nothing.
+      // As in Kafka, a strict quota throttles a client only if something was rejected.
       if (!isStrict && room < partitions) isAbove = true;
       return true;
     },

@@ -36,7 +36,7 @@ export class PasswordFiles {
     }
   }
 
-  /** False: another broker has written at the same time. */
+  /** Returns false if another broker has written at the same time. */
   async #apply(first: FirstUser, password: string): Promise<boolean> {
     const { credentials, logger, deadlineMs } = this.#parts;
     const { user, mechanism } = first;

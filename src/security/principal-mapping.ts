@@ -6,7 +6,7 @@
 import { compilePattern } from "../base/linear-pattern.ts";
 import { mistake, type Trouble } from "../base/trouble.ts";
 
-/** Undefined: no rule matches, and the client must be refused. */
+/** A mapping returns undefined if no rule matches. The client must then be rejected. */
 export type PrincipalMapping = (subject: string) => string | undefined;
 
 const RULE = /(DEFAULT)|RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?).*?|(.*?)/.source;
@@ -17,7 +17,7 @@ export function parsePrincipalRules(text: string): PrincipalMapping {
   const rules = [...text.trim().matchAll(RULES)].flatMap(([, whole = "", byDefault, pattern, replacement = "", letterCase]) => {
     if (byDefault !== undefined) return [(subject: string): string | undefined => subject];
     if (whole === "") return [];
-    // Nothing may come behind the rule.
+    // No text may follow the rule.
     if (whole === `RULE:${pattern}/${replacement}/${letterCase}`) return [makeRule(pattern ?? "", replacement, letterCase ?? "", whole)];
     throw badRule(whole, "each rule is DEFAULT or RULE:PATTERN/REPLACEMENT/, perhaps with L or U behind it");
   });
@@ -34,7 +34,7 @@ function makeRule(pattern: string, replacement: string, letterCase: string, whol
   const compiled = compilePattern(pattern);
   if (compiled.kind === "invalid-pattern") throw badRule(whole, `its pattern is wrong: ${compiled.reason}`);
   const groups = compiled.groupCount;
-  // A group that the pattern lacks stands for itself. `$12` is the first group and a 2 where there are fewer than twelve.
+  // A reference to a group that the pattern lacks is literal text. With fewer than twelve groups, `$12` is the first group followed by a 2.
   const escaped = replacement.replace(/\$(\d+)/g, (reference: string, group: string) => {
     let number = Number(group);
     while (number > groups && number >= 10) number = Math.floor(number / 10);

@@ -9,7 +9,7 @@ import { OwnResourceType } from "../metadata/own-resources.ts";
 export const QUOTA_ENTITY_TYPES = ["client-id", "ip", "user"] as const;
 export type QuotaEntityType = (typeof QUOTA_ENTITY_TYPES)[number];
 
-/** null: the default, for all of this type without quotas of their own. */
+/** A null name means the default, for all entities of this type without their own quotas. */
 export type QuotaEntity = ReadonlyMap<QuotaEntityType, string | null>;
 
 export const QuotaKey = {

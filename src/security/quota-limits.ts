@@ -3,13 +3,13 @@ import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import type { MapSource } from "../metadata/maps/metadata-map.ts";
 import { QuotaKey, readQuotas } from "./quota-entity.ts";
 
-/** A name; null: the default; undefined: quotas of this level do not look at it. */
+/** A name, or null for the default, or undefined if the quotas of this level ignore this part. */
 type Part = string | null | undefined;
 
 export interface ClientLimit {
   /** What a client may use a second: bytes, percent of the time, or partitions. */
   readonly rate: number;
-  /** Whose use counts together. undefined: of all users, or with all client ids. */
+  /** The user and the client id whose usage is counted together. Undefined means all users, or all client ids. */
   readonly user: string | undefined;
   readonly clientId: string | undefined;
 }
@@ -26,7 +26,7 @@ class ClientLimits {
     this.#rates.set(user, ofUser.set(clientId, rate));
   }
 
-  /** The user comes first, then the client id; a name before its default. */
+  /** Finds the quota that applies. The user takes precedence over the client id, and a name over its default. */
   find(user: string, clientId: string): ClientLimit | undefined {
     for (const userPart of [user, null, undefined]) {
       const ofUser = this.#rates.get(userPart);

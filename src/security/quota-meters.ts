@@ -1,7 +1,10 @@
 /** Measures the recent usage of client quotas, for each set of clients that share a quota. */
 import { RateMeter } from "../base/rates/rate-meter.ts";
 
-/** Clients choose their ids, so unused meters must go. They are looked for each time that the number of meters has doubled. */
+/**
+ * The number of meters at which unused ones are first removed, and again whenever the number has doubled. Clients choose their ids, so the
+ * number would otherwise grow without limit.
+ */
 const MIN_SWEEP = 1_000;
 
 export class QuotaMeters {

@@ -22,7 +22,7 @@ import { QuotaMeters } from "./quota-meters.ts";
 import { BURST_S, LONGEST_FETCH_WAIT_MS, type TenantQuota } from "./tenants/tenant-pacer.ts";
 import { TenantQuotas } from "./tenants/tenant-quotas.ts";
 
-/** Who sends a request, and whose connection waits. */
+/** The client that sends a request, and whose connection is paused when it is throttled. */
 export interface QuotaClient {
   readonly clientId: string | null;
   readonly connection: Who & {
@@ -48,7 +48,7 @@ export interface QuotasOptions {
   readonly metadata: { readonly image: MapSource };
 }
 
-/** What a fetch may take: `maxBytes`, or nothing for `throttleMs`. */
+/** A fetch may return up to `maxBytes`, or nothing for `throttleMs`. */
 export interface FetchRoom {
   readonly maxBytes: number;
   readonly throttleMs: number;
@@ -56,7 +56,7 @@ export interface FetchRoom {
 
 const UNLIMITED: FetchRoom = { maxBytes: Number.POSITIVE_INFINITY, throttleMs: 0 };
 
-/** What is limited; the label of metrics. */
+/** The kinds of quota. They are also the label values of the metrics. */
 const KINDS = ["produce", "fetch", "request", "mutation", "connection"] as const;
 type Kind = (typeof KINDS)[number];
 type ClientQuota = Exclude<Kind, "connection">;
@@ -82,14 +82,14 @@ export class Quotas {
     this.#throttled = mapKinds((kind) => new ThrottleMetrics(metrics, kind));
   }
 
-  /** Counts a Produce request. Answers how long its client is throttled, in ms; its connection waits from now on. */
+  /** Counts a Produce request, and returns the throttle time in ms. The client's connection is paused from now on. */
   countProduced(client: QuotaClient, bytes: number): number {
     const { produced } = this.#refresh();
     const ownMs = produced.isEmpty ? 0 : this.#count("produce", produced.find(...namesOf(client)), client, bytes);
     return Math.max(ownMs, this.#countForTenant("produce", client, bytes));
   }
 
-  /** Counts what a Fetch answers. See `countProduced`. */
+  /** Counts the bytes of a Fetch response. See `countProduced`. */
   countFetched(client: QuotaClient, bytes: number): number {
     const { fetched } = this.#refresh();
     if (bytes === 0) return 0;
@@ -111,7 +111,10 @@ export class Quotas {
     return Math.max(ownMs, this.#countForTenant("request", client, percentOfSecond));
   }
 
-  /** For a request that creates or deletes partitions. `isStrict`: what is above the quota is refused. Otherwise the client is only throttled. */
+  /**
+   * Returns the quota for a request that creates or deletes partitions. With `isStrict`, mutations above the quota are rejected. Otherwise
+   * the client is only throttled.
+   */
   limitMutations(client: QuotaClient, isStrict: boolean): MutationQuota {
     const { mutations } = this.#refresh();
     const limit = mutations.isEmpty ? undefined : mutations.find(...namesOf(client));
@@ -122,7 +125,7 @@ export class Quotas {
     return meterMutations({ clock, meter, rate: limit.rate, windowS: this.#mutationWindowS, isStrict, throttle });
   }
 
-  /** Before anything is read for a Fetch. A client above its quota gets nothing, and its connection waits. */
+  /** Called before anything is read for a Fetch. A client above its quota gets no records, and its connection is paused. */
   getFetchRoom(client: QuotaClient): FetchRoom {
     const own = this.#getOwnFetchRoom(client);
     const pacer = client.relayed === undefined ? this.tenants.find(client.connection)?.pacer : undefined;
@@ -140,12 +143,12 @@ export class Quotas {
     if (limit === undefined || client.relayed !== undefined) return UNLIMITED;
     const nowMs = this.#options.clock.monotonicMs();
     const roomBytes = this.#meters.fetch.get(keyOf(limit), nowMs).getRoom(nowMs, limit.rate, this.#windowS);
-    // One sample's worth at least, or a client that is always at its quota would fetch a few bytes at a time.
+    // The fetch gets at least one quota window's worth. Otherwise a client that is always at its quota would fetch a few bytes at a time.
     if (roomBytes >= 0) return { maxBytes: Math.ceil(Math.max(roomBytes, limit.rate * this.#sampleS)), throttleMs: 0 };
     return { maxBytes: 0, throttleMs: this.#throttle(client, (-roomBytes / limit.rate) * 1000, "fetch", limit) };
   }
 
-  /** A connection has come from `host`. Answers how long before its quota the connection came, in ms; 0: it is welcome. */
+  /** Counts a new connection from `host`. Returns how many milliseconds too early it came for the quota, or 0 if it is allowed. */
   countConnection(host: string): number {
     const rate = this.#refresh().findConnectionRate(host);
     if (rate === undefined) return 0;
@@ -170,13 +173,14 @@ export class Quotas {
     return room >= 0 ? 0 : this.#throttle(client, (-room / limit.rate) * 1000, kind, limit, maxThrottleMs);
   }
 
-  /** No connection is paused, because its next request waits at the pacer. */
+  /** No connection is paused, because its next request waits in the tenant's rate limiter. */
   #countForTenant(quota: TenantQuota, client: QuotaClient, amount: number): number {
     const use = this.tenants.find(client.connection);
     if (use === undefined || client.relayed !== undefined) return 0;
     const { pacer, counts } = use;
     counts[quota].amount += amount;
-    // The pacer has counted a Produce request already. One slow request, or a pause of the broker in it, stops a tenant for one window at most.
+    // The rate limiter has already counted a Produce request. One slow request, or a broker pause during it, stops a tenant for at most one
+    // window.
     if (quota === "fetch") pacer.count(quota, amount);
     else if (quota === "request") pacer.count(quota, Math.min(amount, (pacer.getRate(quota) ?? 0) * this.#sampleS));
     const throttleMs = Math.min(pacer.getThrottleMs(quota), MAX_THROTTLE_MS);
@@ -196,7 +200,7 @@ export class Quotas {
   }
 }
 
-/** The largest throttle time that an answer can carry. */
+/** The largest throttle time that a response can carry. */
 const MAX_THROTTLE_MS = 2 ** 31 - 1;
 
 function mapKinds<Value>(make: (kind: Kind) => Value): Readonly<Record<Kind, Value>> {

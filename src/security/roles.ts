@@ -1,6 +1,6 @@
 /**
- * Roles: names for the ACLs that one kind of user needs. Nothing of a role is stored but its ACLs, so that Kafka's tools see and change them. Which roles a user has
- * is therefore read from its ACLs.
+ * A role is a name for the ACLs that one kind of user needs. Only a role's ACLs are stored, so that Kafka's tools see and change them.
+ * Which roles a user has is therefore read from its ACLs.
  *
  * `api/permissions.ts` says what each API needs; `test/unit/security/roles.test.ts` compares.
  */
@@ -17,13 +17,13 @@ interface Role {
   readonly summary: string;
   /** Operations by type of resource. */
   readonly permissions: ReadonlyMap<number, readonly Operation[]>;
-  /** Types of resources that must be named, if need be with "*": nobody gets all of them by accident. */
+  /** The resource types that must be named explicitly, if necessary with "*", so that nobody gets all of them by accident. */
   readonly needs: readonly number[];
 }
 
 const SEES = [DESCRIBE, DESCRIBE_CONFIGS] as const;
 
-/** From much to little: of two roles that explain the same ACLs, the first is shown. */
+/** The roles, from the most to the least powerful. If two roles explain the same ACLs, the first is shown. */
 export const ROLES = {
   admin: {
     summary: "everything, also users and ACLs",
@@ -73,8 +73,8 @@ export type RoleName = keyof typeof ROLES;
 export const ROLE_NAMES = Object.keys(ROLES) as readonly RoleName[];
 
 /**
- * `scope` empty: the whole cluster. Otherwise only what it names, and nothing of the cluster. `tenant`: the principal is inside it, so "all"
- * means all of that tenant.
+ * Returns the ACLs of a role. An empty `scope` means the whole cluster. Otherwise the ACLs cover only the resources in it, and not the
+ * cluster resource. With `tenant`, the principal is inside that tenant, so "all" means all of the tenant's resources.
  */
 export function expandRole(role: RoleName, principal: string, scope: readonly AclPattern[], tenant?: string): readonly Acl[] {
   const acls = expandScope(role, principal, scope);
@@ -88,7 +88,7 @@ function makeImportsAcl(principal: string): Acl {
 }
 
 const IMPORTS_PATTERN: AclPattern = { resourceType: TOPIC, patternType: PatternType.LITERAL, resourceName: PROTO_IMPORTS };
-/** Also that of a tenant. */
+/** Returns whether this is the pattern for Protobuf imports, either the cluster's or a tenant's. */
 const isImportsPattern = (pattern: AclPattern): boolean =>
   [IMPORTS_PATTERN, narrowToTenant(IMPORTS_PATTERN, tryReadTenantName(pattern.resourceName) ?? "")]
     .map(keyOfPattern)
@@ -149,12 +149,12 @@ function explainUser(held: readonly Acl[]): readonly HeldRoles[] {
   const ofPatterns = [...Map.groupBy(held, keyOfPattern).values()];
   const isTelling = ([acl]: readonly Acl[]): boolean => acl?.resourceType === TOPIC || acl?.resourceType === GROUP;
   const telling = ofPatterns.filter(isTelling).map((each) => explain(each, ROLE_NAMES));
-  // On other resources several roles have the same operations. There the user has those that its topics and groups tell.
+  // On other resource types, several roles have the same operations. There the user is given the roles that its topic and group ACLs show.
   const names = ROLE_NAMES.filter((name) => telling.some(({ roles }) => roles.includes(name)));
   return [...telling, ...ofPatterns.filter((each) => !isTelling(each)).map((each) => explain(each, names))];
 }
 
-/** A row for each role of a user. `role` null: ACLs that no role explains; `weir acl list` shows them. */
+/** Returns a row for each role of a user. A null `role` stands for ACLs that no role explains, which `weir acl list` shows. */
 export function summarizeRoles(acls: readonly Acl[]) {
   const rows = findRoles(acls).flatMap((each) => [...each.roles, ...(each.hasOthers ? [null] : [])].map((role) => ({ ...each, role })));
   const byRole = [...Map.groupBy(rows, ({ principal, role }) => JSON.stringify([principal, role])).entries()].sort();
@@ -186,7 +186,8 @@ function explain(held: readonly Acl[], candidates: readonly RoleName[]): HeldRol
 }
 
 /**
- * The ACLs that go with a role, and that no other role of the user needs. `held`: all ACLs of the user. `scope` empty: wherever the user has the role.
+ * Returns the ACLs to delete when a role is revoked, except those that another role of the user needs. `held` has all ACLs of the user. An
+ * empty `scope` means wherever the user has the role.
  */
 export function listRevocations(role: RoleName, scope: readonly AclPattern[], held: readonly Acl[], tenant?: string): readonly Acl[] {
   const narrowed = tenant === undefined ? [] : scope.map((pattern) => narrowToTenant(pattern, tenant));

@@ -68,7 +68,7 @@ export function xor(left: Uint8Array, right: Uint8Array): Uint8Array {
   return left.map((byte, index) => byte ^ (right[index] ?? 0));
 }
 
-/** In a time that says nothing of where they differ. */
+/** Compares in constant time, so that the duration does not reveal where the secrets differ. */
 export function isSameSecret(left: Uint8Array, right: Uint8Array): boolean {
   return left.length === right.length && timingSafeEqual(left, right);
 }

@@ -1,6 +1,6 @@
 /**
  * Handles expired delegation tokens. Their connections end at once. The tokens are removed from the metadata log every
- * `delegation.token.expiry.check.interval.ms`, by whichever broker looks first.
+ * `delegation.token.expiry.check.interval.ms`, by whichever broker checks first.
  */
 
 import type { Clock, TimerHandle } from "../base/clock.ts";
@@ -14,7 +14,7 @@ export interface TokenExpiryOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly checkEveryMs: number;
-  /** For the removal. */
+  /** The timeout for removing expired tokens. */
   readonly deadlineMs: number;
   /** Closes the connections of tokens that cannot be used any more. */
   readonly endLogins: () => void;
@@ -57,7 +57,7 @@ export class TokenExpiry {
 
   async #removeExpired(): Promise<void> {
     const { tokens, clock, logger, deadlineMs } = this.#options;
-    // A token that only may have expired is refused here, but other brokers may know better.
+    // A token that only may have expired is rejected here but not removed, because other brokers may have a better clock.
     const nowMs = clock.earliestWallMs();
     const expired = [...tokens.list()].filter(([, token]) => token.expiresMs < nowMs).map(([tokenId]) => tokenId);
     if (expired.length === 0) return;

@@ -24,7 +24,7 @@ export interface DelegationToken {
   readonly expiresMs: number;
   /** It cannot be renewed beyond this time. */
   readonly maxMs: number;
-  /** The login that has asked for it had groups. The token has none of their permissions, and must not escape their DENY. */
+  /** Set if the session that requested the token had groups. The token has none of their permissions, and must not escape their DENY. */
   readonly hasUnknownGroups?: true;
 }
 
@@ -40,7 +40,7 @@ export const TOKENS = new MetadataMap<string, DelegationToken>({
 export interface TokenStoreOptions {
   readonly metadata: Pick<ClusterMetadata, "image" | "alterConfigs">;
   readonly clock: Clock;
-  /** "": nobody can have a token. */
+  /** The value of `delegation.token.secret.key`. If it is "", tokens are disabled. */
   readonly secretKey: string;
 }
 
@@ -60,7 +60,7 @@ export class TokenStore {
     return this.#options.secretKey !== "";
   }
 
-  /** By token id. Those that have expired are among them until they are removed. */
+  /** Lists the tokens with their ids, including expired ones that are not removed yet. */
   *list(): Generator<readonly [tokenId: string, token: DelegationToken]> {
     for (const tokenId of TOKENS.resources(this.#options.metadata.image)) {
       const token = this.find(tokenId);
@@ -76,7 +76,10 @@ export class TokenStore {
     return this.#getIds(this.#options.metadata.image).get(Buffer.from(hmac).toString("base64"));
   }
 
-  /** The same for the same key, and nearly always another one for another. Undefined without a key. Too short, and too slow to make, to find the key by it. */
+  /**
+   * Returns a fingerprint of the secret key, or undefined without a key. Different keys nearly always have different fingerprints. It is
+   * too short, and too slow to compute, to reveal the key.
+   */
   async markKey(clusterId: string): Promise<string | undefined> {
     const { secretKey } = this.#options;
     if (secretKey === "") return undefined;
@@ -88,7 +91,7 @@ export class TokenStore {
     return createHmac("sha512", this.#options.secretKey).update(tokenId).digest();
   }
 
-  /** As clients use it for the login. */
+  /** Returns the token's HMAC in base64, which clients use as the password. */
   makePassword(tokenId: string): string {
     return Buffer.from(this.makeHmac(tokenId)).toString("base64");
   }
@@ -102,7 +105,10 @@ export class TokenStore {
     return token !== undefined && !this.hasExpired(token);
   }
 
-  /** Replaces what `find` says now; undefined removes it. "conflict": somebody else was quicker. Rejects with a Trouble. */
+  /**
+   * Replaces the tokens as `find` returns them now, or removes them if `token` is undefined. Returns "conflict" if a concurrent change came
+   * first. Rejects with a Trouble.
+   */
   async change(tokenIds: readonly string[], token: DelegationToken | undefined, deadlineMs: number): Promise<"done" | "conflict"> {
     const { metadata } = this.#options;
     const changes = tokenIds.map((tokenId) => TOKENS.change(metadata.image, tokenId, [[tokenId, token]]));

@@ -1,19 +1,19 @@
 /** Caches ACL decisions by client and resource. Clients use the same few topics in each request. */
 import type { AclResource, Operation, Who } from "./authorizer.ts";
 
-/** Clients choose names: above it the cache starts over. */
+/** The number of decisions at which the cache is cleared, because clients choose the resource names. */
 const MAX_VERDICTS = 10_000;
-/** More than there are operations. */
+/** An upper bound of the number of ACL operations. */
 const OPERATIONS = 32;
 
-/** By name of the resource, for each type and operation. */
+/** The decisions by resource name, for each resource type and operation. */
 type Verdicts = Map<string, boolean>[];
 
 export class VerdictCache {
   readonly #byPrincipal = new Map<string, Map<string, Verdicts>>();
   #count = 0;
 
-  /** `host`: all that tells the connections of one principal apart, which may be nothing. */
+  /** `host` holds everything that distinguishes the connections of one principal, and may be empty. */
   get({ principal, host }: Who, operation: Operation, type: AclResource, name: string): boolean | undefined {
     return this.#byPrincipal.get(principal)?.get(host)?.[type * OPERATIONS + operation]?.get(name);
   }

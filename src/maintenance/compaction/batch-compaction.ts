@@ -1,9 +1,10 @@
 /**
- * What log compaction leaves of one batch: the records whose key has no newer one. They keep their offsets, bytes and order, and the batch keeps the offsets that it covers, its producer and its sequence
- * (Kafka's Cleaner and MemoryRecords.filterTo).
+ * Compacts one batch. It keeps the records whose key has no newer record. They keep their offsets, bytes and order, and the batch keeps the
+ * offsets that it covers, its producer and its sequence (Kafka's Cleaner and MemoryRecords.filterTo).
  *
- * A tombstone (a record without a value) must outlive the records that it deletes: for `delete.retention.ms` from the first run that has met it, so that readers who have seen an older value
- * see the tombstone too. That run writes the end of this time, the delete horizon, where the batch's base timestamp was (KIP-534).
+ * A tombstone (a record without a value) must outlive the records that it deletes: for `delete.retention.ms` from the first run that has
+ * met it, so that readers who have seen an older value see the tombstone too. That run writes the end of this time, the delete horizon,
+ * where the batch's base timestamp was (KIP-534).
  */
 import { assert } from "../../base/assert.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -37,14 +38,17 @@ export interface BatchCompactionOptions {
   readonly keyTables: KeyTables;
   /** The newest offset of each key that has new records. */
   readonly map: KeyMap;
-  /** The transaction that the batch belongs to was aborted. */
+  /** Returns whether the batch belongs to an aborted transaction. */
   readonly isAborted: (batch: StoredBatch) => boolean;
-  /** `Clock.earliestWallMs`: horizons before it have passed. */
+  /** The current time by `Clock.earliestWallMs`. Delete horizons before it have passed. */
   readonly nowMs: number;
-  /** `Clock.latestWallMs`: new horizons count from it. */
+  /** The current time by `Clock.latestWallMs`. New delete horizons count from it. */
   readonly latestMs: number;
   readonly deleteRetentionMs: number;
-  /** The keys of all records below it were noted, in this run or an earlier one. A tombstone above it may still have older values to delete. */
+  /**
+   * The keys of all records below this offset were added to the offset map, in this run or an earlier one. A tombstone above it may still
+   * have older values to delete.
+   */
   readonly endOffset: number;
   /** See `CompactionPlan`. */
   readonly keptOffset: number;
@@ -54,7 +58,7 @@ export interface BatchCompactionOptions {
 
 /** A longer `delete.retention.ms` means for ever, and no horizon is written. Go clients overflow at timestamp deltas of 292 years. */
 const MAX_DELETE_RETENTION_MS = 100 * 365 * 86_400_000;
-/** A delete horizon adds up to 9 bytes to each record, and the smallest record has 7. */
+/** The size limit for a batch's decompressed records. A delete horizon adds up to 9 bytes to each record, and the smallest record has 7. */
 const MAX_RECORDS_BYTES = 3 * MAX_DECOMPRESSED_BATCH_BYTES;
 
 /** Records of a batch, decompressed. Throws the Trouble "batch-unreadable". */
@@ -82,8 +86,8 @@ export function findHorizon(bytes: Uint8Array, keptOffset: number, decompress: D
 }
 
 /**
- * Answers `bytes` itself when all records stay, and undefined when none does. Markers stay as they are. Records without a key
- * go, as in Kafka; a topic has some when it was not compacted before.
+ * Returns `bytes` itself if all records are kept, and undefined if none is. Transaction markers are unchanged. Records without a key are
+ * removed, as in Kafka. A topic can have such records if it was not compacted before.
  */
 export function compactBatch(bytes: Uint8Array, options: BatchCompactionOptions): Uint8Array | undefined {
   const batch = readStoredBatch(viewOf(bytes), 0);
@@ -104,7 +108,7 @@ export function compactBatch(bytes: Uint8Array, options: BatchCompactionOptions)
   return writeBatch(bytes, batch, rest, horizonMs, options);
 }
 
-/** Undefined: the batch's timestamps cannot be written relative to it. */
+/** Returns the new delete horizon, or undefined if the batch's timestamps cannot be written relative to it. */
 function chooseHorizon({ baseTimestampMs }: StoredBatch, { latestMs, deleteRetentionMs }: BatchCompactionOptions): number | undefined {
   const horizonMs = latestMs + deleteRetentionMs;
   return deleteRetentionMs <= MAX_DELETE_RETENTION_MS && Math.abs(baseTimestampMs - horizonMs) <= Number.MAX_SAFE_INTEGER
@@ -132,7 +136,7 @@ function writeBatch(
   const bytes = new Uint8Array(BATCH_HEADER_BYTES + packed.length);
   bytes.set(old.subarray(0, BATCH_HEADER_BYTES));
   bytes.set(packed, BATCH_HEADER_BYTES);
-  // A DataView would give each batch an ArrayBuffer, and those make a collection long.
+  // A DataView would give each batch an ArrayBuffer, and those slow down garbage collection.
   setInt32(bytes, LENGTH_AT, bytes.length - BATCH_LOG_OVERHEAD);
   setInt32(bytes, RECORD_COUNT_AT, count);
   if ((attributes & LOG_APPEND_TIME_BIT) === 0) setInt64Number(bytes, MAX_TIMESTAMP_AT, Math.max(maxTimestampMs, NO_TIMESTAMP));
@@ -144,7 +148,10 @@ function writeBatch(
   return bytes;
 }
 
-/** What stands for a batch of which no record is left, where its offsets or its header are needed. A marker becomes an ordinary batch. */
+/**
+ * Returns the empty batch that replaces one with no records left, where its offsets or its header are still needed. A marker becomes an
+ * ordinary batch.
+ */
 export function emptyBatch(bytes: Uint8Array, crc32c: Crc32c): Uint8Array {
   const { attributes, baseOffset, leaderEpoch } = readStoredBatch(viewOf(bytes), 0);
   if ((attributes & CONTROL_BIT) !== 0) return makeEmptyBatch({ baseOffset, offsets: 1, leaderEpoch }, crc32c);

@@ -21,20 +21,20 @@ export interface CompactionTools extends RewriteTools {
   readonly keyTables: KeyTables;
 }
 
-/** What decides about a batch. */
+/** The offsets and settings that decide what happens to each batch. */
 export interface BatchPlan {
-  /** Below it, the last run has been. */
+  /** The offset below which the previous run has compacted the log. */
   readonly compactedEnd: number;
   /** The end of the last range. Or `compactedEnd`, for a run that only removes expired tombstones. */
   readonly endOffset: number;
-  /** The batch at this offset keeps its tombstones or its marker. Infinity: none does. */
+  /** The batch at this offset keeps its tombstones or its marker. It is Infinity if no batch does. */
   readonly keptOffset: number;
   /** Where the newest checkpoint ends. */
   readonly stateEnd: number;
   /** All transactions with records in the ranges have ended below it. */
   readonly decidedEnd: number;
   readonly aborted: readonly AbortedTransaction[];
-  /** No owner tells readers of transactions that were aborted below it, now or later. */
+  /** No leader reports transactions that were aborted below this offset to consumers, now or later. */
   readonly purgedEnd: number;
   readonly deleteRetentionMs: number;
   /** As in `BatchCompactionOptions`. */
@@ -53,7 +53,7 @@ export interface CompactionCounts {
   /** Records that were removed because they have no key. */
   readonly keylessCount: number;
   readonly mapBytes: number;
-  /** The earliest delete horizon of the tombstones that are left. Infinity: there is none. */
+  /** The earliest delete horizon of the remaining tombstones, or Infinity if there is none. */
   readonly horizonMs: number;
 }
 
@@ -63,9 +63,9 @@ export class CompactionJob extends RewriteJob {
   readonly #tools: CompactionTools;
   readonly #map: KeyMap;
   readonly #isAborted: BatchCompactionOptions["isAborted"];
-  /** Producers whose transaction goes on behind the last batch of the first pass. */
+  /** The producers whose transaction is still open after the last batch of the first pass. */
   readonly #open = new Set<number>();
-  /** The map has got full at this offset, which may be within a range and within a batch. */
+  /** The offset at which the offset map became full. It may be inside a range and inside a batch. */
   #fullAt: number | undefined;
   #rules: BatchRules | undefined;
   #horizonMs = Number.POSITIVE_INFINITY;
@@ -96,7 +96,7 @@ export class CompactionJob extends RewriteJob {
   /** The run ends where the plan does, or where the map is full. */
   endFirstPass(): { readonly endOffset: number; readonly forkLimit: number } {
     const plan = this.#plan;
-    // A full map may know keys above its end. That is no harm: they have newer records, which stay where they are.
+    // A full map may contain keys from above its end offset. That does no harm, because those keys have newer records, which are kept.
     const hasKeysBehind = this.#fullAt !== undefined;
     const endOffset = this.#fullAt ?? Math.max(plan.endOffset, plan.compactedEnd);
     // A fork that ends within a transaction aborts it, and needs the records that this one has superseded.
@@ -129,7 +129,10 @@ export const COMPACTION_JOB: JobKind<CompactionInput, CompactionJob, CompactionT
   begin: (input, tools) => new CompactionJob(input, tools),
 };
 
-/** Notes the records from `fromOffset` on. If the map gets full, answers an offset below which all are noted. An empty map takes at least one. */
+/**
+ * Adds the keys of the records from `fromOffset` on to the map. If the map fills up, it returns an offset below which all keys were added.
+ * An empty map accepts at least one key.
+ */
 function noteBatch(map: KeyMap, records: Uint8Array, { baseOffset, recordCount }: StoredBatch, fromOffset: number): number | undefined {
   const nextOffset = (): number => {
     const record = nextRecord(records, records.length);
@@ -150,7 +153,7 @@ function noteBatch(map: KeyMap, records: Uint8Array, { baseOffset, recordCount }
 /** The second pass: what becomes of each batch, in offset order. */
 function makeRules({ stateEnd, purgedEnd }: BatchPlan, options: BatchCompactionOptions): BatchRules {
   const { endOffset, keptOffset, crc32c } = options;
-  /** Producers of which records are left in a transaction that has not ended yet. */
+  /** The producers that have retained records in a transaction that has not ended yet. */
   const remaining = new Set<number>();
   let lastEpoch = -1;
   const empty = (old: Uint8Array): NewBatch => ({ bytes: emptyBatch(old, crc32c), maxTimestampMs: NO_TIMESTAMP });

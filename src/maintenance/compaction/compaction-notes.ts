@@ -4,11 +4,14 @@
  */
 import type { CompactionRules } from "../../partition/topic-rules.ts";
 
-/** Tombstones of a busy partition are removed by its next ordinary run. They get a run of their own when none has come within this time. */
+/**
+ * The longest time that expired tombstones wait for an ordinary run, which removes them in a busy partition. After it they get a run of
+ * their own.
+ */
 const EXPIRY_DELAY_MS = 6 * 3_600_000;
-/** An ordinary run finds the delete horizons too. */
+/** The longest wait before the log is scanned for its delete horizons. An ordinary run finds them too. */
 const SCAN_DELAY_MS = 3_600_000;
-/** A partition that keeps failing is left out for twice as many intervals each time, up to this number. */
+/** The longest backoff of a partition that keeps failing, in check intervals. The backoff doubles after each failure. */
 const MAX_PAUSE_INTERVALS = 63;
 
 export class CompactionNotes {
@@ -16,17 +19,20 @@ export class CompactionNotes {
   /** When the compacted end was first seen. */
   #seenMs = 0;
   #dirtySinceMs: number | undefined;
-  /** The earliest delete horizon below the compacted end. Undefined: not known. */
+  /** The earliest delete horizon below the compacted end, or undefined if it is not known. */
   #horizonMs: number | undefined;
   #minLagMs = 0;
   #agedEnd = 0;
-  /** An end of the log that was seen at `sinceMs`, and becomes the aged end next. */
+  /** A log end offset that was seen at `sinceMs`, and that becomes the next `agedEnd`. */
   #aging: { readonly endOffset: number; readonly sinceMs: number } | undefined;
   #keepsLastBatch = false;
   #failures = 0;
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** When a record was first seen that no run has seen. Ranges cannot tell: they have producers' timestamps, and only the newest one. */
+  /**
+   * When this broker first saw a dirty (not yet compacted) record. The ranges cannot tell, because each has only its newest producer
+   * timestamp.
+   */
   get dirtySinceMs(): number | undefined {
     return this.#dirtySinceMs;
   }

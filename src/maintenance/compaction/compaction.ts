@@ -1,6 +1,8 @@
 /**
- * Which compacted partitions are cleaned, and when: Kafka's rules (LogCleanerManager), by ranges of objects instead of segments. A partition is due when the part that no run has seen is at least
- * `min.cleanable.dirty.ratio` of the log, and is worth a run: 16 MiB, or six hours old. `segment.bytes` and `segment.ms` lower these. `max.compaction.lag.ms` makes it due in any case. The dirtiest first, `log.cleaner.threads` at a time.
+ * Which compacted partitions are cleaned, and when: Kafka's rules (LogCleanerManager), by ranges of objects instead of segments. A
+ * partition is due when its dirty (not yet compacted) part is at least `min.cleanable.dirty.ratio` of the log, and is worth a run: 16 MiB,
+ * or six hours old. `segment.bytes` and `segment.ms` lower these. `max.compaction.lag.ms` makes it due in any case. The dirtiest first,
+ * `log.cleaner.threads` at a time.
  *
  * Tombstones that have expired get a run of their own if no other one comes (`compaction-notes.ts`).
  *
@@ -41,9 +43,9 @@ export interface CompactionOptions extends PartitionCompactionOptions, PeriodicO
   readonly ranges: CommittedRangesPort;
   readonly topicRules: TopicRulesCache;
   readonly hold?: RecordHold;
-  /** The object is small, and merging is about to join it with others. */
+  /** Returns whether the range's object is small, and merging is about to join it with others. */
   readonly isMergedSoon: (range: CommittedRange) => boolean;
-  /** Readers no longer get what lies below in memory or in the WAL. */
+  /** Stops serving the records below `endOffset` from memory or from the WAL. */
   readonly noteCompacted: (stream: StreamId, endOffset: number) => void;
   /** Resolves when all records of the WAL are in objects. Rejects with a Trouble, or with `signal.reason`. */
   readonly upload: (signal: AbortSignal) => Promise<void>;
@@ -56,23 +58,29 @@ interface Candidate {
   readonly topic: TopicView;
   readonly stream: StreamId;
   readonly notes: CompactionNotes;
-  /** Undefined: the new records can wait. */
+  /** The dirty ratio, or undefined if the new records can wait. */
   readonly dirtyRatio: number | undefined;
   readonly tombstones: "scan" | "expire" | undefined;
-  /** Where a run of now would end. */
+  /** The offset at which a run would end if it started now. */
   readonly dueEnd: number;
 }
 
 const WORTHWHILE_BYTES = 16 * 1024 * 1024;
-/** A run costs two write requests at least. With 1,000 partitions at 1 MB/s, one an hour for each would cost as much as all uploads and merges. */
+/**
+ * The age of dirty records from which a run is worthwhile. A run costs at least two write requests. With 1,000 partitions at 1 MB/s, one
+ * run an hour for each would cost as much as all uploads and merges.
+ */
 const WORTHWHILE_MS = 6 * 3_600_000;
-/** A range costs two or three requests each time that it is read, whatever its size. */
+/** The size below which a range counts as small. Reading a range costs two or three requests, whatever its size. */
 const SMALL_RANGE_BYTES = 1024 * 1024;
 const FEW_RANGES = 16;
-/** Looking at all partitions may take longer than a run over one. */
+/** The time after which the due partitions are listed again. Checking all partitions may take longer than compacting one. */
 const LIST_AGAIN_MS = 5_000;
 
-/** Leading ranges that may be cleaned: below `limit`, and old enough by their timestamps or below `agedEnd`. A least age of 0 allows all. */
+/**
+ * Returns the leading ranges that may be compacted. They are below `limit`, and either old enough by their timestamps or below `agedEnd`. A
+ * `minLagMs` of 0 allows any age.
+ */
 export function findCompactable(
   ranges: readonly CommittedRange[],
   limit: number,
@@ -86,8 +94,8 @@ export function findCompactable(
 }
 
 /**
- * Leaves out what merging is about to join, if it is much. An hour of uploads has 360 small ranges for each of 1,000 partitions: to read all of them costs a hundred times as much as to
- * merge them first.
+ * Leaves out the small ranges that are about to be merged, if there are many. An hour of uploads has 360 small ranges for each of 1,000
+ * partitions. Reading all of them costs a hundred times as much as merging them first.
  */
 export function leaveToMerging(
   ranges: readonly CommittedRange[],
@@ -105,7 +113,7 @@ export function leaveToMerging(
   return ranges;
 }
 
-/** Those of a log's ranges that no run has seen. */
+/** Returns the dirty ranges of a log, which no run has compacted yet. */
 function findDirty(ranges: readonly CommittedRange[], compactedEnd: number): readonly CommittedRange[] {
   const first = ranges.findIndex((range) => range.endOffset > compactedEnd);
   return first < 0 ? [] : ranges.slice(first);
@@ -128,12 +136,15 @@ function sizeOf(ranges: readonly CommittedRange[]): number {
   return ranges.reduce((sum, range) => sum + range.sizeBytes, 0);
 }
 
-/** The age of the oldest record, which was there at `sinceMs`. The first range does not tell, as its records may lie in the future. */
+/**
+ * Returns the age of the oldest record, which already existed at `sinceMs`. The first range alone is not enough, because its timestamps may
+ * lie in the future.
+ */
 function findAge(ranges: readonly CommittedRange[], nowMs: number, sinceMs = nowMs): number {
   return nowMs - ranges.reduce((oldest, { maxTimestampMs }) => Math.min(oldest, maxTimestampMs), sinceMs);
 }
 
-/** The share of the log that no run has seen; undefined: it can wait. */
+/** Returns the dirty share of the log, or undefined if compaction can wait. */
 export function getDirtyRatio(
   ranges: readonly CommittedRange[],
   compactedEnd: number,
@@ -160,7 +171,7 @@ export class Compaction {
   #notes = new Map<StreamKey, CompactionNotes>();
   readonly #running = new Set<StreamKey>();
   #dirtyBytes = 0;
-  /** The last look at the partitions has found records in the WAL whose `max.compaction.lag.ms` ends before their upload is due. */
+  /** Whether the last check found records in the WAL whose `max.compaction.lag.ms` ends before their upload is due. */
   #isUploadWanted = false;
   #uploadedMs = Number.NEGATIVE_INFINITY;
 
@@ -194,15 +205,15 @@ export class Compaction {
   }
 
   /**
-   * Until nothing is due. A partition has one run, or one in each round for as long as its keys fill the map. Records that arrive meanwhile wait
-   * for `log.cleaner.backoff.ms`: with a small `max.compaction.lag.ms`, each upload would cause a rewrite.
+   * Compacts until nothing is due. A partition gets one run, or one in each round as long as its keys fill the offset map. Records that
+   * arrive meanwhile wait for `log.cleaner.backoff.ms`. Otherwise, with a small `max.compaction.lag.ms`, each upload would cause a rewrite.
    */
   async run(): Promise<void> {
     const finishedMs = new Map<StreamKey, number>();
     for (let hasMore = true; hasMore; ) hasMore = await this.#runRound(finishedMs);
   }
 
-  /** Each partition that is due has one turn. True: some need another one. `finishedMs` has the time of the last turn of the others. */
+  /** Gives each due partition one run, and returns true if some need another. `finishedMs` holds the time of the last run of the others. */
   async #runRound(finishedMs: Map<StreamKey, number>): Promise<boolean> {
     const { metadata, clock } = this.#options;
     const sinceMs = clock.monotonicMs() - this.#intervalMs;
@@ -236,7 +247,10 @@ export class Compaction {
     return Math.max(this.#options.config.getNumber("log.cleaner.threads"), 1);
   }
 
-  /** Only objects are compacted, so the wait for an upload would add to the wait for the next check. `mayUpload`: no run has begun yet. */
+  /**
+   * Lists the due partitions, and first uploads the WAL if that is needed. Only objects are compacted, so the wait for an upload would
+   * otherwise add to the wait for the next check. `mayUpload` is true if no run has begun yet.
+   */
   async #listDueAfterUpload(mayUpload: boolean): Promise<readonly Candidate[]> {
     const { clock, config, upload } = this.#options;
     const due = await this.#listDue();
@@ -258,7 +272,7 @@ export class Compaction {
     return log instanceof PartitionLog && log.highWatermark > log.stream.committedEndOffset;
   }
 
-  /** The dirtiest first. */
+  /** Lists the due partitions, the dirtiest first. */
   async #listDue(): Promise<readonly Candidate[]> {
     const { metadata, ownership, topicRules, clock } = this.#options;
     const nowMs = clock.earliestWallMs();
@@ -295,7 +309,7 @@ export class Compaction {
     return due.sort((left, right) => (right.dirtyRatio ?? 0) - (left.dirtyRatio ?? 0));
   }
 
-  /** As `#getRanges`, with the live members of pages in their place. Rejects with a Trouble. */
+  /** Like `#getRanges`, but each metadata page is replaced by the live ranges that it lists. Rejects with a Trouble. */
   async #readRanges(stream: StreamId, listed = this.#getRanges(stream)): Promise<readonly CommittedRange[]> {
     const { metadata, ranges } = this.#options;
     const found: CommittedRange[] = [];
@@ -323,7 +337,7 @@ export class Compaction {
     return all.filter(({ storedAs, endOffset }) => storedAs === undefined || endOffset > logStartOffset);
   }
 
-  /** What a run of now would clean. */
+  /** Returns the ranges that a run would compact if it started now. */
   #selectRanges(
     { stream, notes }: Pick<Candidate, "stream" | "notes">,
     all: readonly CommittedRange[],
@@ -341,7 +355,7 @@ export class Compaction {
     return isOld || isSegmentFull ? compactable : leaveToMerging(compactable, compactedEnd, isMergedSoon);
   }
 
-  /** True: the key map was full, so that another run can go on at once. */
+  /** Compacts or scans one partition. Returns true if the offset map was full, so that another run can follow at once. */
   async #takeTurn(candidate: Candidate): Promise<boolean> {
     const { logger, clock, metadata, topicRules } = this.#options;
     const { topic, stream, notes } = candidate;
@@ -385,7 +399,10 @@ export class Compaction {
     return result.isComplete && result.endOffset < plan.endOffset;
   }
 
-  /** Undefined: nothing is to be rewritten. Somebody else may own the partition by now, or what is new lies above an open transaction. */
+  /**
+   * Returns undefined if nothing is to be rewritten. For example, another broker leads the partition by now, or the new records lie above
+   * an open transaction.
+   */
   async #plan(candidate: Candidate): Promise<CompactionPlan | undefined> {
     const { partitions, metadata, ranges, topicRules, clock, config, noteCompacted, opener, hold } = this.#options;
     const { stream, dirtyRatio, tombstones } = candidate;
@@ -442,7 +459,8 @@ export class Compaction {
       limits: findRangeLimits(rules),
       keepsUnchanged: hasPages,
       uncover: (baseOffset, endOffset) => opener.uncover(stream, baseOffset, endOffset),
-      // Whoever has read an old record must meet the tombstone behind it, wherever the rest is read: also when this run fails half way.
+      // A consumer that has read an old record must also get the later tombstone, wherever the rest is read from, even if this run fails
+      // halfway.
       onReplacing: (endOffset) => noteCompacted(stream, endOffset),
       // The topic's own setting is compared by the metadata log; the default of all topics may change as well.
       isWanted: () => {

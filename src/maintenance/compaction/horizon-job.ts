@@ -27,7 +27,7 @@ class HorizonJob extends ScanJob {
     return true;
   }
 
-  /** Infinity: there is none. */
+  /** Returns Infinity if there is no delete horizon. */
   getHorizonMs(): number {
     return this.#horizonMs;
   }

@@ -15,7 +15,7 @@ export const SECRET_BYTES = 16;
 const CELL_BYTES = 24;
 const PAGE_BYTES = 4096;
 const PAGES_AT_ONCE = 16;
-/** With more, searches get long. */
+/** The maximum load factor of the hash table. Above it, lookups become slow. */
 const MAX_LOAD = 0.8;
 
 export class KeyMap {
@@ -44,7 +44,7 @@ export class KeyMap {
     return this.#keylessCount;
   }
 
-  /** Keys that still fit. */
+  /** The number of keys that still fit. */
   get room(): number {
     return this.#capacity - this.#size;
   }
@@ -54,8 +54,8 @@ export class KeyMap {
   }
 
   /**
-   * Makes the memory resident, a little in each turn. Otherwise the first batches would do it: each of their keys lies in another page, and a page fault for each of a thousand
-   * keys can take tens of milliseconds.
+   * Makes the memory resident, a little in each time slice. Otherwise the first batches would do it. Each of their keys lies in another
+   * memory page, and page faults for a thousand keys can take tens of milliseconds.
    */
   async prepare(turns: Turns): Promise<void> {
     for (let at = 0; at < this.#table.length; at += PAGE_BYTES) {
@@ -64,7 +64,10 @@ export class KeyMap {
     }
   }
 
-  /** Notes the keys of a batch's uncompressed records. Offsets rise. False: the map is full, and at least the first `room` records were noted. */
+  /**
+   * Adds the keys of a batch's uncompressed records, whose offsets must increase. Returns false if the map is full. At least the first
+   * `room` records were added then.
+   */
   note(records: Uint8Array, count: number, baseOffset: number): boolean {
     const added = this.#tables.noteKeys(this.#table, this.#secret, records, count, baseOffset, this.room);
     if (typeof added !== "number") throw malformedRecords();
@@ -72,7 +75,7 @@ export class KeyMap {
     return added >= 0;
   }
 
-  /** Takes out the records that have no key or a newer one, and tombstones if asked to. */
+  /** Removes the records that have no key or whose key has a newer record, and also tombstones if `dropsTombstones` is set. */
   sift(records: Uint8Array, count: number, baseOffset: number, dropsTombstones: boolean): SiftedRecords {
     const sifted = this.#tables.siftRecords(this.#table, this.#secret, records, count, baseOffset, dropsTombstones);
     if (sifted === null || sifted === undefined) throw malformedRecords();
@@ -86,7 +89,7 @@ export class KeyMap {
   }
 }
 
-/** A link stores the batches of its source without reading their records. */
+/** Such a batch can exist, because a cluster link stores its source's batches without reading their records. */
 export function malformedRecords(): Trouble {
   const message = "a stored batch does not have the records that it counts, or their offsets do not rise";
   return new Trouble({ code: "batch-unreadable", message, retryable: true });

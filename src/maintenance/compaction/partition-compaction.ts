@@ -1,15 +1,16 @@
 /**
- * One run of log compaction over one partition (`cleanup.policy=compact`): of the records with the same key, the newest stays. Two passes. The
- * first notes the newest offset of each key in the part that no run has seen yet, as far as the key map reaches. The second rewrites the log from
- * its start to there, without what is superseded.
+ * One run of log compaction over one partition (`cleanup.policy=compact`): of the records with the same key, the newest stays. Two passes.
+ * The first notes the newest offset of each key in the part that no run has seen yet, as far as the key map reaches. The second rewrites
+ * the log from its start to there, without what is superseded.
  *
  * Only this removes records. It leaves alone what is not in objects, younger than `min.compaction.lag.ms`, or at or above a transaction
  * whose marker is not in objects.
- * Aborted records go. The marker that commits a transaction goes with the last of its records. The marker of an aborted one goes in a later run,
- * when readers are no longer told of the transaction: without the marker they would skip all that its producer has committed since.
+ * Aborted records go. The marker that commits a transaction goes with the last of its records. The marker of an aborted one goes in a later
+ * run, when the transaction is no longer reported to consumers. Without the marker they would skip all that its producer has committed
+ * since.
  *
- * The next owner rebuilds producers, transactions and leader epochs from the headers above the newest checkpoint. There, markers stay, and so do
- * the headers of batches that have a producer or begin an epoch.
+ * The next owner rebuilds producers, transactions and leader epochs from the headers above the newest checkpoint. There, markers stay, and
+ * so do the headers of batches that have a producer or begin an epoch.
  */
 import type { Jobs } from "../../base/jobs.ts";
 import type { Random } from "../../base/random.ts";
@@ -30,10 +31,10 @@ export interface PartitionCompactionOptions {
 /** What is to be compacted, as planned. */
 export interface CompactionPlan extends BatchPlan, Pick<RewriteRules, "keepsUnchanged" | "uncover"> {
   readonly stream: StreamId;
-  /** From the log's start, with the members of pages in their place. */
+  /** The ranges from the log's start, with each metadata page replaced by the ranges that it lists. */
   readonly ranges: readonly CommittedRange[];
   readonly policy: string | undefined;
-  /** What becomes one range: retention keeps or drops it whole. */
+  /** The limits for one output range, which retention keeps or deletes as a whole. */
   readonly limits: RangeLimits;
   /** The topic is still compacted. */
   readonly isWanted: () => boolean;
@@ -67,14 +68,14 @@ export async function compactPartition(
   }
 }
 
-/** Without what a job cannot receive. */
+/** Copies only the fields that can be sent to a job. */
 function toBatchPlan(plan: BatchPlan): BatchPlan {
   const { compactedEnd, endOffset, keptOffset, stateEnd, decidedEnd, aborted, purgedEnd, deleteRetentionMs, nowMs, latestMs, mapBytes } =
     plan;
   return { compactedEnd, endOffset, keptOffset, stateEnd, decidedEnd, aborted, purgedEnd, deleteRetentionMs, nowMs, latestMs, mapBytes };
 }
 
-/** The earliest delete horizon of the tombstones in the ranges. Infinity: there is none. Rejects with a Trouble. */
+/** The earliest delete horizon of the tombstones in the ranges. It is Infinity if there is none. Rejects with a Trouble. */
 export async function scanHorizons(
   { stream, ranges, keptOffset }: Pick<CompactionPlan, "stream" | "ranges" | "keptOffset">,
   { rewriter, jobs }: PartitionCompactionOptions,

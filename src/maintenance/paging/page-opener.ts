@@ -26,7 +26,10 @@ export class PageOpener {
     this.#pagedIn = metrics.counter("weir_pages_paged_in_total", "Metadata pages that this broker has loaded back into memory.");
   }
 
-  /** Afterwards the log has no range in the page. False: somebody else has seen to that. Rejects with a Trouble. */
+  /**
+   * Loads a page, so that the log has no range in it afterwards. Returns false if somebody else has already done so. Rejects with a
+   * Trouble.
+   */
   async pageIn(stream: StreamId, { object, baseOffset }: RangeEntry): Promise<boolean> {
     const isNamed = (): boolean => this.#find(stream, baseOffset)?.object.key === object.key;
     const members = await this.#metadata.pages.read(object.key, object.page!.hash);

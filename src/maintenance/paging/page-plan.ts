@@ -12,19 +12,19 @@ import { isGapRange } from "../../partition/offset-gap.ts";
 import type { StreamId } from "../../storage/types.ts";
 import { isYieldedKey } from "../../storage/upload/object-keys.ts";
 
-/** Members of a full page. */
+/** The number of ranges (members) in a full page. */
 export const PAGE_WIDTH = 32;
-/** The most uncompressed objects that wait for merging in the image of one log, counted in pages. */
+/** The limit for one log's uncompressed objects that wait for merging in the metadata image, counted in pages. */
 const YIELDED_PAGES = 8;
 
-/** What the image does not tell. The functions are not asked about pages. */
+/** The inputs of the plan that are not in the metadata image. The functions are never called for pages. */
 export interface PageRules {
   readonly width: number;
   /** The number of ranges at the start of a log that stay in the image. The default is `width`. */
   readonly keptCount?: number;
-  /** Merging is done with the range. Default: it is. */
+  /** Returns whether merging is done with the range. The default is true. */
   readonly isFinal?: (range: RangeEntry) => boolean;
-  /** The object is damaged, or is known to break rule P3. Default: it is not. */
+  /** Returns whether the object is damaged, or is known to break rule P3. The default is false. */
   readonly isUnfit?: (range: RangeEntry) => boolean;
   /** Merging is about to compress what uploads left uncompressed. */
   readonly holdsYielded?: boolean;
@@ -33,19 +33,22 @@ export interface PageRules {
 }
 
 /**
- * "waits": the range is expected to leave later, together with its neighbours. "stays": it is not. Otherwise the range may leave, and this
- * names the logs that share it. Only ranges with the same logs fit into one page.
+ * Whether a range may be paged out. "waits" means that it is expected to be paged out later, together with its neighbours. "stays" means
+ * that it is not. Any other value allows it, and names the logs that share the range. Only ranges with the same logs fit into one page.
  */
 type Verdict = "waits" | "stays" | `with ${string}`;
 
-/** A log that may have the same ranges as another one. Only those within [fromOffset, endOffset) may leave it. */
+/** A log that may have the same ranges as another one. Only those within [fromOffset, endOffset) may be paged out. */
 interface Relative {
   readonly topic: TopicState;
   readonly fromOffset: number;
   readonly endOffset: number;
 }
 
-/** The runs whose pages the owner of this log writes now. They do not overlap. When they are paged out, the next call may find deeper ones. */
+/**
+ * Returns the runs of ranges for which this log's leader should write pages now. They do not overlap. Once they are paged out, the next
+ * call may find runs of pages.
+ */
 export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageRules): readonly (readonly RangeEntry[])[] {
   const topic = image.getTopicOrHidden(stream.topicId);
   const log = topic?.partitions[stream.partition];
@@ -58,7 +61,7 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
     if (verdict === "waits" || verdict === "stays") continue;
     const depth = depthOf(ranges[from]!.object);
     while (verdicts[to] === verdict && depthOf(ranges[to]!.object) === depth) to += 1;
-    // Neither the first range nor the newest one leaves, so both neighbours exist.
+    // The first and the newest range are never paged out, so both neighbours exist.
     const isDeeper = (at: number): boolean => depthOf(ranges[at]!.object) > depth;
     const isBorder = (at: number): boolean => isDeeper(at) || (verdicts[at] !== "waits" && verdicts[at] !== verdict);
     let shortest = Number.POSITIVE_INFINITY;
@@ -71,7 +74,7 @@ export function planPageOuts(image: ClusterImage, stream: StreamId, rules: PageR
   return runs;
 }
 
-/** Rule P3 as far as the image shows it, and what a takeover needs. */
+/** Asserts rule P3 as far as the image shows it, and the conditions that a takeover needs. */
 function checkRun(topic: TopicState, partition: number, run: readonly RangeEntry[]): void {
   const { ranges, logStartOffset } = topic.partitions[partition]!;
   const [{ baseOffset }, last] = [run[0]!, run.at(-1)!];
@@ -86,7 +89,10 @@ function checkRun(topic: TopicState, partition: number, run: readonly RangeEntry
   assert(!isGapRange(last), "no page ends with a gap", last.endOffset);
 }
 
-/** Into runs of `width`, and a rest of at least `shortest`. None ends with a gap, which retention drops only with the records behind it. */
+/**
+ * Divides the ranges into runs of `width`, and a remainder of at least `shortest`. No run ends with an offset gap, because retention
+ * deletes a gap only with the records after it.
+ */
 function* divide(ranges: readonly RangeEntry[], width: number, shortest: number): Generator<readonly RangeEntry[]> {
   const end = ranges.findLastIndex((range) => !isGapRange(range)) + 1;
   let from = 0;
@@ -99,7 +105,7 @@ function* divide(ranges: readonly RangeEntry[], width: number, shortest: number)
   if (end - from >= shortest) yield ranges.slice(from, end);
 }
 
-/** The answer is called for each range of the log, in order. */
+/** The returned function must be called for each range of the log, in order. */
 function makeJudge(image: ClusterImage, topic: TopicState, partition: number, rules: PageRules): (range: RangeEntry) => Verdict {
   const { width, keptCount = width, isFinal, isUnfit, holdsYielded, holdsDirty } = rules;
   const own = toRelative(topic, partition, keptCount);
@@ -145,7 +151,7 @@ function isNeeded({ topic, fromOffset, endOffset }: Relative, partition: number,
   return uncleaned.some(({ ranges }) => ranges[0]!.baseOffset < range.endOffset && range.baseOffset < ranges.at(-1)!.endOffset);
 }
 
-/** The index of the range that retention judges next. It is the first with live records. */
+/** Returns the index of the first range with live records, which retention checks next. */
 function findFront(topic: TopicState, partition: number): number {
   const { ranges, logStartOffset } = topic.partitions[partition]!;
   let at = 0;
@@ -153,7 +159,7 @@ function findFront(topic: TopicState, partition: number): number {
   return at;
 }
 
-/** The page is older than a fork that ends with it. Only its list tells whether it goes on. */
+/** Returns whether the page is older than a fork that ends with it. Only the page's content shows whether it extends beyond that end. */
 function mayBeCut({ fork }: TopicState, partition: number, { object, endOffset }: RangeEntry): boolean {
   if (object.page === undefined || fork === undefined) return false;
   return fork.sources.some(({ objectNumber, endOffsets }) => object.number < objectNumber && endOffsets[partition] === endOffset);
@@ -192,7 +198,7 @@ export function planPageIns(image: ClusterImage, { topicId, partition }: StreamI
   return [...pages.values()];
 }
 
-/** The pages with uncompressed objects, oldest first. None while merging has enough of such objects in the image. */
+/** Returns the pages with uncompressed objects, oldest first. It returns none while merging has enough such objects in the image. */
 export function findYieldedPages(image: ClusterImage, { topicId, partition }: StreamId, width: number): readonly RangeEntry[] {
   const topic = image.getTopicOrHidden(topicId);
   const pages: RangeEntry[] = [];
@@ -202,7 +208,7 @@ export function findYieldedPages(image: ClusterImage, { topicId, partition }: St
     else if (isYieldedKey(range.object.key)) yieldedCount += 1;
   });
   if (topic === undefined || pages.length === 0 || yieldedCount >= YIELDED_PAGES * width) return [];
-  // The owner of another fork may lack processors, and would page the members out again.
+  // The leader of another fork may lack CPU, and would page the ranges out again.
   const family = listFamily(image, topic, partition);
   return pages.filter((page) => family.find((each) => hasRange(each, partition, page)) === topic);
 }

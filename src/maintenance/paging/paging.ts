@@ -49,7 +49,7 @@ export interface PagingOptions extends PeriodicOptions {
 const MAX_PAUSE_MS = 60_000;
 const MIN_PAUSE_MS = 100;
 const PAGES_AT_ONCE = 8;
-/** For each page. */
+/** The number of object indexes that are read concurrently for each page. */
 const INDEXES_AT_ONCE = 4;
 const PROGRESS_MS = 30_000;
 /** A page that is missing or damaged is read and logged again after this time. */
@@ -61,7 +61,7 @@ export class Paging {
   readonly #width: number;
   readonly #written: Counter;
   readonly #refused: Counter;
-  /** By key: when the page is tried again. */
+  /** Maps the key of each unreadable page to the time of its next attempt. */
   readonly #unreadable = new Map<string, number>();
   #lastSpareMs = Number.NEGATIVE_INFINITY;
 
@@ -89,7 +89,7 @@ export class Paging {
     this.#tasks.close();
   }
 
-  /** Until nothing is due. What fails is tried again by the next pass. */
+  /** Loads pages until none is due. The next pass retries any failures. */
   async pageIn(): Promise<void> {
     const { metadata, ownership, clock, logger } = this.#options;
     if (!allows(metadata.image, "pages")) return;
@@ -107,7 +107,7 @@ export class Paging {
       logger.info("pages.paged-in", "the metadata of old segment objects was loaded from the bucket back into memory", { pageCount });
   }
 
-  /** Until nothing is due, or the store fails. */
+  /** Writes pages until none is due, or the store fails. */
   async pageOut(): Promise<void> {
     const { metadata, clock, logger } = this.#options;
     if (!allows(metadata.image, "pages")) return;
@@ -138,14 +138,16 @@ export class Paging {
     if (done.pageCount > 0) tell("the metadata of old segment objects was moved from memory to pages in the bucket");
   }
 
-  /** Retention and reclaiming find their ranges in the image, however often they look. */
+  /**
+   * The pause follows the check intervals of retention and reclaiming, so that they find their ranges in the image however often they run.
+   */
   #getPauseMs(): number {
     const { config } = this.#options;
     const intervals = [config.getNumber("log.retention.check.interval.ms"), config.getNumber("merge.interval.ms")];
     return Math.max(Math.min(MAX_PAUSE_MS, ...intervals.filter((intervalMs) => intervalMs >= 0)), MIN_PAUSE_MS);
   }
 
-  /** Adds the page to `due`, which has those that this pass has met. */
+  /** Returns the next page to load, and adds it to `due`, the set of pages that this pass has seen. */
   #findDue(stream: StreamId, due: Set<string>): RangeEntry | undefined {
     const { metadata, ownership, merger, clock } = this.#options;
     const { image } = metadata;
@@ -204,7 +206,7 @@ export class Paging {
     }
   }
 
-  /** Undefined: this broker writes no page for the log now. */
+  /** Returns undefined if this broker writes no page for the log now. */
   #findKept(stream: StreamId): TopicState | undefined {
     const { metadata, ownership, isCompacting } = this.#options;
     const { topicId, partition } = stream;
@@ -222,13 +224,13 @@ export class Paging {
     };
     if (topic.hidden !== undefined) return rules;
     const { isCompacted, compaction } = topicRules.get(topic);
-    // Processors come and go faster than merging looks at them.
+    // Spare CPU comes and goes faster than merging checks for it.
     const wasSpare = clock.monotonicMs() - this.#lastSpareMs <= 2 * Math.max(config.getNumber("merge.interval.ms"), MAX_PAUSE_MS);
     const holdsDirty = isCompacted && compaction.maxLagMs < Number.MAX_SAFE_INTEGER;
     return { ...rules, holdsYielded: this.#isCompressed(topic) && (wasSpare || merger.hasSpareProcessors()), holdsDirty };
   }
 
-  /** Merging compresses the topic's uncompressed objects when processors are spare. */
+  /** Returns whether merging compresses the topic's uncompressed objects when CPU is spare. */
   #isCompressed(topic: TopicState): boolean {
     const { topicRules, config } = this.#options;
     return config.getNumber("merge.interval.ms") >= 0 && isWorthCompressing(topicRules.get(topic), config);
@@ -269,7 +271,7 @@ export class Paging {
     return segments.every((range) => wholeObjects.isWhole(topic, partition, range) === true);
   }
 
-  /** Throws what is no Trouble. */
+  /** Logs a Trouble, and rethrows any other error. */
   #noteFailure(error: unknown): undefined {
     if (this.#tasks.isClosed) return;
     if (!(error instanceof Trouble)) throw error;

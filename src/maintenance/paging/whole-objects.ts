@@ -19,21 +19,21 @@ interface Extent extends StreamId {
   readonly endOffset: number;
 }
 
-/** The unfinished pages of 1,000 partitions. */
+/** The number of written objects that are remembered. It covers the unfinished pages of 1,000 partitions. */
 const WRITTEN_OBJECTS = 32_000;
 
 export class WholeObjects {
   readonly #crc32c: Crc32c;
-  /** By key, because the image does not know these objects when they are noted. */
+  /** These extents are kept by object key, because the objects are not in the metadata image yet when they are written. */
   readonly #written = new BoundedMap<string, Extent>(WRITTEN_OBJECTS);
-  /** Null: not exactly one stream has blocks. An entry goes when its object leaves the image. */
+  /** The value is null unless exactly one stream has blocks. An entry is removed when its object leaves the image. */
   readonly #extents = new WeakMap<SegmentObject, Extent | null>();
 
   constructor(crc32c: Crc32c) {
     this.#crc32c = crc32c;
   }
 
-  /** A large index is mostly that of a shared object, and is not worth the time of an upload. */
+  /** A large index usually belongs to a shared object, and is not worth parsing during an upload. */
   noteWritten(key: string, bytes: Uint8Array): void {
     const indexBytes = new DataView(bytes.buffer, bytes.byteOffset).getUint32(bytes.length - FOOTER_BYTES + 8);
     if (indexBytes > SHORT_TAIL_BYTES) return;
@@ -45,7 +45,7 @@ export class WholeObjects {
     this.#extents.set(object, findExtent(index));
   }
 
-  /** Undefined: the index was not noted. */
+  /** Returns whether the object holds only this range, or undefined if its index is not known. */
   isWhole(topic: TopicState, partition: number, { object, baseOffset, endOffset }: RangeEntry): boolean | undefined {
     const extent = this.#written.get(object.key) ?? this.#extents.get(object);
     if (extent === undefined) return undefined;

@@ -25,14 +25,14 @@ export interface ObjectSurveyOptions {
   readonly topicRules: TopicRulesCache;
   readonly merger: Pick<Merger, "readIndex" | "canCopy">;
   readonly clock: Clock;
-  /** Is shown each index that was read. */
+  /** Called with each index that was read. */
   readonly onIndex?: (object: SegmentObject, index: SegmentIndex) => void;
 }
 
 /** Since when an object holds deleted records, in boot time. */
 export interface DeletionTime {
   readonly sinceMs: number;
-  /** False: the records were deleted before this broker surveyed the object, at any time. */
+  /** This is false if the records were deleted at an unknown time before this broker surveyed the object. */
   readonly isKnown: boolean;
 }
 
@@ -40,9 +40,9 @@ export interface SurveyedObject {
   readonly key: string;
   readonly sizeBytes: number;
   readonly liveBytes: number;
-  /** What a rewrite writes. Each fork gets a copy of its own, so it can exceed the live bytes. */
+  /** The bytes that a rewrite would write. Each fork gets its own copy, so this can exceed the live bytes. */
   readonly copyBytes: number;
-  /** Undefined: the object holds no deleted record. */
+  /** This is undefined if the object holds no deleted record. */
   readonly deletion: DeletionTime | undefined;
   /** Wall time at which retention has deleted all records in the object. */
   readonly expiryMs: number;
@@ -54,7 +54,7 @@ export interface SurveyedObject {
   readonly isCounted: boolean;
 }
 
-/** What the image alone says of an object. */
+/** What is known about an object from the metadata image alone. */
 interface Tally {
   readonly isCounted: boolean;
   /** Changes when the used parts change. */
@@ -77,20 +77,20 @@ interface Hold {
 }
 
 interface Measured extends Liveness {
-  /** Undefined: the index could not be read, and is asked for again. */
+  /** This is undefined if the index could not be read. It is then read again. */
   readonly signature: number | undefined;
   readonly copyBytes: number;
 }
 
 const INDEXES_AT_ONCE = 4;
-/** References that are in memory at once. */
+/** The number of references to objects that are held in memory at once. */
 const USES_AT_ONCE = 100_000;
 
 export class ObjectSurvey {
   readonly #options: ObjectSurveyOptions;
-  /** By object key. */
+  /** The measurements, by object key. */
   readonly #measured = new Map<string, Measured>();
-  /** By object key, and by the names in `Tally.cutRanges`. */
+  /** The deletion times, by object key and by the names in `Tally.cutRanges`. */
   #deletions = new Map<string, DeletionTime>();
   /** By object key: the oldest hidden fork that held the object at the last survey. */
   #holds = new Map<string, Hold>();

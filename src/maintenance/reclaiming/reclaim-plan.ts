@@ -4,22 +4,25 @@ import type { SurveyedObject } from "./object-survey.ts";
 export interface ReclaimRules {
   /** How long deleted records may stay in an object that is in use. */
   readonly waitMs: number;
-  /** Boot time. */
+  /** The current time by the monotonic (boot-time) clock. */
   readonly nowMs: number;
   /** An object that retention empties before this wall time is not worth a copy. */
   readonly soonMs: number;
 }
 
 export interface ReclaimPlan {
-  /** Their deleted records have waited long enough. */
+  /** The objects whose deleted records have waited long enough. */
   readonly overdue: readonly SurveyedObject[];
-  /** Rewritten for the room that they take, the deadest first. */
+  /** The objects that are rewritten to free space, those with the largest dead share first. */
   readonly wasteful: readonly SurveyedObject[];
 }
 
-/** A rewrite of such an object frees at least as much as it writes. */
+/** The dead share from which an object is always rewritten. Such a rewrite frees at least as much as it writes. */
 const MOSTLY_DEAD_SHARE = 1 / 2;
-/** All objects together may take this much more room than their live parts. A rewrite for this reason writes at most five times what it frees. */
+/**
+ * The limit for the dead bytes of all objects, as a share of their live bytes. A rewrite for this reason writes at most five times what it
+ * frees.
+ */
 const MAX_WASTE_SHARE = 1 / 5;
 /** Deletions of unknown age wait this long at most. The wait lets producers finish their retries, and retention its work. */
 const UNKNOWN_WAIT_MS = 3_600_000;

@@ -59,8 +59,8 @@ export class Reclaimer {
   }
 
   /**
-   * Copies up to about `maxBytes`. `listStreams` gives this broker's partitions. True: more is due. Rejects with a Trouble, or with
-   * `signal.reason`.
+   * Copies up to about `maxBytes`. `listStreams` gives this broker's partitions. Returns true if more is due. Rejects with a Trouble, or
+   * with `signal.reason`.
    */
   async run(listStreams: () => Promise<readonly MergeStream[]>, maxBytes: number, signal: AbortSignal): Promise<boolean> {
     const { metadata, merger, config, clock, logger } = this.#options;
@@ -105,7 +105,10 @@ export class Reclaimer {
     return objects;
   }
 
-  /** Restates the checkpoints that would keep the `chosen` objects, or overdue records. Returns what each stream must keep then. */
+  /**
+   * Rewrites the producer state checkpoints that would keep the `chosen` objects or overdue records alive. Returns what each stream must
+   * keep afterwards.
+   */
   async #freeState(
     streams: readonly MergeStream[],
     chosen: readonly SurveyedObject[],
@@ -158,7 +161,7 @@ export class Reclaimer {
   }
 }
 
-/** The first objects, at least one, whose copies have `maxBytes`. */
+/** Returns the first objects, at least one, until their copies reach `maxBytes`. */
 function takeBytes(objects: readonly SurveyedObject[], maxBytes: number): readonly SurveyedObject[] {
   let bytes = 0;
   return objects.filter(({ copyBytes }) => {

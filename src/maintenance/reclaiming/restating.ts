@@ -23,7 +23,7 @@ interface Restated extends RestatedCheckpoint {
   readonly logStartOffset: number;
 }
 
-/** Their index entries fit into one object. */
+/** The number of checkpoints per object, chosen so that their index entries fit into it. */
 const CHECKPOINTS_PER_OBJECT = 2_000;
 
 /**

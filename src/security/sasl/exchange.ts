@@ -18,7 +18,7 @@ export type LoginFault =
 
 /** Why a login, or a request before it, is rejected. */
 export interface LoginRefusal {
-  /** For the log: one of few texts. */
+  /** The reason for the log. It is one of a few fixed texts. */
   readonly reason: string;
   readonly fault?: LoginFault | undefined;
 }
@@ -26,7 +26,7 @@ export interface LoginRefusal {
 export const WRONG_PASSWORD: LoginRefusal = { reason: "wrong password", fault: "wrong-password" };
 export const UNKNOWN_USER: LoginRefusal = { reason: "unknown user", fault: "unknown-user" };
 
-/** As the last message: after SaslHandshake 0 nothing is sent for it, where an empty message would be sent as its length. */
+/** A final message for which nothing is sent after SaslHandshake v0. An ordinary empty message would be sent as its length. */
 export const NO_MESSAGE = new Uint8Array(0);
 
 export type SaslStep =
@@ -40,16 +40,16 @@ export type SaslStep =
       readonly principal: string;
       /** As in `Who`. */
       readonly groups?: readonly string[] | undefined;
-      /** By the wall clock. The client must log in again before it. */
+      /** The session's expiry by the wall clock. The client must re-authenticate before it. */
       readonly expiresAtMs?: number;
-      /** By a delegation token of the principal. */
+      /** Whether the client has authenticated with a delegation token of the principal. */
       readonly isByToken?: boolean;
-      /** False once the user or the token is gone: the connection ends. */
+      /** Returns false once the user or the token no longer exists. The connection is then closed. */
       readonly isValid: () => boolean;
     }
   | (LoginRefusal & {
       readonly kind: "failed";
-      /** For the log. Only a name that exists: people type passwords where names belong. */
+      /** The user for the log. It is set only if the user exists, because people type passwords where names belong. */
       readonly user?: string;
       readonly advice?: LoginAdvice;
       /** What the client receives, in Kafka's words. */
@@ -71,5 +71,5 @@ export interface LoginPlace {
 }
 
 export type MechanismFactory = (place: LoginPlace) => SaslExchange;
-/** By name, such as "SCRAM-SHA-512". */
+/** The SASL mechanisms by name, such as "SCRAM-SHA-512". */
 export type Mechanisms = ReadonlyMap<string, MechanismFactory>;

@@ -19,17 +19,17 @@ import { explainRefusal, KEYTAB_REASONS, type KerberosCause, NO_KEY_VERSION, NO_
 import { tryClearKeyVersion } from "./key-version.ts";
 
 export const NO_SECURITY_LAYER = 1;
-/** Windows' tickets, which list a user's groups, are the largest: up to 65,535 bytes. */
+/** The maximum size of a client's token. Windows tickets, which list a user's groups, are the largest, with up to 65,535 bytes. */
 const MAX_TOKEN_BYTES = 128 * 1024;
 const MAX_DETAIL_LENGTH = 300;
-/** RFC 8062. Anybody can get such a ticket where the KDC allows it. */
+/** The start of the anonymous principal (RFC 8062). Anybody can get such a ticket where the KDC allows it. */
 const ANONYMOUS = "WELLKNOWN/ANONYMOUS@";
 
 /** What the logins of a listener have in common. */
 export interface KerberosService {
   readonly gssapi: Pick<Gssapi, "accept">;
   readonly key: ServiceKey;
-  /** The one that the rule DEFAULT accepts. */
+  /** The realm that the rule DEFAULT accepts. */
   readonly realm: string;
   readonly toName: KerberosNames;
 }
@@ -148,7 +148,7 @@ function malformed(detail: string): SaslStep {
   return fail({ reason: "the GSSAPI message is malformed", remedy: "check that the client follows RFC 4752" }, detail);
 }
 
-/** A stranger learns nothing about the keytab. */
+/** The client gets a generic message, so that it learns nothing about the keytab. */
 function fail({ reason, remedy }: KerberosCause, detail?: string): SaslStep & { readonly kind: "failed" } {
   const answer = "Authentication failed during authentication due to invalid credentials with SASL mechanism GSSAPI";
   return { kind: "failed", reason, answer, advice: { remedy, ...(detail === undefined ? {} : { detail: shorten(detail) }) } };

@@ -5,7 +5,7 @@
 import type { Trouble } from "../../base/trouble.ts";
 
 export interface KerberosCause {
-  /** One of few texts. */
+  /** The reason is one of a few fixed texts. */
   readonly reason: string;
   readonly remedy: string;
 }

@@ -11,7 +11,7 @@ interface Span {
   readonly end: number;
 }
 
-/** A copy of the token whose ticket names version 0. Undefined: the token names no version. */
+/** A copy of the token whose ticket names version 0. Returns undefined if the token names no version. */
 export function tryClearKeyVersion(token: Uint8Array): Uint8Array | undefined {
   // The two bytes 01 00 before the request are no DER, but read as an empty element.
   let span: Span | undefined = { start: 0, end: token.length };

@@ -24,7 +24,7 @@ export interface MechanismWorld {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly askWeb: AskWeb;
-  /** Ends the reading of keys. */
+  /** This signal stops the periodic loading of signing keys. */
   readonly closed: AbortSignal;
   readonly onBug: (error: unknown) => void;
 }
@@ -37,7 +37,10 @@ export interface Accounts {
   readonly listMembers?: ListMembers;
 }
 
-/** GSSAPI for the listeners that have it. Undefined: none has. Rejects with a Trouble if the library, a rule or a keytab cannot be used. */
+/**
+ * Opens GSSAPI for the listeners that offer it, or returns undefined if none does. Rejects with a Trouble if the library, a rule or a
+ * keytab cannot be used.
+ */
 export function tryOpenKerberos({ listeners }: Pick<Config, "listeners">, getGssapi: () => Gssapi): Promise<MechanismFactory> | undefined {
   const configs = listeners.flatMap(({ name, security }) => (security?.sasl?.kerberos ? [[name, security.sasl.kerberos] as const] : []));
   if (configs.length === 0) return undefined;
@@ -70,7 +73,7 @@ export function makeMechanisms({ store, tokens, kerberos, listMembers }: Account
   return mechanisms;
 }
 
-/** By listener. */
+/** Returns a token checker for each listener with OAUTHBEARER. */
 function makeTokenCheckers(config: Config, world: MechanismWorld): ReadonlyMap<string, TokenChecker> {
   const checkers = new Map<string, TokenChecker>();
   const all: SigningKeys[] = [];

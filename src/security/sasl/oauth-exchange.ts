@@ -14,7 +14,7 @@ import type { TokenChecker } from "./token-checker.ts";
 const CLIENT_FIRST = /^[ny],(?:a=([^,]*))?,\x01((?:[A-Za-z]+=[^\x01]*\x01)*)\x01$/;
 const BEARER = /^bearer +([\w.~+/=-]+)$/i;
 
-/** The members of tenants that the service account of an OAuth client is. */
+/** Returns the tenant members that an OAuth client's service account maps to. */
 export type ListMembers = (clientId: string) => readonly string[];
 
 export class OAuthExchange implements SaslExchange {
@@ -47,7 +47,7 @@ export class OAuthExchange implements SaslExchange {
     const listMembers = (): readonly string[] => (serviceAccount === undefined ? [] : this.#listMembers(serviceAccount));
     const [member, other] = listMembers();
     if (other !== undefined) return fail("the token's client is assigned to several tenants; an operator can remove it from one");
-    // Nobody but the issuer can take a token back, and it does not tell us. So only a change of the client's tenant ends the login.
+    // Only the issuer can revoke a token, and it does not notify the broker. So only a change of the client's tenant ends the session.
     const isValid = (): boolean => listMembers()[0] === member;
     return { kind: "done", message: new Uint8Array(0), principal: `User:${member ?? user}`, groups, expiresAtMs, isValid };
   }

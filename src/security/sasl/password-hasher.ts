@@ -1,6 +1,6 @@
 /**
  * Hashes passwords for PLAIN on the runtime's threads, few at a time: these threads also serve files. Each connection has at most one
- * authentication in progress, so that the number of connections bounds the waiting line.
+ * authentication in progress, so that the number of connections bounds the queue.
  */
 import { type ScramMechanism, saltPassword } from "../scram.ts";
 
@@ -16,7 +16,7 @@ export class PasswordHasher {
     try {
       return await saltPassword(mechanism, password, salt, iterations);
     } finally {
-      // The place goes to the next in line.
+      // The slot goes to the next caller in the queue.
       const next = this.#waiting.shift();
       if (next === undefined) this.#running--;
       else next();

@@ -10,7 +10,7 @@ import type { SaslExchange, SaslStep } from "./exchange.ts";
 import { UNKNOWN_USER, WRONG_PASSWORD } from "./exchange.ts";
 import type { PasswordHasher } from "./password-hasher.ts";
 
-/** An unknown user costs as much time as this one's password would. */
+/** The mechanism whose password is hashed for an unknown user, so that the check takes as long as for a real one. */
 const USUAL: ScramMechanism = "SCRAM-SHA-512";
 
 export interface PlainOptions {

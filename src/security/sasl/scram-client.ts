@@ -2,7 +2,7 @@
 import { nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { clientKeyOf, hash, isSameSecret, MIN_ITERATIONS, type ScramMechanism, saltPassword, sign, xor } from "../scram.ts";
 
-/** A server that asks for more only wants to keep us busy. */
+/** The highest iteration count that the client accepts. A server that asks for more would only keep the client busy. */
 const MAX_ASKED_ITERATIONS = 10_000_000;
 const HEADER = "n,,";
 
@@ -48,7 +48,7 @@ export class ScramClient {
     return Buffer.from(`${withoutProof},p=${Buffer.from(proof).toString("base64")}`);
   }
 
-  /** Throws the same unless the server knows the password too. */
+  /** Throws the same Trouble as `answer` unless the server proves that it knows the password too. */
   verify(end: Uint8Array): void {
     const signature = /^v=([A-Za-z0-9+/=]+)/.exec(Buffer.from(end).toString())?.[1];
     const isKnown = this.#expected !== undefined && isSameSecret(Buffer.from(signature ?? "", "base64"), this.#expected);

@@ -14,9 +14,9 @@ import type { SaslExchange, SaslStep } from "./exchange.ts";
 import { type LoginRefusal, UNKNOWN_USER, WRONG_PASSWORD } from "./exchange.ts";
 import type { PasswordHasher } from "./password-hasher.ts";
 
-/** gs2 header, authorization id, the bare message, name, nonce, extensions. */
+/** The groups are the GS2 header, the authorization id, the bare message, the name, the nonce and the extensions. */
 const CLIENT_FIRST = /^([ny],(?:a=([^,]*))?,)(n=([^,]+),r=([\x21-\x2b\x2d-\x7e]+)((?:,[A-Za-z]+=[^,]*)*))$/;
-/** All but the proof, channel binding, nonce, proof. */
+/** The groups are the message without its proof, the channel binding, the nonce and the proof. */
 const CLIENT_FINAL = /^(c=([A-Za-z0-9+/=]+),r=([\x21-\x2b\x2d-\x7e]+)(?:,[A-Za-z]+=[^,]*)*),p=([A-Za-z0-9+/=]+)$/;
 
 import { UNKNOWN_GROUPS } from "./token-groups.ts";
@@ -24,20 +24,20 @@ import { UNKNOWN_GROUPS } from "./token-groups.ts";
 /** What the client is told to hash its password with. */
 type Challenge = Pick<ScramCredential, "salt" | "iterations">;
 
-/** Whom a name stands for. */
+/** The user or delegation token that a name stands for. */
 interface Account {
   readonly principal: string;
   /** For a delegation token, it is made when the proof has come. */
   readonly credential: ScramCredential | ((challenge: Challenge) => Promise<ScramCredential>);
   readonly isValid: () => boolean;
-  /** Only of a token. */
+  /** These two fields are set only for a delegation token. */
   readonly expiresAtMs?: number;
   readonly groups?: readonly string[] | undefined;
 }
 
 interface Begun {
   readonly name: string;
-  /** Undefined: there is no such user or token. */
+  /** This is undefined if there is no such user or token. */
   readonly account: Account | undefined;
   readonly challenge: Challenge;
   readonly header: string;

@@ -1,6 +1,6 @@
 /** Recognizes a token that an OAuth client has received for itself. A person's token names a client too, so its id alone proves nothing. */
 
-/** The client's id. Undefined: the token may be a person's. */
+/** Returns the client's id, or undefined if the token may be a person's. */
 export function tryReadServiceAccount(claims: Readonly<Record<string, unknown>>): string | undefined {
   const read = (...names: readonly string[]): string[] => names.map((name) => claims[name]).filter((id) => typeof id === "string");
   // Keycloak puts `azp` into every token, but these claims only into those of service accounts. Its user names have lower case.

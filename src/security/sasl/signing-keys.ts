@@ -1,7 +1,8 @@
 /**
  * The public keys of an issuer of tokens (JWKS, RFC 7517), read from its address when the broker starts and again from time to time.
  *
- * Invariants: keys that cannot be read stay as they were. At most one request is on its way. A token can cause a request only every `ASKED_FOR_MS`.
+ * Invariants: keys that cannot be read stay as they were. At most one request is in flight. A token can cause a request only every
+ * `ASKED_FOR_MS`.
  */
 
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey, type LocalJWKSet } from "jose";
@@ -14,9 +15,12 @@ import type { OAuthConfig } from "../../config/security/oauth-settings.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
 import { loadTrustedOf, parseJaas } from "../jaas.ts";
 
-/** A token with an unknown key makes the broker look for new keys, but strangers choose the tokens. */
+/**
+ * The minimum interval between reloads that tokens cause. A token with an unknown key triggers a reload, but unauthenticated clients choose
+ * the tokens.
+ */
 const ASKED_FOR_MS = 30_000;
-/** Settings of 0 would ask without pause. */
+/** The minimum pause between reloads, because settings of 0 would reload without a pause. */
 const LEAST_PAUSE_MS = 100;
 const MAX_DOUBLINGS = 30;
 
@@ -35,7 +39,7 @@ export class SigningKeys {
   readonly #refresh: PeriodicTask;
   #keys: LocalJWKSet | undefined;
   #loading: Promise<void> | undefined;
-  /** Until the next attempt. Undefined before the first has ended. */
+  /** The pause until the next attempt. It is undefined until the first attempt has ended. */
   #pauseMs: number | undefined;
   #askedMs = Number.NEGATIVE_INFINITY;
   #failures = 0;
@@ -81,7 +85,7 @@ export class SigningKeys {
     }
   };
 
-  /** Reads the keys because none fits a token. False: a token has caused that too recently. */
+  /** Reloads the keys because none fits a token. Returns false if a token has caused a reload too recently. */
   async lookForNewKeys(): Promise<boolean> {
     if (this.#loading === undefined) {
       const nowMs = this.#options.clock.monotonicMs();
@@ -126,7 +130,7 @@ function keepVerifying(set: JSONWebKeySet): JSONWebKeySet {
   return set;
 }
 
-/** The authorities of the address's certificate are read each time, so that a renewed file counts. Rejects with a Trouble or an Error. */
+/** The trust store for the JWKS URL is read each time, so that a renewed file takes effect. Rejects with a Trouble or an Error. */
 export async function readKeySet({ keysUrl, jaas }: Pick<OAuthConfig, "keysUrl" | "jaas">, askWeb: AskWeb): Promise<LocalJWKSet> {
   const ca = loadTrustedOf(parseJaas(jaas)?.options);
   try {

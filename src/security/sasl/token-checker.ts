@@ -11,7 +11,7 @@ import { tryReadServiceAccount } from "./service-account.ts";
 import type { SigningKeys } from "./signing-keys.ts";
 import { admitGroups, readGroups } from "./token-groups.ts";
 
-/** With a public key only: who can check a token must not be able to make one. */
+/** Only public-key algorithms are accepted, because whoever can verify a token must not be able to create one. */
 const ALGORITHMS = "RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519".split(" ");
 
 export type TokenVerdict =
@@ -25,11 +25,11 @@ export type TokenVerdict =
     }
   | {
       readonly kind: "refused";
-      /** One of few texts, for the log and the client. */
+      /** One of a few fixed texts, for the log and the client. */
       readonly reason: string;
-      /** Where the issuer has signed it. */
+      /** The user is set only if the token's signature is valid. */
       readonly user?: string | undefined;
-      /** Another token would not help either. */
+      /** Whether the failure is on the broker's side, so that another token would not help either. */
       readonly isOurFault?: boolean;
     };
 
@@ -65,7 +65,8 @@ export class TokenChecker {
       if (user === undefined) return { kind: "refused", reason: "the token does not name a user (sasl.oauthbearer.sub.claim.name)" };
       const groups = admitGroups(`User:${user}`, readGroups([payload], groupClaims), logger);
       const expiresAtMs = (payload.exp ?? 0) * 1000;
-      // One that is accepted because clocks differ lasts as long as it is accepted. Else the client would come back with it at once.
+      // A token that is accepted only because of the clock skew tolerance lasts as long as it is accepted. Otherwise the client would come
+      // back with it at once.
       return {
         kind: "valid",
         user,

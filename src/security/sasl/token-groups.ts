@@ -11,7 +11,7 @@ import type { Logger } from "../../telemetry/telemetry.ts";
 export const GROUP_PREFIX = "Group:";
 /** Not of the form TYPE:NAME, so no ACL, super user or administrator can name it. */
 export const UNKNOWN_GROUPS = "(unknown)";
-/** The groups of a login must fit into one frame between brokers. Microsoft Entra ID sends at most 200. */
+/** The limit for the groups of a login, which must fit into one frame between brokers. Microsoft Entra ID sends at most 200. */
 export const MAX_GROUPS = 500;
 const MAX_NAME_BYTES = 200;
 
@@ -34,7 +34,7 @@ export type GroupsGap = keyof typeof GAPS;
 
 export interface TokenGroups {
   readonly known: readonly string[];
-  /** Undefined: there are no others. */
+  /** Why further groups are unknown, or undefined if there are no others. */
   readonly gap: GroupsGap | undefined;
 }
 
@@ -59,7 +59,7 @@ export function readGroups(sources: readonly Claims[], claims: readonly string[]
   return { known: [...known], gap };
 }
 
-/** The value of `Who.groups` for a new login. It logs a gap. */
+/** Returns the value of `Who.groups` for a new login, and logs a warning if some groups are unknown. */
 export function admitGroups(principal: string, { known, gap }: TokenGroups, logger: Logger): readonly string[] | undefined {
   if (gap === undefined) return known.length === 0 ? undefined : known;
   const [cause, remedy] = GAPS[gap];

@@ -21,7 +21,10 @@ const SHA1_BYTES = 20;
 const INTEGRITY_PHRASE = Buffer.from("Mighty Aphrodite");
 const KEY_PROTECTOR = "1.3.6.1.4.1.42.2.17.1.1";
 
-/** Undefined: the integrity check fails. Without a password it is left out, as in Java. Throws an Error when the file is malformed. */
+/**
+ * Returns undefined if the integrity check fails. Without a password the check is skipped, as in Java. Throws an Error if the file is
+ * malformed.
+ */
 export function readJks(file: Buffer, password: string | undefined): KeyStore | undefined {
   let position = 0;
   const take = (length: number): Buffer => {

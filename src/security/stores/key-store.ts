@@ -4,7 +4,7 @@ import { Trouble } from "../../base/trouble.ts";
 export interface KeyEntry {
   /** As PEM. The key's own certificate comes first. A PKCS12 file stores no chains, so all its other certificates follow. */
   readonly certificates: readonly string[];
-  /** The private key as PEM. Undefined: the password is wrong. Throws UnsupportedEncryption. */
+  /** Returns the private key as PEM, or undefined if the password is wrong. Throws UnsupportedEncryption. */
   decrypt(password: string): string | undefined;
 }
 

@@ -7,7 +7,7 @@ import { createDecipheriv, hash, pbkdf2Sync, scryptSync } from "node:crypto";
 import { Asn1 } from "./asn1.ts";
 import { toUtf16, UnsupportedEncryption } from "./key-store.ts";
 
-/** Java's limit. A damaged file must not hold the event loop for ever. */
+/** The maximum iteration count, which is Java's limit. A damaged file must not block the event loop for ever. */
 const MAX_ITERATIONS = 5_000_000;
 const SCRYPT_MAX_BYTES = 64 * 1024 ** 2;
 
@@ -60,7 +60,7 @@ export function lookUpAlgorithm<T>(table: Readonly<Record<string, T>>, identifie
   return found;
 }
 
-/** The ASN.1 sequence that `data` holds. Undefined: the password is wrong. Throws UnsupportedEncryption. */
+/** Decrypts the ASN.1 sequence in `data`. Returns undefined if the password is wrong. Throws UnsupportedEncryption. */
 export function decryptSequence(algorithm: Asn1, data: Buffer, password: string): Asn1 | undefined {
   for (const { name, key, iv } of deriveKeys(algorithm, password)) {
     const decipher = createDecipheriv(name, key, iv);

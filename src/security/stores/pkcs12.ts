@@ -32,7 +32,7 @@ interface Bag {
 }
 
 /**
- * Undefined: the password is wrong or missing. Without a password the integrity check is left out, as in Java. Throws
+ * Returns undefined if the password is wrong or missing. Without a password the integrity check is left out, as in Java. Throws
  * UnsupportedEncryption, and an Error when the file is malformed.
  */
 export function readPkcs12(file: Buffer, password: string | undefined): KeyStore | undefined {
@@ -56,7 +56,7 @@ function isIntact(content: Buffer, mac: Asn1, password: string): boolean {
   });
 }
 
-/** The bags of one ContentInfo. Undefined: the password is wrong. */
+/** Returns the bags of one ContentInfo, or undefined if the password is wrong. */
 function openPart(part: Asn1, password: string): Asn1 | undefined {
   const { oid } = part.at(0);
   const content = part.at(1).at(0);
@@ -88,7 +88,7 @@ function toKeyEntry({ type, value, attributes }: Bag, certificates: readonly Bag
   };
 }
 
-/** An EncryptedPrivateKeyInfo (RFC 5958) as unencrypted PEM. Undefined: the password is wrong. Throws UnsupportedEncryption. */
+/** Decrypts an EncryptedPrivateKeyInfo (RFC 5958) to PEM. Returns undefined if the password is wrong. Throws UnsupportedEncryption. */
 export function decryptPkcs8(encrypted: Asn1, password: string): string | undefined {
   const key = decryptSequence(encrypted.at(0), encrypted.at(1).bytes, password);
   return key === undefined ? undefined : toPem("PRIVATE KEY", key.der);

@@ -4,7 +4,7 @@ import type { ConfigSource } from "../../metadata/maps/metadata-map.ts";
 import { findTenantOfMember } from "../../metadata/maps/tenants.ts";
 import type { LoginRefusal } from "../sasl/exchange.ts";
 
-/** Why the principal may not log in, for the log and for the client. Undefined: it may. */
+/** Returns why the principal may not log in, for the log and for the client. Returns undefined if it may. */
 export function findLoginObjection(image: ConfigSource, hasAuthorizer: boolean, principal: string): LoginRefusal | undefined {
   const tenant = findTenantOfMember(image, principal);
   if (tenant === undefined) return undefined;

@@ -25,19 +25,19 @@ export interface Sharing {
   readonly reader: string;
 }
 
-/** What one tenant reads. */
+/** The topics that are shared with one tenant. */
 interface Shared {
   /** It also has the DENY entries. */
   readonly index: AclIndex;
   readonly grants: readonly Acl[];
-  /** The same for the accepted grants alone. Undefined: all are accepted. */
+  /** The same data for the accepted grants alone, or undefined if all grants are accepted. */
   readonly accepted?: Shared;
   readonly names: ReadonlySet<string>;
   readonly prefixes: readonly string[];
   readonly ownersByPrincipal: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
-/** By the token of the ACLs, and then by reader. */
+/** The cached indexes, by the ACLs' change token and then by the reading tenant. */
 const INDEXED = new WeakMap<object, ReadonlyMap<string, Shared>>();
 
 const toAllMembers = (tenant: string): string => `User:${toTenantPrefix(tenant)}${WILDCARD}`;
@@ -53,7 +53,7 @@ export function tryReadSharing({ resourceType, resourceName, principal }: Acl): 
   return owner === undefined || reader === undefined || owner === reader ? undefined : { owner, reader };
 }
 
-/** Undefined: the ACL is not between two tenants that exist. */
+/** Returns undefined if the ACL is not between two existing tenants. */
 export function findSharing(source: ConfigSource, acl: Acl): Sharing | undefined {
   const sharing = tryReadSharing(acl);
   return sharing && TENANTS.get(source, sharing.owner) && TENANTS.get(source, sharing.reader) && sharing;
@@ -89,7 +89,7 @@ function findShared(source: SharingSource, reader: string | undefined, grants: G
   return grants === "accepted" ? (shared?.accepted ?? shared) : shared;
 }
 
-/** For a member and a topic outside its tenant. A DENY that is not between two tenants is the caller's to check. */
+/** Returns whether a member may use a topic outside its tenant. The caller must check any DENY that is not between two tenants. */
 export function mayUseShared(source: SharingSource, who: Who, operation: Operation, topic: string, grants: Grants = "all"): boolean {
   const reader = getTenantName(who);
   const shared = isSharedOperation(operation) ? findShared(source, reader, grants) : undefined;

@@ -8,10 +8,10 @@ import { toTenantPrefix, tryReadUserName } from "../../metadata/maps/tenants.ts"
 import { type Acl, type AclFilter, type AclPattern, matchesAcl, PatternType, PROTO_IMPORTS, WILDCARD } from "../acl.ts";
 import { AclResource } from "../authorizer.ts";
 
-/** ACLs and users together. */
+/** The limit for a tenant's ACLs and users together. */
 export const MAX_TENANT_ENTRIES = 10_000;
 
-/** What the names of a type have before the tenant's prefix. Other types belong to no tenant. */
+/** The text before the tenant's prefix in the names of each resource type. Other types belong to no tenant. */
 const NAME_STARTS: Readonly<Record<number, string>> = {
   [AclResource.TOPIC]: "",
   [AclResource.GROUP]: "",
@@ -19,7 +19,7 @@ const NAME_STARTS: Readonly<Record<number, string>> = {
   [AclResource.USER]: "User:",
 };
 
-/** The tenant that would have this user. `shop.*` is none: it would look like all members, and be one user. */
+/** Returns the tenant that this user would belong to. `shop.*` belongs to none, because it would look like all members but be one user. */
 export function tryReadUserTenant(user: string): string | undefined {
   const tenant = tryReadTenantName(user);
   return tenant === undefined || ["", WILDCARD].includes(user.slice(toTenantPrefix(tenant).length)) ? undefined : tenant;

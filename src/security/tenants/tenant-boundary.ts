@@ -52,7 +52,10 @@ export class TenantBoundary {
     return owner?.isClosed === false && owner.admins.some(isAdmin) ? "administered" : "undecided";
   }
 
-  /** For a resource that is "outside". Administrators see each topic that their members may read, and so the lag of their groups. */
+  /**
+   * Checks a resource that is "outside" the tenant. Administrators see each topic that their members may read, and so the lag of their
+   * groups.
+   */
   isShared(who: Who, operation: Operation, type: AclResource, name: string): boolean {
     if (type !== AclResource.TOPIC) return false;
     const { image } = this.#metadata;
@@ -61,7 +64,7 @@ export class TenantBoundary {
   }
 }
 
-/** The name whose prefix says who owns the resource. Empty: no tenant can own it. */
+/** Returns the name whose prefix says which tenant owns the resource, or "" if no tenant can own it. */
 function toOwnedName(type: AclResource, name: string): string {
   if (type === AclResource.USER) return tryReadUserName(name) ?? "";
   return type === AclResource.TOPIC || type === AclResource.GROUP || type === AclResource.TRANSACTIONAL_ID ? name : "";

@@ -16,9 +16,9 @@ export type TenantQuota = (typeof TENANT_QUOTAS)[number];
 export const BURST_S = 0.1;
 /** A fetch that would wait longer is served at once, and gets no records but its throttle time. */
 export const LONGEST_FETCH_WAIT_MS = 1_000;
-/** Waiting requests notice a changed limit within this time. */
+/** The longest interval between checks of the queues, so that waiting requests notice a changed limit. */
 const RECHECK_MS = 100;
-/** The time limit for one turn of the event loop. After a pause of the broker, many requests are due at once. */
+/** The time limit for releasing requests in one event-loop iteration. After a pause of the broker, many requests are due at once. */
 const TURN_MS = 0.25;
 
 interface Waiting {
@@ -30,7 +30,7 @@ export class TenantPacer {
   readonly #clock: Clock;
   readonly #getLimits: () => TenantLimits;
   readonly #meters: Readonly<Record<TenantQuota, RateMeter>>;
-  /** By the function that lets the request begin. */
+  /** The queue of each quota, keyed by the function that starts the request. */
   readonly #queues: Readonly<Record<TenantQuota, Map<() => void, Waiting>>> = { produce: new Map(), fetch: new Map(), request: new Map() };
   #waitingProduceBytes = 0;
   #arrivals = 0;
@@ -45,13 +45,16 @@ export class TenantPacer {
     this.#meters = { produce: new RateMeter(nowMs), fetch: new RateMeter(nowMs), request: new RateMeter(nowMs) };
   }
 
-  /** Bytes a second, or percent. */
+  /** Returns the limit in bytes a second, or in percent for "request". */
   getRate(quota: TenantQuota): number | undefined {
     const limits = this.#getLimits();
     return quota === "produce" ? limits.produceBytesPerSecond : quota === "fetch" ? limits.fetchBytesPerSecond : limits.requestPercentage;
   }
 
-  /** False: `begin` is called when it is the request's turn. The bytes of a Produce request count from then. */
+  /**
+   * Returns true if the request may begin now. Otherwise it is queued, and `begin` is called later. The bytes of a Produce request count
+   * from when it begins.
+   */
   tryAdmit(quota: TenantQuota, bytes: number, begin: () => void): boolean {
     if (this.#queues[quota].size === 0 && this.#getWaitMs(quota) === 0 && this.#findNext() === undefined) {
       if (quota === "produce") this.count(quota, bytes);
@@ -78,7 +81,7 @@ export class TenantPacer {
     this.#meters[quota].count(nowMs, amount);
   }
 
-  /** Until a further request would have its turn. */
+  /** Returns the time until a further request would be admitted. */
   getThrottleMs(quota: TenantQuota): number {
     return this.#getExcessMs(quota, quota === "produce" ? this.#waitingProduceBytes : 0);
   }
@@ -94,7 +97,7 @@ export class TenantPacer {
     return Math.max(quota === "fetch" && ownMs > LONGEST_FETCH_WAIT_MS ? 0 : ownMs, this.#getExcessMs("request"));
   }
 
-  /** The oldest request that may begin now. So a full quota of bytes does not delay heartbeats. */
+  /** Returns the oldest request that may begin now, so that an exhausted byte quota does not delay heartbeats. */
   #findNext(): (Waiting & { readonly quota: TenantQuota; readonly begin: () => void }) | undefined {
     let next: (Waiting & { quota: TenantQuota; begin: () => void }) | undefined;
     for (const quota of TENANT_QUOTAS) {
@@ -124,7 +127,7 @@ export class TenantPacer {
       this.remove(next.begin);
       if (next.quota === "produce") this.count("produce", next.bytes);
       next.begin();
-      // The bytes of a fetch are known only after this turn.
+      // The bytes of a fetch are known only after this event-loop iteration.
       if (next.quota === "fetch" || this.#clock.monotonicMs() >= endMs) {
         this.#clock.defer(this.#release);
         return;

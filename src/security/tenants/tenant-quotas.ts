@@ -10,7 +10,7 @@ import type { Metrics } from "../../telemetry/telemetry.ts";
 import { getTenantName, type User } from "../authorizer.ts";
 import { TENANT_QUOTAS, TenantPacer, type TenantQuota } from "./tenant-pacer.ts";
 
-/** The limit for each metric. */
+/** The maximum number of series of each metric. */
 export const MAX_TENANT_SERIES = 5_000;
 
 /** What a tenant has used since the broker started. */
@@ -43,13 +43,13 @@ export class TenantQuotas {
     return this.#refresh(this.#metadata.image).limitsRequestTime;
   }
 
-  /** Undefined: the user is no member. */
+  /** Returns undefined if the user is not a member of a tenant. */
   find(user: User): TenantUse | undefined {
     const name = getTenantName(user);
     return name === "" ? undefined : this.#getUses().get(name);
   }
 
-  /** Undefined: the requests of this user never wait. */
+  /** Returns the tenant's rate limiter, or undefined if this user's requests never wait. */
   findPacer(user: User): TenantPacer | undefined {
     const use = this.find(user);
     if (use === undefined) return undefined;
