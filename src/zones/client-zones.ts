@@ -18,7 +18,10 @@ export interface ZoneClient {
   readonly connection: { readonly listenerName: string; readonly host: string };
 }
 
-/** The other keys are those of WarpStream, AutoMQ and Inkless. AutoMQ separates the parts with `&`. */
+/**
+ * Matches the zone in a client id. The keys other than `zone` are those of WarpStream, AutoMQ and Inkless. AutoMQ separates the parts with
+ * `&`.
+ */
 const ZONE_PART = /(?:^|[,&])\s*(?:zone|ws_az|warpstream_az|automq_az|diskless_az)\s*=\s*([^,&\s][^,&]*)/;
 
 export class ClientZones {
@@ -37,7 +40,7 @@ export class ClientZones {
     this.#subnets = parsed.subnets;
   }
 
-  /** `rack`: that of a Fetch request. Undefined: no rule matches. */
+  /** Returns the client's zone, or undefined if no rule matches. `rack` is the rack id of a Fetch request. */
   find({ clientId, connection }: ZoneClient, rack?: string): string | undefined {
     let known = this.#known.get(connection);
     if (known === undefined || known.clientId !== clientId) {

@@ -3,7 +3,7 @@ import type { ImageView } from "../metadata/cluster-metadata.ts";
 import { UNKNOWN_ZONE } from "../protocol/cost-report.ts";
 
 export class KnownZones {
-  /** This broker's. Undefined: it has none, and counts nothing. */
+  /** This broker's zone. If it is undefined, the broker counts no zone traffic. */
   readonly own: string | undefined;
   /** Set when the metadata log has been read. */
   metadata: { readonly image: Pick<ImageView, "brokers" | "slot"> } | undefined;
@@ -15,7 +15,7 @@ export class KnownZones {
     if (this.own !== undefined) this.#names.add(this.own);
   }
 
-  /** `zone` itself, or UNKNOWN_ZONE. */
+  /** Returns `zone` if it has had a broker, and UNKNOWN_ZONE otherwise. */
   labelOf(zone: string | undefined): string {
     if (zone === undefined) return UNKNOWN_ZONE;
     if (!this.#names.has(zone)) this.#learn();

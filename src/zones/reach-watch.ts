@@ -23,13 +23,13 @@ export interface ReachWatchOptions {
   readonly isDown: (nodeId: number) => boolean;
 }
 
-/** How long a broker must be silent before it is noted, and must answer before the note is removed. */
+/** The time for which a broker must be silent before it is listed as unreachable, and must respond before it is removed from the list. */
 const STEADY_MS = 5_000;
 const WRITE_DEADLINE_MS = 5_000;
 
 export class ReachWatch {
   readonly #options: ReachWatchOptions;
-  /** By node id: since when the broker has behaved otherwise than the note says. */
+  /** The time since which each broker's reachability has differed from the stored list, by node id. */
   #differsSinceMs = new Map<number, number>();
   /** The stored list is the one for the mark `unproven`. */
   #isListForMark = false;

@@ -3,9 +3,9 @@ import { allocateUnfilled, BufferPool, POISON_BYTE } from "../base/buffer-pool.t
 import type { Clock } from "../base/clock.ts";
 
 export interface LentBytes {
-  /** They hold anything. */
+  /** The buffer, whose initial content is arbitrary. */
   readonly bytes: Uint8Array;
-  /** Once, when nobody has a view of them any more. */
+  /** Returns the buffer to the pool. Call it once, when no view of it is in use any more. */
   giveBack(): void;
 }
 

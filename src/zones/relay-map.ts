@@ -10,7 +10,7 @@ export interface ZonedBroker {
   readonly nodeId: number;
   readonly zone: string;
   readonly mayRelay: boolean;
-  /** Owners that it cannot reach. */
+  /** The leaders that this broker cannot reach. */
   readonly unreached: readonly number[];
 }
 
@@ -32,7 +32,7 @@ function assign(owners: readonly number[], candidates: readonly ZonedBroker[]): 
   const relays = new Map<number, number>();
   const counts = new Map<number, number>();
   const share = owners.length / candidates.length;
-  // The last round serves owners that the brokers with room cannot reach.
+  // The last round assigns the leaders that no broker with spare capacity can reach.
   for (const limit of [Math.floor(share), Math.ceil(share), owners.length]) {
     for (const owner of owners) {
       if (relays.has(owner)) continue;

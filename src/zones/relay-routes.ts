@@ -26,29 +26,32 @@ export interface RelayRoutesOptions {
   readonly isDown: (nodeId: number) => boolean;
 }
 
-/** Clients need this time to learn of another relay, so the former one goes on. */
+/** The time for which a replaced relay keeps forwarding, because clients need it to learn of the new relay. */
 const HAND_OVER_MS = 5_000;
-/** As after a takeover: a lost relay sends no reset, and librdkafka may wait 90 s for it. */
+/**
+ * The guard time for first batches after a route has changed. As after a takeover, a lost relay sends no TCP reset, and librdkafka may wait
+ * 90 s for it.
+ */
 export const FIRST_BATCHES_MS = 120_000;
 const NO_RELAYS: ReadonlyMap<string, number> = new Map();
 
 export class RelayRoutes {
   readonly #options: RelayRoutesOptions;
-  /** By topic id, without "none". */
+  /** The relay mode of each topic, by topic id. Topics with the mode "none" are left out. */
   readonly #modes = new Map<string, RelayMode>();
   /** Topics that were relayed while this process ran, and are not any more. Their consumers may still come here. */
   readonly #formerTopicIds = new Set<string>();
   /** The format level and the revision of the settings that `#modes` was read with. */
   #modesBasis = "";
-  /** The one that `#modes` was read from. */
+  /** The image that `#modes` was read from. */
   #image: ImageView | undefined;
   /** By topic id: when its writes began or ceased to be relayed. */
   readonly #modeChangedMs = new Map<string, number>();
   #map: RelayMap = new Map();
   #mapBasis = "";
-  /** By owner. */
+  /** The time when the route to each leader last changed. */
   readonly #routeChangedMs = new Map<number, number>();
-  /** By owner: when this broker ceased to be its relay. */
+  /** The time when this broker stopped being the relay of each leader. */
   readonly #replacedMs = new Map<number, number>();
 
   constructor(options: RelayRoutesOptions) {
@@ -75,7 +78,7 @@ export class RelayRoutes {
     return this.#modes.has(topicId) || this.#formerTopicIds.has(topicId);
   }
 
-  /** By zone. The owner's own zone has none. */
+  /** Returns a leader's relays by zone. The leader's own zone has none. */
   getRelays(owner: number): ReadonlyMap<string, number> {
     return this.#map.get(owner) ?? NO_RELAYS;
   }
@@ -88,13 +91,19 @@ export class RelayRoutes {
     return this.#isRelayOf(this.#map, owner) || this.#isWithin(this.#replacedMs.get(owner), HAND_OVER_MS) ? owner : undefined;
   }
 
-  /** An earlier batch for this owner's partitions of the topic may still be on another route. */
+  /**
+   * Returns whether a route has changed recently, so that an earlier batch for this leader's partitions of the topic may still be on
+   * another route.
+   */
   hasChangedLately(topic: TopicView, owner: number): boolean {
     if (this.#isWithin(this.#modeChangedMs.get(topic.topicId), FIRST_BATCHES_MS)) return true;
     return this.getMode(topic) === "all" && this.#isWithin(this.#routeChangedMs.get(owner), FIRST_BATCHES_MS);
   }
 
-  /** The image calls it. While `isInUse` a timer must call it too, because a broker counts as down without a new image. */
+  /**
+   * Recomputes the routes. It is called for each new image. While `isInUse`, a timer must call it too, because a broker can count as down
+   * without a new image.
+   */
   refresh(changedTopicIds: ReadonlySet<string> = new Set()): void {
     this.#refreshModes(changedTopicIds);
     if (this.isInUse) this.#refreshMap();
@@ -131,7 +140,7 @@ export class RelayRoutes {
     const basis = JSON.stringify(brokers);
     if (basis !== this.#mapBasis) this.#replaceMap(mapRelays(brokers));
     this.#mapBasis = basis;
-    // Another broker may call a suspect down, and send its clients elsewhere, before this one does.
+    // Another broker may consider a suspected broker down, and redirect its clients, before this one does.
     for (const [owner, relays] of this.#map) {
       if (relays.values().some((relay) => image.getSuspicion(relay) !== undefined)) this.#noteNow(this.#routeChangedMs, owner);
     }
@@ -168,7 +177,7 @@ export class RelayRoutes {
     return sinceMs !== undefined && this.#options.clock.monotonicMs() - sinceMs < withinMs;
   }
 
-  /** Keeps the times in rising order, and drops those that nobody asks for any more. */
+  /** Records the current time for `key`. It keeps the times in ascending order, and drops expired ones. */
   #noteNow<Key>(times: Map<Key, number>, key: Key): void {
     for (const [oldest, atMs] of times) {
       if (this.#isWithin(atMs, FIRST_BATCHES_MS)) break;

@@ -41,7 +41,7 @@ export interface RelayOptions
 /** How records have reached or left this relay. Only those by `peer` have crossed zones. */
 export type RelayWay = "parcel" | "segment" | "peer";
 
-/** Each purpose has its own memory. Otherwise two brokers that relay for each other could wait for each other. */
+/** The memory budgets of relaying. Each purpose has its own, because two brokers that relay for each other could otherwise deadlock. */
 export interface RelayBudgets {
   /** Produce requests that this broker forwards, until they are answered. */
   readonly outgoing: MemoryBudget;
@@ -56,7 +56,7 @@ export class Relay {
   readonly channels: OwnerChannels;
   readonly writer: ParcelWriter;
   readonly reader: ParcelReader;
-  /** They outlast `close`, because the writer deletes its parcels after it. */
+  /** The zone buckets stay open after `close`, because the writer deletes its parcels after that. */
   readonly zoneStores: ZoneStores;
   readonly stranded: StrandedReaders;
   readonly buffers: RelayBuffers;
@@ -131,7 +131,7 @@ export class Relay {
     this.#options.countWork(bytes);
   }
 
-  /** A drain waits for the outcome. */
+  /** Tracks a forwarded request, so that `drain` waits for its outcome. */
   track<Outcome>(outcome: Promise<Outcome>): Promise<Outcome> {
     const forget = (): void => void this.#forwarded.delete(outcome);
     this.#forwarded.add(outcome);

@@ -14,7 +14,7 @@ import type { LentBytes, RelayBuffers } from "./relay-buffers.ts";
 export interface RelayedRecords extends Pick<RecordsSlice, "firstOffset" | "nextOffset" | "sizeBytes"> {
   /** Fills `target`. False: the records cannot be read. */
   read(target: Uint8Array): Promise<boolean>;
-  /** False: they came over the connection. Dropping them closes the consumer's connection, so that takes longer. */
+  /** False if the records came over the connection. Dropping those closes the consumer's connection, so they are kept for longer. */
   readonly canReadAgain: boolean;
 }
 
@@ -108,7 +108,7 @@ class RelayedSlice implements RecordsSlice {
     throw new Trouble({ code: "relay-records-dropped", message, retryable: true });
   }
 
-  /** Undefined: the records are in memory, or nobody needs them any more. */
+  /** Loads the records. Resolves to undefined if they are in memory, or are no longer needed. */
   async tryLoad(): Promise<"no-room" | "unreadable" | undefined> {
     const memory = await this.#claim(this.sizeBytes);
     if (memory === undefined) return "no-room";

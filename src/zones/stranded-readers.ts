@@ -15,16 +15,19 @@ export interface StrandedReadersOptions {
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly logger: Logger;
   readonly isDown: (nodeId: number) => boolean;
-  /** Tries once. */
+  /** Bumps the leader epochs of the partitions. It makes a single attempt. */
   readonly renewLeaderEpochs: (partitions: readonly Redirected[]) => Promise<unknown>;
 }
 
-/** A renewal pauses its partitions for up to 2 s if the bucket is slow, so a failed one is not repeated at once. */
+/**
+ * The number of checks that are skipped after a failed epoch bump. A bump pauses its partitions for up to 2 s if the bucket is slow, so it
+ * is not repeated at once.
+ */
 const RETRY_AFTER_CHECKS = 40;
 
 export class StrandedReaders {
   readonly #options: StrandedReadersOptions;
-  /** By relay. */
+  /** The redirected partitions, by the relay's node id. */
   readonly #redirected = new Map<number, Map<StreamKey, Redirected>>();
   #checksToSkip = 0;
 
@@ -36,7 +39,7 @@ export class StrandedReaders {
     return this.#redirected.size === 0;
   }
 
-  /** This owner has named `relay` as the replica to read from. */
+  /** Records that this leader has named `relay` as the preferred read replica. */
   note(relay: number, { topicId, partition, leaderEpoch }: Redirected): void {
     this.#redirected
       .getOrInsertComputed(relay, () => new Map())

@@ -17,7 +17,9 @@ import type { ClientZones, ZoneClient } from "./client-zones.ts";
 import type { KnownZones } from "./known-zones.ts";
 import type { ParcelPace } from "./parcels/parcel-pace.ts";
 
-/** Deleted topics are looked for when there are this many entries, and then whenever their number has doubled. */
+/**
+ * The number of entries at which deleted topics are first removed. After that, they are removed whenever the number of entries has doubled.
+ */
 const FIRST_SWEEP_ENTRIES = 1024;
 
 type RecordPaths = { -readonly [Path in keyof RecordPathFields]: number };
@@ -38,12 +40,12 @@ export interface TopicTrafficParts {
   readonly zones: KnownZones;
   readonly clientZones: ClientZones;
   readonly parcelPace: ParcelPace;
-  /** The least time between two objects of a WAL with `express:`. */
+  /** The minimum interval between two objects of a WAL with `express:`. */
   readonly expressMs: number;
   exists(topicId: string): boolean;
 }
 
-/** How many parcels some records fill, if one stays open for an interval. */
+/** Counts the parcels that a sequence of records fills, if each parcel stays open for one interval. */
 class ParcelCount {
   count = 0;
   #closesMs = Number.NEGATIVE_INFINITY;
@@ -117,7 +119,7 @@ export class TopicTraffic {
     return { puts: this.#walObjects.puts, bytes: this.#walObjects.bytes, intervalMs: this.#parts.expressMs };
   }
 
-  /** By topic id. The balancer learns from it whose producers stay in their zones. */
+  /** Lists the produced bytes by topic id. The balancer learns from them which topics' producers stay in their zones. */
   *listProduced(): Generator<readonly [string, RecordPathFields]> {
     for (const [topicId, { produced }] of this.#topics) yield [topicId, produced];
   }

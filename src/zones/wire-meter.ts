@@ -5,17 +5,20 @@
  */
 import type { ConnectionMeter, TransportConnection } from "../base/transport.ts";
 
-/** Ethernet, IP, and TCP with timestamps. */
+/** The header bytes of a packet: Ethernet, IP, and TCP with timestamps. */
 const IPV4_HEADER_BYTES = 14 + 20 + 32;
 const IPV6_HEADER_BYTES = 14 + 40 + 32;
 const ETHERNET_SEGMENT_BYTES = 1448;
-/** A reading is a system call, as each write and each chunk is. This many of those lie between two readings. */
+/**
+ * The number of socket writes and received chunks between two readings of the kernel's counters. A reading is a system call, as each of
+ * those is.
+ */
 const READING_INTERVAL = 32;
-/** A FIN, and the acknowledgement of the other side's. */
+/** The number of segments that closing adds: a FIN, and the acknowledgement of the other side's FIN. */
 const CLOSING_SEGMENTS = 2;
 
 class Direction {
-  /** Without TLS. */
+  /** The bytes that this process has written or read, without TLS overhead. */
   #ownBytes = 0;
   #callsSinceReading = 0;
   #kernelBytes = 0;
@@ -34,7 +37,7 @@ class Direction {
     this.#callsSinceReading = 0;
   }
 
-  /** For a socket that cannot be read any more. */
+  /** Estimates the bytes since the last reading, for a socket whose counters cannot be read any more. */
   estimateRest(segmentBytes: number): void {
     const restBytes = Math.max(0, this.#ownBytes - this.#kernelBytes);
     const segments = Math.max(this.#callsSinceReading, Math.ceil(restBytes / segmentBytes));
@@ -57,7 +60,7 @@ export class WireMeter implements ConnectionMeter {
   readonly #headerBytes: number;
   readonly #sent = new Direction();
   readonly #received = new Direction();
-  /** The first reading comes at once, and has the handshakes of TCP and TLS. */
+  /** The first reading is taken at once, and includes the TCP and TLS handshakes. */
   #callsToReading = 1;
   #segmentBytes = ETHERNET_SEGMENT_BYTES;
   readonly #onEnded: () => void;
@@ -78,7 +81,7 @@ export class WireMeter implements ConnectionMeter {
     if (--this.#callsToReading === 0) this.#read();
   }
 
-  /** Never asks the kernel from now on, because another socket may get the descriptor. */
+  /** Records the connection's end. The kernel is not asked again, because another socket may get the file descriptor. */
   ended(): void {
     this.#connection = {};
     this.#sent.noteClosing();

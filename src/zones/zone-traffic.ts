@@ -2,7 +2,7 @@
  * Counts the network bytes between each pair of availability zones. A broker counts both directions of its clients' connections, and of the
  * connections that it has made to other brokers. So the sum over all brokers has each byte once.
  *
- * Bytes are assigned to a pair when somebody asks, and when a connection ends. By then a client has usually named its zone.
+ * Bytes are assigned to a pair when the totals are read, and when a connection ends. By then a client has usually named its zone.
  */
 import type { Clock } from "../base/clock.ts";
 import type { ConnectionMeter, TransportConnection } from "../base/transport.ts";
@@ -61,12 +61,12 @@ export class ZoneTraffic {
     );
   }
 
-  /** Undefined: this broker has none, and counts nothing. */
+  /** This broker's zone. If it is undefined, the broker counts no zone traffic. */
   get ownZone(): string | undefined {
     return this.#zones.own;
   }
 
-  /** Before this, only the broker's own zone is known. */
+  /** Starts to use the cluster metadata. Before this call, only the broker's own zone is known. */
   follow(metadata: { readonly image: ImageView }): void {
     this.#metadata = metadata;
     this.#zones.metadata = metadata;
@@ -77,13 +77,16 @@ export class ZoneTraffic {
     return this.#meter(connection, { kind: "clients", findZone });
   }
 
-  /** For a connection that this broker has made. Its other end may have left the image when it ends, so the zone is kept. */
+  /**
+   * Meters a connection that this broker has opened. The other broker may have left the image before the connection ends, so its zone is
+   * cached.
+   */
   readonly meterBroker = (connection: TransportConnection, nodeId: number): ConnectionMeter | undefined => {
     let zone = this.#zones.findOfBroker(nodeId);
     return this.#meter(connection, { kind: "brokers", findZone: () => (zone ??= this.#zones.findOfBroker(nodeId)) });
   };
 
-  /** Since the start of this process. Makes one system call for each open connection. */
+  /** Lists the bytes of each zone pair since this process started. It makes one system call for each open connection. */
   listPairs(): readonly ZonePairFields[] {
     const own = this.#zones.own;
     if (own === undefined) return [];

@@ -16,7 +16,7 @@ export class InboundRelays {
   }
 
   accept(relay: number, connection: TransportConnection): ConnectionEvents {
-    // The relay has given that stream up, and has told its clients so.
+    // The relay has abandoned its previous stream, and has told its clients so.
     this.#streams.get(relay)?.close("the relay has opened another connection");
     const lanes = new Map<number, OwnerLane>();
     const stream: LaneStream = new LaneStream("owner", this.#options.clock, {

@@ -21,10 +21,10 @@
 import { ByteReader, ByteWriter, DamagedBytes } from "../../metadata/byte-codec.ts";
 import { type ParcelPlace, readPlace, writePlace } from "../parcels/parcel-place.ts";
 
-/** "R". The streams of WAL copies begin with other bytes. */
+/** The first byte of a relay stream, "R". The streams of WAL replicas begin with other bytes. */
 export const STREAM_BYTE = 0x52;
 
-/** Who sends the requests of a lane. */
+/** The client that sends the requests of a lane. */
 export interface LaneClient {
   readonly principal: string;
   readonly host: string;
@@ -35,11 +35,11 @@ export interface LaneClient {
 export interface LaneRequest {
   readonly apiKey: number;
   readonly apiVersion: number;
-  /** The owner does not begin the request after this time, because its client has given up. */
+  /** The time left for the request. The leader does not begin it after that, because its client has given up. */
   readonly leftMs: number;
-  /** What the relay adds to the client's request. It never goes into a parcel. */
+  /** The header that the relay adds to the client's request. It never goes into a parcel. */
   readonly head: Uint8Array;
-  /** The client's groups from this request on. Absent: as before. */
+  /** The client's groups from this request on. If the field is absent, they are unchanged. */
   readonly groups?: readonly string[];
 }
 
@@ -61,7 +61,7 @@ export type LaneMessage = LaneContent & { readonly lane: number };
 
 const TYPES = ["open", "ask", "bytes", "hurry", "answer", "want", "end"] as const;
 
-/** With its length. */
+/** Encodes a message as a frame with its length prefix. */
 export function encodeLaneMessage(message: LaneMessage): Uint8Array {
   const w = new ByteWriter(64);
   w.u32(0);
@@ -88,7 +88,7 @@ function writeAsk(w: ByteWriter, { apiKey, apiVersion, leftMs, head, body, group
   for (const group of groups) w.string(group);
 }
 
-/** `frame`: without its length. Throws DamagedBytes. */
+/** Decodes a frame without its length prefix. Throws DamagedBytes. */
 export function decodeLaneMessage(frame: Uint8Array): LaneMessage {
   const r = new ByteReader(frame);
   const type = TYPES[r.u8() - 1];

@@ -1,4 +1,7 @@
-/** Frames the messages between a zone proxy and a leader (`lane-messages.ts`) on a connection. Those of one turn share a write. */
+/**
+ * Frames the messages between a zone proxy and a leader (`lane-messages.ts`) on a connection. The messages of one event-loop iteration
+ * share a write.
+ */
 import type { Clock } from "../../base/clock.ts";
 import { type FramedProtocol, FramedStream, type StreamEvents } from "../../peer/framed-stream.ts";
 import { decodeLaneMessage, encodeLaneMessage, type LaneMessage, STREAM_BYTE } from "./lane-messages.ts";

@@ -12,7 +12,7 @@ export interface OwnerChannelOptions {
   readonly onLaneEnded: (why: LaneEnd) => void;
 }
 
-/** How long records are sent over the stream after the other end could not read a parcel. */
+/** The time for which records are sent over the stream after the leader could not read a parcel. */
 const DIRECT_MS = 5_000;
 
 export class OwnerChannel {

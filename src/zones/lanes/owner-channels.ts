@@ -17,7 +17,7 @@ export interface RelayedClient {
   readonly connection: Omit<LaneClient, "clientId"> & { readonly groups?: RelayLane["groups"]; readonly closed: AbortSignal };
 }
 
-/** A leader that has not responded to a ping for this long counts as unreachable. A lost machine sends no TCP reset. */
+/** The time without a response to a ping after which a leader counts as unreachable. A lost machine sends no TCP reset. */
 const SILENT_MS = 3_000;
 
 export class OwnerChannels {
@@ -61,12 +61,12 @@ export class OwnerChannels {
     return lane;
   }
 
-  /** Parcels for this owner would not be read. */
+  /** Returns whether records go to this leader over the connection, because it has recently failed to read a parcel. */
   sendsDirectly(owner: number): boolean {
     return this.#channels.get(owner)?.sendsDirectly === true;
   }
 
-  /** Call it several times a second. */
+  /** Closes the channels to unreachable leaders. Call it several times a second. */
   check(): void {
     for (const [owner, channel] of this.#channels) {
       if (!this.#isReached(owner)) channel.close("it does not respond");

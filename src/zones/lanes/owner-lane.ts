@@ -22,7 +22,10 @@ export type OpenLaneHandler = (client: LaneClient, ended: AbortSignal) => LaneHa
 
 export interface OwnerLaneOptions {
   readonly parcels: Pick<ParcelReader, "read">;
-  /** For bodies from parcels, until they are answered. It is not the relay's budget, or two brokers could wait for each other. */
+  /**
+   * The memory budget for bodies that were read from parcels, held until their response. It is separate from the relay's budget, because
+   * two brokers could otherwise wait for each other.
+   */
   readonly incoming: MemoryBudget;
   readonly buffers: RelayBuffers;
   readonly clock: Clock;
@@ -35,7 +38,7 @@ export class OwnerLane {
   readonly #onEnded: () => void;
   readonly #ending = new AbortController();
   readonly #handler: LaneHandler;
-  /** By number: who waits for a body that was not readable in its parcel. */
+  /** The requests that wait for a body that could not be read from its parcel, by request number. */
   readonly #wanted = new Map<number, PromiseWithResolvers<Uint8Array>>();
   /** Resolves when every request so far has been admitted. */
   #turn: Promise<unknown> = Promise.resolve();

@@ -8,13 +8,13 @@ import type { LaneContent, LaneRequest } from "./lane-messages.ts";
 
 export interface Ask extends Omit<LaneRequest, "groups"> {
   readonly body: Uint8Array;
-  /** Where the body will lie. Without a place it goes over the connection. */
+  /** The place in a parcel where the body will be stored. Without a place, the body is sent over the connection. */
   readonly place?: Promise<ParcelPlace | undefined> | undefined;
-  /** Asked just before the request is sent. */
+  /** Called just before the request is sent, to check whether it should still be sent. */
   readonly isStillWanted?: () => boolean;
-  /** The body has gone over the connection. */
+  /** Called if the body was sent over the connection. */
   readonly onSentDirectly?: () => void;
-  /** Called in the turn in which the lane ends without an answer, before a later request can begin another lane. */
+  /** Called in the event-loop iteration in which the lane ends without a response, before a later request can open another lane. */
   readonly onLaneEnded?: (isSent: boolean) => void;
 }
 
@@ -28,7 +28,7 @@ export interface LaneCarrier {
   /** Resolves when the stream is open, or when it is known that it will not be. */
   readonly whenSettled: Promise<void>;
   send(content: LaneContent): void;
-  /** `overdueSinceMs`: when the request was sent that the owner has not answered. */
+  /** `overdueSinceMs` is the send time of the request to which the leader has not responded. */
   ended(why: LaneEnd, overdueSinceMs?: number): void;
 }
 
@@ -38,7 +38,7 @@ interface Sent {
   readonly timer: TimerHandle;
 }
 
-/** Beyond a request's own time. The owner may wait for a parcel, and then for the bytes. */
+/** The time to wait for a response beyond the request's own timeout. The leader may wait for a parcel, and then for the bytes. */
 const ANSWER_MARGIN_MS = 3 * PARCEL_DEADLINE_MS;
 
 export class RelayLane {
@@ -47,7 +47,7 @@ export class RelayLane {
   readonly #carrier: LaneCarrier;
   readonly #clock: Clock;
   readonly #sent = new Map<number, Sent>();
-  /** Asked and not answered, whether sent or not. */
+  /** The requests without a response, whether they were sent or not. */
   readonly #open = new Set<Ask>();
   /** Resolves when every request so far has been sent or given up. */
   #turn: Promise<unknown>;
@@ -81,14 +81,14 @@ export class RelayLane {
     return outcome;
   }
 
-  /** The Fetch that waits at the owner is answered now. */
+  /** Makes the Fetch that waits at the leader return now. */
   endWait(): void {
     this.#turn = this.#turn.then(() => {
       if (this.#sent.size > 0) this.#carrier.send({ type: "hurry" });
     });
   }
 
-  /** What the client has sent is still forwarded: with acks=0 it does not wait before it closes. */
+  /** Records that the client has disconnected. Its requests are still forwarded, because with acks=0 it closes without waiting. */
   noteClientGone(): void {
     this.#isClientGone = true;
     this.endWait();

@@ -1,4 +1,4 @@
-/** Hedges the object store requests that relay records between zones: a slow one delays all behind it, so a second one is sent. */
+/** Hedges the object store requests that relay records between zones. A slow request delays all later records, so a second one is sent. */
 import type { Clock } from "../../base/clock.ts";
 import { Trouble } from "../../base/trouble.ts";
 import { whenSilent } from "../../base/waits/progress.ts";
@@ -6,15 +6,18 @@ import type { Bandwidth } from "../../flow/network/bandwidth.ts";
 import type { StoreCallOptions } from "../../objectstore/object-store.ts";
 
 export interface CallTimes {
-  /** A request that has moved no byte for this long is abandoned, and its bytes go over the connection between the brokers. */
+  /** The time without progress after which a request is abandoned. Its bytes are then sent over the connection between the brokers. */
   readonly deadlineMs: number;
-  /** Undefined: no second request is sent. */
+  /** The time after which a second request is sent. If it is undefined, none is sent. */
   readonly hedgeAfterMs: number | undefined;
-  /** At most this part of all calls has a second request. */
+  /** The maximum fraction of calls that get a second request. */
   readonly hedgedShare: number;
 }
 
-/** A Trouble is a value here. `settled` resolves when no request of the call uses the caller's memory any more. */
+/**
+ * The result of a call. A Trouble is returned, not thrown. `settled` resolves when no request of the call uses the caller's memory any
+ * more.
+ */
 export interface HedgedOutcome<Answer> {
   readonly answer: Answer | Trouble;
   readonly settled: Promise<unknown>;
@@ -23,7 +26,7 @@ export interface HedgedOutcome<Answer> {
 export type CallOptions = StoreCallOptions & { readonly signal: AbortSignal };
 
 const HEDGES_AT_ONCE = 10;
-/** A large request gets time for its bytes at this rate. */
+/** The assumed transfer rate, which gives a large request extra time for its bytes. */
 const BYTES_PER_MS = 50_000;
 
 export function getTransferMs(sizeBytes: number): number {
@@ -54,7 +57,7 @@ export class HedgedCalls {
     let failure: Trouble | undefined;
     const end = (answer: Answer | Trouble): void => {
       for (const timer of timers) timer?.cancel();
-      // An abort costs an exception with its stack.
+      // Abort only if a request is open, because an abort creates an exception with a stack trace.
       if (openCount > 0) ending.abort();
       resolve({ answer, settled: Promise.all(requests) });
     };

@@ -10,7 +10,7 @@ import { deleteAll, listWholeFolder, type ObjectStore } from "../../objectstore/
 import type { Logger } from "../../telemetry/telemetry.ts";
 
 export interface ParcelBinOptions {
-  /** The cluster's folder. */
+  /** The object store, scoped to the cluster's prefix. */
   readonly store: ObjectStore;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -19,7 +19,7 @@ export interface ParcelBinOptions {
 
 const KEPT_MS = 60_000;
 const DELETE_EVERY_MS = 10_000;
-/** One request. */
+/** The maximum number of keys in one delete request. */
 const KEYS_AT_ONCE = 1_000;
 /** The most keys that wait for deletion. If deletions keep failing, the oldest keys are forgotten. A listing finds them again. */
 const KEYS_MAX = 100_000;
@@ -29,7 +29,7 @@ export class ParcelBin {
   readonly #options: ParcelBinOptions;
   readonly #tasks: PeriodicTasks;
   readonly #deletions: PeriodicTask;
-  /** When each key is due, in rising order. */
+  /** The time at which each key is deleted, in ascending order. */
   readonly #dueMs = new BoundedMap<string, number>(KEYS_MAX);
   /** The folder of this broker's parcels, while it may have some that were forgotten. */
   #forgottenFolder: string | undefined;
@@ -43,7 +43,7 @@ export class ParcelBin {
     );
   }
 
-  /** Before the parcel is sent: a request that seems to fail may still create it. */
+  /** Schedules a parcel's deletion. Call it before the PUT, because a request that seems to fail may still create the object. */
   add(key: string): void {
     if (this.#dueMs.size === KEYS_MAX) this.#forgottenFolder = key.slice(0, key.lastIndexOf("/") + 1);
     this.#dueMs.set(key, this.#options.clock.monotonicMs() + KEPT_MS);
@@ -54,7 +54,7 @@ export class ParcelBin {
     this.#tasks.close();
   }
 
-  /** What is not deleted within a second is left to the sweep. */
+  /** Deletes all parcels now. Those that are not deleted within a second are left to the garbage collector's sweep. */
   deleteAll(): Promise<void> {
     return this.#deleteDue(Number.POSITIVE_INFINITY, LAST_DELETION_MS);
   }

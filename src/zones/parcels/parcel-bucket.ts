@@ -18,7 +18,10 @@ export interface ParcelBucketOptions extends ParcelBinOptions {
 }
 
 const PROBE_EVERY_MS = 2_000;
-/** Both must hold, so that neither a pause of this process nor a short one of the bucket counts as a slow bucket. */
+/**
+ * A bucket counts as slow after SLOW_PUTS consecutive slow PUTs that span SLOW_FOR_MS. Both must hold, so that neither a pause of this
+ * process nor a short pause of the bucket counts.
+ */
 const SLOW_FOR_MS = 2_000;
 const SLOW_PUTS = 5;
 
@@ -29,7 +32,7 @@ export class ParcelBucket {
   readonly #calls: HedgedCalls;
   #isFailing = false;
   #sentMs = Number.NEGATIVE_INFINITY;
-  /** The slow PUTs since the last one that was not, and when the first of them ended. */
+  /** The number of consecutive slow PUTs, and the time when the first of them ended. */
   #slow: { count: number; readonly sinceMs: number } | undefined;
 
   constructor(options: ParcelBucketOptions) {
@@ -44,7 +47,7 @@ export class ParcelBucket {
     return this.#isFailing;
   }
 
-  /** It is failing, and has been needed lately. Without records to relay, it is not probed. */
+  /** Whether the bucket is failing and was needed recently. Without records to relay, it is not probed. */
   get isAvoided(): boolean {
     return this.#isFailing && this.#options.clock.monotonicMs() - this.#sentMs < 3 * PROBE_EVERY_MS;
   }
@@ -53,7 +56,7 @@ export class ParcelBucket {
     return this.#isFailing && this.#options.clock.monotonicMs() - this.#sentMs > PROBE_EVERY_MS;
   }
 
-  /** False: the parcel may not be there. */
+  /** Stores a parcel. Resolves to false if it may not have been stored. */
   async put(key: string, { bytes, giveBack }: LentBytes): Promise<boolean> {
     const sentMs = this.#options.clock.monotonicMs();
     const isProbe = this.#isFailing;
@@ -75,7 +78,7 @@ export class ParcelBucket {
   }
 
   #noteSlow(): void {
-    // Another bucket would be behind the same network.
+    // With a saturated network, another bucket would be just as slow.
     if (this.#options.bandwidth.isFull) return;
     const nowMs = this.#options.clock.monotonicMs();
     this.#slow ??= { count: 0, sinceMs: nowMs };

@@ -8,12 +8,12 @@ import type { CallTimes } from "./hedged-calls.ts";
 import { PARCEL_DEADLINE_MS } from "./parcel-place.ts";
 
 export interface ParcelPace {
-  /** A parcel is closed this long after the previous one, or when it has `fullBytes`. */
+  /** The time between closing two parcels. A parcel is closed earlier when it has `fullBytes`. */
   readonly intervalMs: number;
   readonly fullBytes: number;
   readonly puts: CallTimes;
   readonly gets: CallTimes;
-  /** A bucket whose PUTs keep taking longer is left. */
+  /** The latency above which a PUT counts as slow. A bucket whose PUTs stay slow is avoided. */
   readonly slowMs: number;
 }
 
@@ -36,7 +36,10 @@ export const ZONE_PACE: ParcelPace = {
   slowMs: CLUSTER_PACE.intervalMs,
 };
 
-/** `zone.parcel.ms` is meant for the bucket that the broker prefers. It never speeds up the cluster's bucket while that stands in. */
+/**
+ * Chooses the parcel intervals. `zone.parcel.ms` is meant for the bucket that the broker prefers. It never shortens the interval of the
+ * cluster's bucket while that is the fallback.
+ */
 export function choosePaces(config: Pick<Config, "getNumber" | "isSet">, hasZoneBucket: boolean): Record<"cluster" | "zone", ParcelPace> {
   const intervalMs = config.getNumber("zone.parcel.ms");
   return {

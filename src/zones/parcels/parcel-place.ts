@@ -13,15 +13,15 @@ export const PARCEL_MAGIC = "WEIRPCL1";
 const IN_ZONE_BUCKET = 0;
 
 export interface ParcelPlace {
-  /** True: in the bucket that the metadata log notes for `brokerEpoch`. False: in the cluster's bucket. */
+  /** Whether the parcel is in the zone bucket that the metadata log records for `brokerEpoch`. Otherwise it is in the cluster's bucket. */
   readonly isInZoneBucket: boolean;
-  /** With `number`, the parcel's key. */
+  /** `brokerEpoch` and `number` form the parcel's key. */
   readonly brokerEpoch: number;
   readonly number: number;
   readonly sectionAt: number;
   readonly sectionBytes: number;
   readonly sectionCrc: number;
-  /** Within the section. */
+  /** The item's byte position within the section. */
   readonly at: number;
   readonly sizeBytes: number;
 }
@@ -42,5 +42,5 @@ export function readPlace(r: ByteReader): ParcelPlace {
   return { ...section, at: r.varint(), sizeBytes: r.varint() };
 }
 
-/** No bucket gets longer to write or read a parcel. */
+/** The longest deadline that any bucket gets for writing or reading a parcel. */
 export const PARCEL_DEADLINE_MS = 2_000;

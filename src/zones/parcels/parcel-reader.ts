@@ -14,7 +14,7 @@ import type { ParcelPlace } from "./parcel-place.ts";
 import type { ZoneStores } from "./zone-stores.ts";
 
 export interface ParcelReaderOptions {
-  /** The cluster's folder. */
+  /** The object store, scoped to the cluster's prefix. */
   readonly store: Pick<ObjectStore, "get">;
   readonly zoneStores: Pick<ZoneStores, "openOfEpoch">;
   readonly buffers: RelayBuffers;
@@ -27,14 +27,14 @@ export interface ParcelReaderOptions {
 
 interface Section {
   readonly memory: LentBytes;
-  /** False: it could not be read. */
+  /** Resolves to false if the section could not be read. */
   readonly isRead: Promise<boolean>;
-  /** The read or the cache, and each caller that has yet to copy from it. */
+  /** The reference count. The read or the cache holds one reference, and so does each caller that has yet to copy from the section. */
   holds: number;
 }
 
 const CACHE_BYTES = 32 * 1024 * 1024;
-/** What a section counts at least, so that the cache has few entries also when parcels are small. */
+/** The minimum size that a section counts for in the cache, so that the cache has few entries even if parcels are small. */
 const SECTION_BYTES_MIN = 16 * 1024;
 const CACHE_IDLE_MS = 10_000;
 
@@ -93,7 +93,7 @@ export class ParcelReader {
       return bucket.get(key, range, { ...call, ...(isSecond ? {} : { into }) });
     };
     const { answer, settled } = await this.#calls[isInZoneBucket ? "zone" : "cluster"].call(sectionBytes, get);
-    // The first request may write to `into` until then.
+    // The first request may write to `into` until it has settled.
     await settled;
     if (answer instanceof Trouble) return this.#fail(key, answer.message);
     if (answer === undefined) return this.#fail(key, "it does not exist");

@@ -2,8 +2,8 @@
  * Batches records for other zones into temporary objects (parcels, `parcel-place.ts`) and stores them. A parcel is closed a fixed time
  * after the one before it, or when it is full. So a busy broker pays for a fixed number of requests, and a quiet one does not wait.
  *
- * Parcels go to the bucket of this broker's zone if it has one that works, and else to the cluster's bucket, each at its own pace. If neither
- * works, no item waits. Callers bound the bytes that they add.
+ * Parcels go to the bucket of this broker's zone if it has one that works, and else to the cluster's bucket, each with its own interval. If
+ * neither works, no item waits. Callers bound the bytes that they add.
  */
 
 import type { TimerHandle } from "../../base/clock.ts";
@@ -80,7 +80,7 @@ export class ParcelWriter {
     metrics.observedGauge("weir_parcel_bucket_avoided", help, () => Number(this.#zone?.isAvoided === true), { bucket: "zone" });
   }
 
-  /** For /readyz and `weir cluster`. */
+  /** Returns the warnings for /readyz and `weir cluster`. */
   getWarnings(): readonly Condition[] {
     if (this.#getBucket().isAvoided)
       return [{ text: "relayed records cross zones over the network, because the object store fails or is slow", cause: "store" }];
@@ -93,7 +93,10 @@ export class ParcelWriter {
     return this.#zone !== undefined;
   }
 
-  /** Once, when the metadata log notes the bucket. `store`: the cluster's folder there. */
+  /**
+   * Starts to use the zone bucket. Call it once, when the metadata log records that bucket. `store` is scoped to the cluster's prefix
+   * there.
+   */
   useZoneBucket(store: ObjectStore): void {
     if (this.#isStopped) return;
     const { paces, logger } = this.#options;
@@ -111,7 +114,7 @@ export class ParcelWriter {
     });
   }
 
-  /** Undefined: the bytes are not in a bucket. They must not change until then. */
+  /** Adds bytes to the open parcel. Resolves to their place, or to undefined if they were not stored. They must not change until then. */
   add(section: number, bytes: Uint8Array): Promise<ParcelPlace | undefined> {
     if (this.#isStopped) return Promise.resolve(undefined);
     if (this.#zone?.isProbeDue === true) this.#store(this.#zone, []);
@@ -129,8 +132,8 @@ export class ParcelWriter {
   }
 
   /**
-   * Resolves when the open parcel is due. What is added in that turn still gets in. Undefined: an item of that size would not wait, or
-   * is worth a parcel of its own.
+   * Resolves when the open parcel is due. Items that are added in that event-loop iteration still get in. Returns undefined if an item of
+   * this size would not wait, or is worth a parcel of its own.
    */
   whenClosing(sizeBytes: number): Promise<void> | undefined {
     const { isFailing, pace } = this.#getBucket();
@@ -145,7 +148,7 @@ export class ParcelWriter {
     for (const { resolve } of this.#takeItems()) resolve(undefined);
   }
 
-  /** After `stop`, in an orderly end. */
+  /** Deletes this broker's parcels. Call it after `stop`, in a graceful shutdown. */
   async deleteAll(): Promise<void> {
     await Promise.all([this.#cluster.bin.deleteAll(), this.#zone?.bin.deleteAll()]);
   }

@@ -29,7 +29,7 @@ export class ZoneStores {
   readonly #options: ZoneStoresOptions;
   /** The bucket of this broker's zone. */
   readonly #own: string | undefined;
-  /** The cluster's folder in each bucket. */
+  /** The opened buckets, each scoped to the cluster's prefix. */
   readonly #opened = new Map<string, Promise<ObjectStore>>();
   readonly #stores: ObjectStore[] = [];
   #toldReason: string | undefined;
@@ -44,7 +44,10 @@ export class ZoneStores {
     return this.#own !== undefined;
   }
 
-  /** The bucket of this broker's zone, once the log notes it. Undefined: not now. The log line says why, once for each reason. */
+  /**
+   * Opens the bucket of this broker's zone, once the metadata log records it. Resolves to undefined if it cannot be used now, and logs each
+   * reason once.
+   */
   async tryOpenOwn(): Promise<ObjectStore | undefined> {
     const { config, metadata, brokerEpoch } = this.#options;
     const own = this.#own;
@@ -60,7 +63,7 @@ export class ZoneStores {
     return this.#open(own).catch((error: unknown) => this.#tell(keepTrouble(error).message));
   }
 
-  /** Where the parcels of that epoch lie. Rejects with a Trouble, or with the reason of `signal`. */
+  /** Opens the bucket that has the parcels of a broker epoch. Rejects with a Trouble, or with the reason of `signal`. */
   async openOfEpoch(brokerEpoch: number, signal: AbortSignal): Promise<ObjectStore> {
     const { metadata } = this.#options;
     if (PARCEL_BUCKETS.get(metadata.image, brokerEpoch) === undefined) {
