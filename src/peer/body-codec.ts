@@ -18,7 +18,7 @@ export function encodeBody(value: unknown, renames: Renames = []): Uint8Array {
   return Buffer.from(JSON.stringify(toJson(value, renames)));
 }
 
-/** Throws on anything that `encodeBody` does not write. `chooseRenames` gets the plain JSON value. */
+/** Decodes a body, and throws on anything that `encodeBody` does not write. `chooseRenames` receives the plain JSON value. */
 export function decodeBody(bytes: Uint8Array, chooseRenames?: (json: unknown) => Renames): unknown {
   const json: unknown = JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString());
   return fromJson(json, chooseRenames?.(json) ?? []);
@@ -67,7 +67,7 @@ function tryRename(object: Record<string, unknown>, renames: Renames): Record<st
   return result;
 }
 
-/** In place. Only own properties are assigned, so a key "__proto__" stays a plain key. */
+/** Converts the properties in place. Only own properties are assigned, so a key "__proto__" stays a plain key. */
 function convertProperties(object: Record<string, unknown>, convert: Convert, renames: Renames): Record<string, unknown> {
   for (const key of Object.keys(object)) {
     const held = object[key];

@@ -1,12 +1,15 @@
-/** Cuts frames (`messages.ts`) out of the chunks that a connection brings. Memory follows what has arrived, not what was announced. */
+/**
+ * Splits the chunks of a connection into frames (`messages.ts`). Memory use depends on the bytes that have arrived, not on the announced
+ * length.
+ */
 import { FRAME_HEADER_BYTES } from "./messages.ts";
 
 export class FrameReader {
-  /** Rises after the first message: a stranger's frame is small. */
+  /** The maximum frame size. It is raised after the first message, so that an unknown process can send only a small frame. */
   maxFrameBytes: number;
   private chunks: Uint8Array[] = [];
   private heldBytes = 0;
-  /** Bytes, header included, that the next frame needs; the header alone while its length is not known. */
+  /** The size of the next frame, including its header. While its length is unknown, it is the size of the header. */
   private neededBytes = FRAME_HEADER_BYTES;
 
   constructor(maxFrameBytes: number) {

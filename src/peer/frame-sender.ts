@@ -25,7 +25,7 @@ export class FrameSender {
     if (this.#isClosed) return;
     this.#frames.push(frame);
     this.#waitingBytes += frame.length;
-    // If others wait, the connection is full, and says when it has room again.
+    // If other frames are queued, the socket is full, and will signal when it has room again.
     if (this.#frames.length === 1) this.flush();
   }
 

@@ -1,6 +1,6 @@
 /**
  * Frames over one connection between brokers, for both of its ends. A frame is a 4-byte length and that many bytes. A peer loses its
- * connection if it sends something that is no message, or if it does not read.
+ * connection if it sends an invalid message, or if it does not read.
  */
 import type { ConnectionEvents, TransportConnection } from "../base/transport.ts";
 import { messageOf } from "../base/trouble.ts";
@@ -8,18 +8,18 @@ import { FrameReader } from "./frame-reader.ts";
 import { FrameSender } from "./frame-sender.ts";
 
 export interface FramedProtocol<Message> {
-  /** The end that opens a stream sends this byte before its frames, and the other end is chosen by it (`peer-arrival.ts`). */
+  /** The byte that the opening end sends before its frames. The accepting end selects the stream's handler by it (`peer-arrival.ts`). */
   readonly firstByte?: number;
   readonly maxFrameBytes: number;
   /** Returns whether the send queue is long enough for the peer to count as not reading. */
   isOverfull(waiting: Pick<FrameSender, "waitingFrames" | "waitingBytes">): boolean;
-  /** `frame`: without its length. Throws if it is no message. */
+  /** Decodes a frame without its length prefix. Throws if it is not a valid message. */
   decode(frame: Uint8Array): Message;
 }
 
 export interface StreamEvents<Message> {
   message(message: Message): void;
-  /** Once. Nothing follows. */
+  /** Called once when the stream closes. No event follows it. */
   closed(reason: string): void;
 }
 
@@ -48,12 +48,12 @@ export class FramedStream<Message> implements ConnectionEvents {
     return this.#sender.waitingBytes;
   }
 
-  /** Frames that were sent before wait for this. */
+  /** Attaches the connection. Frames that were sent earlier are queued until this call. */
   attach(connection: TransportConnection): void {
     this.#sender.attach(connection);
   }
 
-  /** One or more frames with their lengths. They are not copied. */
+  /** Sends one or more frames with their length prefixes. They are not copied. */
   sendFrames(frames: Uint8Array): void {
     this.#sender.send(frames);
     if (this.#protocol.isOverfull(this.#sender)) this.close(`it does not read: ${this.#sender.waitingBytes} bytes wait`);

@@ -7,7 +7,7 @@ import type { PeerHandler } from "./peer-call.ts";
 import type { PeerChannel } from "./peer-channel.ts";
 
 const HELLO_MS = 5000;
-/** A connection that is silent for this long counts as dead. The peer pings at least every four seconds. */
+/** The time of silence after which a connection counts as dead. The peer pings at least every four seconds. */
 const SILENCE_MAX_MS = 30_000;
 
 export interface InboundParts {

@@ -53,7 +53,7 @@ const FIELDS: Readonly<Record<PeerMessage["type"], Readonly<Record<string, strin
   failure: { id: "number", code: "string", message: "string", retryable: "boolean" },
 };
 
-/** Throws on anything that is no message. */
+/** Throws if the bytes are not a valid message. */
 export function decodeMessage(bytes: Uint8Array): PeerMessage {
   const value = decodeBody(bytes, (json) => (isRenamed(json) ? FROM_WIRE : [])) as Readonly<Record<string, unknown>> | null;
   const type = value?.type;

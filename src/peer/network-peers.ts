@@ -1,7 +1,7 @@
 /**
  * The connections of one broker with all others. Each broker connects to each other one and sends its requests there (`peer-client.ts`);
- * what the others ask comes over the connections that they have made (`inbound-connection.ts`). So a pair has two connections, and neither side
- * waits for the other to begin.
+ * the requests of the others come over the connections that they have made (`inbound-connection.ts`). So a pair has two connections, and
+ * neither side waits for the other to begin.
  *
  * Who may connect is decided here, by the fingerprint that the transport vouches for.
  */
@@ -26,17 +26,17 @@ import { PeerStreams } from "./peer-streams.ts";
 import type { PeerTransport } from "./peer-transport.ts";
 import { isPingDue, orderPeers } from "./ping-plan.ts";
 
-/** Connections whose certificate is not known yet. More are refused. */
+/** The maximum number of connections whose certificate is not known yet. Further ones are rejected. */
 const STRANGERS_MAX = 64;
-/** How long one of them may wait until the metadata log was read. */
+/** The maximum time for which such a connection waits for the metadata log to be read. */
 const MEET_MS = 8000;
 const FORMER_MAX = 32;
-/** For the metadata log, before a peer is called lost. */
+/** The maximum time to wait for a read of the metadata log before a peer is reported as lost. */
 const LEARN_MS = 250;
 /** The number of ticks for which all peers are pinged after another broker's alert. */
 const ALERT_TICKS = 2;
 
-/** What a world supplies. */
+/** The dependencies that a `World` supplies. */
 export interface NetworkPeersParts {
   readonly transport: PeerTransport;
   readonly clock: Clock;
@@ -49,7 +49,7 @@ export interface NetworkPeersParts {
 export interface NetworkPeersOptions extends NetworkPeersParts {
   readonly nodeId: number;
   readonly listen: HostAndPort;
-  /** Where others reach `listen`. */
+  /** The host at which other brokers reach the listener. */
   readonly advertisedHost: string;
 }
 
@@ -61,7 +61,10 @@ export class NetworkPeers implements PeerNetwork {
   private readonly inboundChannels = new Map<number, PeerChannel>();
   private readonly strangers = new Set<PeerArrival>();
   private readonly streams: PeerStreams;
-  /** Certificates of the last processes that were peers. One that does not know yet that it has left connects again. */
+  /**
+   * The certificate fingerprints of the most recent former peers. A process that does not know yet that it has left the cluster connects
+   * again.
+   */
   private readonly former: string[] = [];
   private readonly handlers = new Map<string, PeerHandler>();
   private readonly lostListeners: ((nodeId: number) => void)[] = [];
@@ -74,12 +77,12 @@ export class NetworkPeers implements PeerNetwork {
   isNetworkBusy = (): boolean => false;
   getVolumePulse: PeerNetwork["getVolumePulse"] = () => undefined;
   #isCutOff = (): boolean => false;
-  /** Node ids of the clients. */
+  /** The node ids of `clients`, in the order of the ping plan. */
   #pingOrder: readonly number[] = [];
   #tick = 0;
   #alertEndTick = 0;
 
-  /** Listens from now on. Throws a Trouble of `Transport.listen`. */
+  /** Starts to listen. Throws a Trouble of `Transport.listen`. */
   constructor(options: NetworkPeersOptions) {
     this.options = options;
     const { transport, listen, advertisedHost } = options;
@@ -127,7 +130,7 @@ export class NetworkPeers implements PeerNetwork {
     this.loop.run(this.clients.size > 0);
   }
 
-  /** Only a broker that misses an answer itself sends an alert, so alerts end with their cause. */
+  /** Only a broker that itself misses a ping response sends an alert, so alerts stop when their cause does. */
   #ping(delayMs: number): void {
     const clients = this.#pingOrder.map((nodeId) => this.clients.get(nodeId)!).filter((client) => client.isConnected);
     const isAlert = clients.some((client) => client.owesPing);
@@ -194,7 +197,10 @@ export class NetworkPeers implements PeerNetwork {
     this.newcomers = new Newcomers(this.options.clock, learn);
   }
 
-  /** A broker that stops in order says so in the metadata log first. Never rejects: an object store that does not answer must not hide a death. */
+  /**
+   * Reads the metadata log, in which a broker records a graceful shutdown first. Never rejects, because an unresponsive object store must
+   * not hide a broker's failure.
+   */
   private learnWithin(limitMs: number): Promise<void> {
     return withDeadline(this.options.clock, limitMs, this.learn()).catch(() => {});
   }
@@ -261,7 +267,7 @@ export class NetworkPeers implements PeerNetwork {
     return channel;
   }
 
-  /** A certificate that is not known, or not yet: nothing that it sends is looked at before the answer. */
+  /** Handles a connection with an unknown certificate. Nothing that it sends is processed until the metadata log has been read. */
   private async meet(arrival: PeerArrival, address: string, fingerprint: string, admit: () => void): Promise<void> {
     const refuse = (reason: string): void => {
       this.refuse(address, reason, fingerprint);
@@ -280,7 +286,7 @@ export class NetworkPeers implements PeerNetwork {
       reason = `its certificate is unknown, and the metadata log cannot be read: ${messageOf(error)}`;
     }
     timer.cancel();
-    // False: it has given up meanwhile.
+    // The connection has closed meanwhile.
     if (!this.strangers.delete(arrival)) return;
     if (this.findNode(fingerprint) === undefined) return refuse(reason);
     admit();

@@ -1,6 +1,6 @@
 /**
- * Has the metadata log read when a process with an unknown certificate connects to the listener for other brokers. Reads run one at a time,
- * with a pause between two, so that strangers cannot cause them all the time.
+ * Triggers a read of the metadata log when a process with an unknown certificate connects to the inter-broker listener. Reads run one at a
+ * time with a pause between them, so that unknown processes cannot cause constant reads.
  */
 import type { Clock } from "../base/clock.ts";
 
@@ -10,7 +10,7 @@ export class Newcomers {
   private readonly clock: Clock;
   private readonly learn: () => Promise<void>;
   private running: Promise<void> = Promise.resolve();
-  /** Has not begun, so that it will see whatever is in the log by now. */
+  /** The next read. It has not begun, so it will see everything that is in the log now. */
   private next: Promise<void> | undefined;
   private lastEndMs = Number.NEGATIVE_INFINITY;
 
@@ -19,7 +19,7 @@ export class Newcomers {
     this.learn = learn;
   }
 
-  /** Resolves when a look that began after this call has ended; rejects with what it failed of. */
+  /** Resolves when a read that began after this call has ended. Rejects with the error of that read. */
   lookAgain(): Promise<void> {
     this.next ??= this.lookAfter(this.running);
     return this.next;

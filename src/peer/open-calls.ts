@@ -7,14 +7,17 @@ import { Trouble } from "../base/trouble.ts";
 import type { PeerCallKind } from "./peer-call.ts";
 
 export const OPEN_CALLS_MAX = 1_000;
-/** Each transactional producer can have one of these small requests open. The senders of the other calls batch them, or have few. */
+/**
+ * The maximum number of open requests for each kind of transaction call. Each transactional producer can have one of these small requests
+ * open. The senders of the other calls batch them, or have few.
+ */
 export const OPEN_TRANSACTION_CALLS_MAX = 20_000;
 const TRANSACTION_CALLS: ReadonlySet<string> = new Set<PeerCallKind>(["verify", "markers"]);
 
 export class OpenCalls {
   readonly #counts = new Map<string, number>();
 
-  /** False: that kind is at its limit. */
+  /** Counts a new request. Returns false if its kind is at its limit. */
   tryOpen(kind: string): boolean {
     const count = this.#counts.get(kind) ?? 0;
     if (count >= (TRANSACTION_CALLS.has(kind) ? OPEN_TRANSACTION_CALLS_MAX : OPEN_CALLS_MAX)) return false;
@@ -29,7 +32,7 @@ export class OpenCalls {
   }
 }
 
-/** The peer has not acted on the request. */
+/** Returns the error for a request above the limit. The peer has not acted on that request. */
 export function peerBusy(message: string): Trouble {
   return new Trouble({ code: "peer-busy", message, retryable: true });
 }

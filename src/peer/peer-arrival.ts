@@ -1,7 +1,7 @@
 /**
- * An accepted connection from another broker, until it is known whose it is and what it carries. Its first byte decides: messages begin
- * with a zero, because the first one is short, and a stream (`PeerNetwork.openStream`) begins with any other byte. Nothing is passed on
- * before `admit`.
+ * An accepted connection from another broker, until its peer and its protocol are known. Its first byte decides: messages begin with a
+ * zero, because the first one is short, and a stream (`PeerNetwork.openStream`) begins with any other byte. Nothing is passed on before
+ * `admit`.
  */
 import type { Clock, TimerHandle } from "../base/clock.ts";
 import type { ConnectionEvents, TransportConnection } from "../base/transport.ts";
@@ -31,7 +31,7 @@ export class PeerArrival implements ConnectionEvents {
     this.#connection.pause();
   }
 
-  /** `route` is called once, when the first byte is there. Its result receives all that the connection brings. */
+  /** Admits the connection. `route` is called once, when the first byte has arrived. Its result receives all data of the connection. */
   admit(route: (firstByte: number) => ConnectionEvents): void {
     this.#route = route;
     this.#timer = this.#clock.schedule(FIRST_BYTE_MS, () => this.close());

@@ -61,20 +61,20 @@ export function peerCall<Request, Reply>(kind: PeerCallKind): PeerCall<Request, 
 }
 
 export interface Pulse {
-  /** How late the sender's event loop is. It tells "busy" from "dead". */
+  /** The sender's event-loop delay. It distinguishes a busy broker from a dead one. */
   readonly loopDelayMs: number;
 }
 
 export interface Ping extends Pulse {
-  /** The sender misses the answer of some peer. The receiver pings all of its own (`ping-plan.ts`). */
+  /** Set if the sender misses a ping response from some peer. The receiver then pings all its own peers (`ping-plan.ts`). */
   readonly isAlert?: true;
 }
 
-/** As `cluster/load/volume-watch.ts` measures it. */
+/** The latency of a broker's WAL volume, as `cluster/load/volume-watch.ts` measures it. */
 export interface VolumePulse {
-  /** The median time of its last writes. With `isSlow`, that of its last slow writes. */
+  /** The median latency of the volume's last writes. With `isSlow`, it is that of its last slow writes. */
   readonly writeMs: number;
-  /** It has been much slower than the other volumes for a minute. */
+  /** Set if the volume has been much slower than the other brokers' volumes for a minute. */
   readonly isSlow?: true;
 }
 
@@ -83,11 +83,14 @@ export interface PulseAnswer extends Pulse {
   readonly isCutOff?: true;
   /** The sender is stopping, and wants no partitions or copies. */
   readonly isDraining?: true;
-  /** Its network is full, or was lately. A full network loses pings too. Earlier releases do not say so. */
+  /**
+   * Set if the sender's network is saturated, or was recently. A saturated network loses pings too. Earlier releases do not send this
+   * field.
+   */
   readonly isBusy?: true;
-  /** The volume of its WAL. Earlier releases do not report it. */
+  /** The latency of the sender's WAL volume. Earlier releases do not report it. */
   readonly volume?: VolumePulse;
 }
 
-/** The network answers this call itself. */
+/** The ping call. `PeerNetwork` handles it itself. */
 export const PING = peerCall<Ping, PulseAnswer>("ping");

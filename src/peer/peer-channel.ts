@@ -5,11 +5,11 @@
 import { type FramedProtocol, FramedStream, type StreamEvents } from "./framed-stream.ts";
 import { decodeMessage, FRAME_HEADER_BYTES, MESSAGE_BYTES_MAX, type PeerMessage } from "./messages.ts";
 
-/** Two of the largest messages. */
+/** The maximum size of a connection's send queue, which holds two of the largest messages. */
 export const QUEUED_BYTES_MAX = 2 * (FRAME_HEADER_BYTES + MESSAGE_BYTES_MAX);
 
 const PROTOCOL: FramedProtocol<PeerMessage> = {
-  // A first message says hello and nothing else.
+  // The size limit of the first message, which is only a `hello`.
   maxFrameBytes: 1024,
   isOverfull: ({ waitingBytes }) => waitingBytes > QUEUED_BYTES_MAX,
   decode: decodeMessage,

@@ -2,7 +2,8 @@
  * This broker's outbound connection to another broker, which carries its requests. It connects at once and again after each loss. It keeps
  * each request until the response, its deadline, or the loss of the connection. `inbound-connection.ts` is the other end.
  *
- * A loss is reported when a peer that had answered is gone and the first attempt to reach it again fails: a killed process refuses at once.
+ * A loss is reported when a peer that had answered is gone and the first attempt to reach it again fails. The port of a killed process
+ * refuses connections at once.
  */
 import { drawPauseMs } from "../base/backoff.ts";
 import type { Clock, TimerHandle } from "../base/clock.ts";
@@ -17,14 +18,20 @@ import { type PeerPlace, type PeerState, unreachable } from "./peer-network.ts";
 import type { PeerTransport } from "./peer-transport.ts";
 
 const CONNECT_MS = 2000;
-/** Longer: a peer that does not know us yet reads the metadata log first. */
+/**
+ * The timeout for the peer's `hello`. It is longer than that for connecting, because a peer that does not know this broker yet reads the
+ * metadata log first.
+ */
 const HELLO_MS = 10_000;
-/** A connection is closed if its peer has not responded for this long. */
+/** The time without a response after which a connection is closed. */
 const SILENCE_MAX_MS = 10_000;
 const RECONNECT = { firstPauseMs: 50, maxPauseMs: 1000, shares: [0.5, 1] } as const;
-/** Failures in a row after which a line is logged: a peer that has only just registered is refused once or twice. */
+/** The number of consecutive failures after which a warning is logged. A broker that has only just registered is rejected once or twice. */
 const FAILURES_BEFORE_WARNING = 5;
-/** A connection that lasted shorter counts as a failure to connect, or a peer that closes each one would be called without a pause. */
+/**
+ * The minimum lifetime of a successful connection. A shorter one counts as a failure to connect. Otherwise a peer that closes every
+ * connection would be retried without backoff.
+ */
 const STABLE_MS = 1000;
 /** Large requests leave a quarter of the send buffer to small ones, because a full buffer ends the connection with all of its requests. */
 const LARGE = { fromBytes: 16 * 1024, queuedBytesMax: (3 / 4) * QUEUED_BYTES_MAX } as const;
@@ -34,7 +41,7 @@ export interface ClientParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  /** Reads who is in the cluster; the client is closed when its peer has left. Resolves soon. */
+  /** Reads the cluster's membership, and resolves soon. The client is closed if its peer has left. */
   readonly learn: () => Promise<void>;
   readonly onLost: (nodeId: number) => void;
 }
@@ -63,13 +70,13 @@ export class PeerClient {
   private connectedAtMs = 0;
   private failures = 0;
   private lastFailure = "";
-  /** It had answered, and has not been reached since. */
+  /** Whether the peer had responded before, and has not been reached since its connection was lost. */
   private isMissed = false;
-  /** The operator has been told that it cannot be reached. */
+  /** Whether a warning that the peer is unreachable has been logged. */
   private isReported = false;
-  /** When the ping was sent that is not answered yet. */
+  /** The send time of the ping that has no response yet. */
   private pingedAtMs: number | undefined;
-  /** From its last answer to a ping. */
+  /** The peer's last response to a ping. */
   #pulse: PulseAnswer = { loopDelayMs: 0 };
 
   constructor(place: PeerPlace, parts: ClientParts) {
@@ -90,7 +97,7 @@ export class PeerClient {
     return this.open.size > 0;
   }
 
-  /** `overdueMs`: how late our own event loop is since the last `ping`. */
+  /** `overdueMs` is this process's event-loop delay since the last `ping`. */
   getState(overdueMs: number): PeerState {
     const silentMs = this.pingedAtMs === undefined ? 0 : this.parts.clock.monotonicMs() - this.pingedAtMs - overdueMs;
     return { isConnected: this.isConnected, silentMs: Math.max(0, silentMs), limitsEachKind: this.version >= 2, ...this.#pulse };
@@ -121,7 +128,10 @@ export class PeerClient {
     if (this.state === "connecting" || this.state === "connected") this.send(encodeFrame({ type: "tell", kind, body }));
   }
 
-  /** `ownDelayMs`: how late our own event loop is. Answers may lie unread for as long, so that time is not the peer's silence. */
+  /**
+   * `ownDelayMs` is this process's event-loop delay. A response may have been unread for that time, so it does not count as the peer's
+   * silence.
+   */
   ping(ownDelayMs: number, isAlert: boolean): void {
     if (this.state !== "connected") return;
     const nowMs = this.parts.clock.monotonicMs();
@@ -143,7 +153,7 @@ export class PeerClient {
         ...(typeof reply?.volume?.writeMs === "number" ? { volume: reply.volume } : {}),
       };
     };
-    // Its deadline is later than the end of the connection.
+    // The ping's deadline is later than the time at which a silent connection is closed.
     this.request(PING, { loopDelayMs: ownDelayMs, ...(isAlert ? { isAlert } : {}) }, 2 * SILENCE_MAX_MS).then(answered, () => {});
   }
 
@@ -191,7 +201,7 @@ export class PeerClient {
       return;
     }
     const request = this.open.get(message.id);
-    // Its time was up before.
+    // The request has already timed out.
     if (request === undefined) return;
     this.open.delete(message.id);
     this.calls.close(request.kind);

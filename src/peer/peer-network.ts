@@ -19,16 +19,22 @@ export interface PeerPlace {
 /** What is known of a peer without asking it. The fields of `PulseAnswer` are from its last response to a ping. */
 export interface PeerState extends PulseAnswer {
   readonly isConnected: boolean;
-  /** Requests that wait there do not delay other kinds of calls. A broker of release 0.3 has one limit for all kinds. */
+  /**
+   * Whether the peer limits each kind of call separately, so that waiting requests do not delay other kinds. A broker of release 0.3 has
+   * one limit for all kinds.
+   */
   readonly limitsEachKind?: boolean;
-  /** How long it has owed the answer to a ping; 0: it owes none. Time in which this process itself was too busy to read does not count. */
+  /**
+   * The time for which a ping has been without a response, or 0 if none is outstanding. Time in which this process itself was too busy to
+   * read does not count.
+   */
   readonly silentMs: number;
 }
 
-/** A peer that has not responded to a ping for this long is too busy, cut off, or lost with its machine. */
+/** The time without a ping response after which a peer counts as too busy, cut off, or lost with its machine. */
 export const SILENCE_MS = 1_000;
 
-/** A connection alone proves nothing: a lost machine sends no reset. */
+/** An open connection alone proves nothing, because a lost machine sends no TCP reset. */
 export function isAnswering(state: PeerState | undefined): boolean {
   return state?.isConnected === true && state.silentMs < SILENCE_MS;
 }
@@ -37,9 +43,11 @@ export function isAnswering(state: PeerState | undefined): boolean {
 export type StreamHandler = (fromNodeId: number, connection: TransportConnection) => ConnectionEvents;
 
 export interface PeerNetwork {
-  /** What this broker's registration says. */
+  /** This broker's peer address and fingerprint, as its registration has them. */
   readonly local: Omit<PeerPlace, "nodeId">;
-  /** Who may connect and be called: from the image's members, after each image. The own node is skipped. */
+  /**
+   * Sets the brokers that may connect and be called. It is called with the members of each new image. This broker's own entry is skipped.
+   */
   setPeers(peers: readonly PeerPlace[]): void;
   /**
    * Above a limit of `open-calls.ts`, it rejects at once with the retryable Trouble "peer-busy".
@@ -47,33 +55,37 @@ export interface PeerNetwork {
    * know the kind, "peer-message-too-large", or the Trouble that its handler ended with.
    */
   request<Request, Reply>(nodeId: number, call: PeerCall<Request, Reply>, request: NoInfer<Request>, deadlineMs: number): Promise<Reply>;
-  /** Best effort, no answer. */
+  /** Sends a message on a best-effort basis, without a response. */
   tell<Request>(nodeId: number, call: PeerCall<Request, unknown>, request: NoInfer<Request>): void;
   /** Each call has one handler. */
   handle<Request, Reply>(call: PeerCall<Request, Reply>, handler: NoInfer<PeerHandler<Request, Reply>>): void;
   /**
-   * A connection of its own to that broker's `onStream`, for the copy of a WAL or the lanes of a relay. The first byte that is sent must
-   * not be zero. It ends when either process is no member any more, and is not opened again. Rejects with Trouble "peer-unreachable".
+   * Opens a separate connection to that broker's `onStream`, for a WAL replica or the lanes of a relay. The first byte that is sent must
+   * not be zero. The stream ends when either process leaves the cluster, and is not reopened. Rejects with Trouble "peer-unreachable".
    */
   openStream(nodeId: number, events: ConnectionEvents): Promise<TransportConnection>;
   /** Takes the streams that begin with `firstByte`, or without it all others. A stream that has no handler is closed. */
   onStream(handler: StreamHandler, firstByte?: number): void;
-  /** Once for each loss: a peer that had answered has lost its connection and cannot be reached again at once. */
+  /**
+   * Calls `listener` once for each loss of a peer. A peer is lost if it had responded, its connection has ended, and an immediate reconnect
+   * fails.
+   */
   onLost(listener: (nodeId: number) => void): void;
   /**
-   * `learn` reads the metadata log to its end and calls `setPeers`. It is called when a process with an unknown certificate connects, which is refused if it is
-   * still unknown then, and before a peer is called lost, which may have left the cluster.
+   * Sets `learn`, which reads the metadata log to its end and calls `setPeers`. It is called when a process with an unknown certificate
+   * connects, and that process is rejected if it is still unknown afterwards. It is also called before a peer is reported as lost, because
+   * the peer may have left the cluster.
    */
   onRefreshNeeded(learn: () => Promise<void>): void;
   /** While `isCutOff` returns true, the answers to pings say that this broker cannot reach the object store. */
   reportCutOff(isCutOff: () => boolean): void;
   /** Set when this broker begins to stop. The answers to pings say so from then on. */
   isDraining: boolean;
-  /** For `PeerState.isBusy`. */
+  /** Supplies `PeerState.isBusy` for the responses to pings. */
   isNetworkBusy: () => boolean;
-  /** For `PeerState.volume`. */
+  /** Supplies `PeerState.volume` for the responses to pings. */
   getVolumePulse: () => VolumePulse | undefined;
-  /** undefined: no such peer. */
+  /** Returns undefined if there is no such peer. */
   getState(nodeId: number): PeerState | undefined;
   close(): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /**
- * The connections between brokers that carry bytes of a protocol of their own instead of messages. This file only keeps them to the
- * membership rule: a stream ends when the process at its other end is no member any more.
+ * The connections between brokers that carry a protocol of their own instead of messages. This file only enforces membership. A stream ends
+ * when the process at its other end leaves the cluster.
  */
 import type { ConnectionEvents, TransportConnection } from "../base/transport.ts";
 import { messageOf } from "../base/trouble.ts";
@@ -8,7 +8,7 @@ import { type PeerPlace, type StreamHandler, unreachable } from "./peer-network.
 import type { PeerTransport } from "./peer-transport.ts";
 
 const CONNECT_MS = 2000;
-/** With one peer, in both directions together. */
+/** The maximum number of streams with one peer, in both directions together. */
 const STREAMS_MAX = 16;
 
 interface Stream {
@@ -18,7 +18,7 @@ interface Stream {
 }
 
 export class PeerStreams {
-  /** By the first byte of a stream. Undefined stands for every other byte. */
+  /** The handlers by the first byte of a stream. The key undefined stands for every other byte. */
   readonly handlers = new Map<number | undefined, StreamHandler>();
   readonly #transport: PeerTransport;
   readonly #streams = new Set<Stream>();
@@ -43,7 +43,7 @@ export class PeerStreams {
     throw unreachable(nodeId, "the connection was closed");
   }
 
-  /** Undefined: this broker takes no streams, or no more of that peer. */
+  /** Returns undefined if this broker has no handler for the stream, or has too many streams with that peer. */
   accept(nodeId: number, connection: TransportConnection, firstByte: number): ConnectionEvents | undefined {
     const handler = this.handlers.get(firstByte) ?? this.handlers.get(undefined);
     if (handler === undefined || this.#isFull(nodeId)) return undefined;
@@ -75,7 +75,7 @@ export class PeerStreams {
       drained: () => events.drained(),
       ended: () => {
         this.#streams.delete(stream);
-        // Otherwise `open` rejects.
+        // A stream that is still being opened gets no event, because `open` rejects instead.
         if (stream.connection !== undefined) events.ended();
       },
     };

@@ -1,13 +1,13 @@
 /**
  * Byte streams between brokers that know each other by the fingerprints of their certificates. The implementations are `tls-transport.ts`
- * and that of the simulator. A stream is passed on only when the other side has proved its certificate; whether that certificate is welcome
- * is for the owner to say.
+ * and that of the simulator. A stream is passed on only when the other side has proved its certificate. The caller decides whether that
+ * certificate is accepted.
  */
 import type { ConnectionEvents, TransportConnection, TransportListener } from "../base/transport.ts";
 
 export interface PeerAcceptEvents {
   accept(connection: TransportConnection, fingerprint: string): ConnectionEvents;
-  /** A connection was closed before anybody could be named. */
+  /** Called when a connection was closed before its peer could be identified. */
   refused(remoteAddress: string, reason: string): void;
 }
 

@@ -1,9 +1,9 @@
-/** Limits the unfinished TLS handshakes of other brokers. An address that holds many of them loses its own first. */
+/** Limits the unfinished TLS handshakes of other brokers. At the limit, the host with the most handshakes loses its oldest. */
 import { hostOf } from "../base/ip-address.ts";
 
 export class PendingHandshakes<Connection> {
   readonly #limit: number;
-  /** With their hosts, the oldest first. */
+  /** The pending connections with their hosts, oldest first. */
   readonly #hosts = new Map<Connection, string>();
 
   constructor(limit: number) {

@@ -2,8 +2,8 @@
  * Chooses which other brokers this one pings at each tick of its timer. If everybody pinged everybody, an idle broker's cost would grow
  * with the cluster.
  *
- * Each broker watches the next two by node id at every tick, so every broker has two watchers. The other peers take turns. A watcher
- * that misses an answer raises an alert, and then everybody pings everybody (`network-peers.ts`). Pure.
+ * Each broker watches the next two by node id at every tick, so every broker has two watchers. The other peers are pinged round-robin. A
+ * watcher that misses an answer raises an alert, and then everybody pings everybody (`network-peers.ts`). The functions here are pure.
  */
 
 /** Up to this number of peers, all of them are pinged at every tick. */

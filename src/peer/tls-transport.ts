@@ -1,10 +1,10 @@
 /**
- * Connections between brokers on the runtime's TLS sockets. Each process has its own self-signed certificate, nobody signs anybody's, and both sides look at the
- * SHA-256 of the other's whole certificate alone.
+ * Connections between brokers on the runtime's TLS sockets. Each process has its own self-signed certificate, and there is no certificate
+ * authority. Each side checks only the SHA-256 of the other's whole certificate.
  *
- * What was measured of these sockets: a handshake has no time limit of its own. The accepting side is told that it went well whatever the
- * certificate, the connecting side that it failed if the certificate is self-signed. After `end()` the data of a refused peer would still arrive, after
- * `terminate()` it does not. `Bun.connect` resolves before the handshake.
+ * These sockets were observed to behave as follows. A handshake has no time limit of its own. The accepting side is told that it went well
+ * whatever the certificate, the connecting side that it failed if the certificate is self-signed. After `end()` the data of a refused peer
+ * would still arrive, after `terminate()` it does not. `Bun.connect` resolves before the handshake.
  */
 
 import type { Socket } from "bun";
@@ -20,10 +20,10 @@ import type { PeerAcceptEvents, PeerTransport } from "./peer-transport.ts";
 import { PendingHandshakes } from "./pending-handshakes.ts";
 
 const HANDSHAKE_MS = 5000;
-/** Handshakes at once that others have begun. A further one replaces the oldest, so idle connections keep no broker out. */
+/** The maximum number of concurrent inbound handshakes. A further one replaces an old one, so idle connections cannot keep a broker out. */
 const HANDSHAKES_MAX = 256;
 
-/** What the connecting side receives for a handshake that is complete, when nobody has signed the certificate but its owner. */
+/** The error code that the connecting side receives for a completed handshake with a self-signed certificate. */
 const SELF_SIGNED = "DEPTH_ZERO_SELF_SIGNED_CERT";
 
 /** The state of an accepted connection. */
@@ -73,7 +73,7 @@ export class TlsTransport implements PeerTransport {
           handshake: (socket, isDone, error) =>
             this.guard(() => {
               if (socket.data.timer === undefined) return;
-              // It has gone by itself, and knows why.
+              // The other side has closed the connection itself, and knows the reason.
               if (!isDone && codeOf(error) === "ECONNRESET") return endHandshake(socket);
               const fingerprint = isDone ? readPeer(socket) : undefined;
               if (fingerprint === undefined)
@@ -144,7 +144,7 @@ export class TlsTransport implements PeerTransport {
     });
   }
 
-  /** Runs an event handler; what it throws is a bug. */
+  /** Runs an event handler, and reports anything that it throws as a bug. */
   private guard(handler: () => void): void {
     try {
       handler();
