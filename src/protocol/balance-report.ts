@@ -6,7 +6,7 @@ export interface NamedPartition {
   readonly partition: number;
 }
 
-/** Work and capacity are in bytes a second. They and the uses are null if the broker does not report. */
+/** The load of one broker. Work and capacity are in bytes a second. They, `use` and `longUse` are null if the broker does not report. */
 export interface BrokerBalance {
   readonly id: number;
   readonly rack: string | null;
@@ -46,7 +46,7 @@ export interface BalanceReport<Partition = NamedPartition> {
   readonly clusterUse: number | null;
   readonly brokersWanted: number | null;
   readonly brokers: readonly BrokerBalance[];
-  /** Only if an explanation was asked for. `nextRound` is what would move if no rule of time held it back. */
+  /** Present only if an explanation was requested. `nextRound` lists the moves that would happen if no time-based rule delayed them. */
   readonly nextRound?: readonly PlannedMove<Partition>[] | undefined;
   readonly holds?: readonly Hold<Partition>[] | undefined;
 }
@@ -66,7 +66,10 @@ export const BALANCE_CALL = ownCall<BalanceRequest, BalanceReport>(
   json(),
 );
 
-/** In AlterPartitionReassignments: a node id of 4 bytes, and a flag. A server that has obeyed it repeats the field in its response. */
+/**
+ * A tagged field of AlterPartitionReassignments, with a node id of 4 bytes and a flag. A server that has applied it repeats the field in
+ * its response.
+ */
 export const MARK_ORDER = ownField<MarkOrder>(10_104, {
   encode({ nodeId, isKeptEmpty }) {
     const data = Buffer.alloc(5);

@@ -33,7 +33,7 @@ export function getInt8(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) >> 24;
 }
 
-/** Exact within +-2^53, the nearest double outside (check with Number.isSafeInteger). */
+/** Reads an int64. The result is exact within +-2^53, and the nearest double outside that range. Check it with Number.isSafeInteger. */
 export function getInt64Number(bytes: Uint8Array, at: number): number {
   return getInt32(bytes, at) * 0x1_0000_0000 + getUint32(bytes, at + 4);
 }

@@ -7,14 +7,14 @@ export type SideReport =
   | { readonly kind: "bucket"; readonly number: number; readonly place: string; readonly isClusterBucket: boolean }
   | { readonly kind: "peer"; readonly number: number; readonly holder: number; readonly holderRack: string | null };
 
-/** The largest loss after which every acknowledged record is still there. */
+/** The largest failure that every acknowledged record survives. */
 export type Survival = "nothing" | "process" | "machine" | "zone" | "all-machines";
 
 export interface TakeoverReport {
   readonly phase: "suspected" | "evacuating";
   /** The broker that suspects or evacuates. Null: a starting broker or a command. */
   readonly by: number | null;
-  /** Counts the evacuations. 0: none has begun. */
+  /** The number of the evacuation attempt. It is 0 if none has begun. */
   readonly attempt: number;
 }
 
@@ -37,7 +37,7 @@ export interface WalReport {
   readonly caveat: string | null;
   /** Acknowledged records depend on a file or a device in memory, such as on tmpfs. `caveat` names it. Missing before version 0.5.0. */
   readonly needsMemory?: true;
-  /** Why the WAL is not as its broker is configured. */
+  /** The reason why the WAL differs from its broker's configuration. */
   readonly degraded: string | null;
   /** The kind of `degraded`. Missing before version 0.4.0. */
   readonly degradation?: Degradation | undefined;
@@ -49,7 +49,7 @@ export interface WalReport {
   readonly waiting: readonly WaitingWal[];
 }
 
-/** For a release before 0.2.0 that cannot be told from the others. */
+/** The version that is shown for a release before 0.2.0 whose exact version cannot be determined. */
 export const SOME_EARLY_VERSION = "0.1.x";
 
 /** Null: the broker does not answer, or its release does not know its commit. */
@@ -67,7 +67,10 @@ export interface BrokerReportFields extends Partial<WalReport>, Partial<BuildRep
   readonly walId: string;
   /** Wall time in ms; null when the broker does not answer. */
   readonly sinceMs: number | null;
-  /** How many it owns, also of topics that the client may not describe. Earlier releases do not say it. */
+  /**
+   * The number of partitions that the broker leads, including those of topics that the client may not describe. Earlier releases do not
+   * send it.
+   */
   readonly partitions?: number;
   /** As in `metadata/balance/marks.ts`. Earlier releases have none. */
   readonly marks?: readonly string[];
@@ -82,13 +85,13 @@ export interface FormatReport {
   readonly name: string;
   readonly level: number;
   readonly minVersion: number;
-  /** The newest one that the answering broker reads. */
+  /** The newest format that the responding broker can read. */
   readonly maxVersion: number;
 }
 
 export const FORMAT_CALL = ownCall(10_170, EMPTY, json<FormatReport>());
 
-/** No cluster keeps more. */
+/** The maximum number of events that a cluster keeps. */
 export const EVENTS_MAX = 1_000;
 
 export interface EventRequest {
@@ -98,7 +101,7 @@ export interface EventRequest {
 }
 
 export interface EventReport {
-  /** The same at every broker. */
+  /** The event's id, which is the same at every broker. */
   readonly id: string;
   readonly atMs: number;
   /** As in `metadata/maps/event-maps.ts`. */
@@ -114,13 +117,13 @@ export interface FailureReport {
   readonly broker: number;
   readonly rack: string | null;
   readonly atMs: number;
-  /** It was within the last day. */
+  /** Whether the failure happened within the last day. */
   readonly isRecent: boolean;
   readonly status: "lost" | "replaced" | "back";
   readonly replacedBy: number | null;
-  /** The failures that have followed each other within a day. */
+  /** The number of failures that have followed each other within a day. */
   readonly count: number;
-  /** Null: there was none, or it has not ended. */
+  /** Null if there was no takeover, or if it has not ended. */
   readonly takeover: { readonly by: number | null; readonly partitions: number; readonly tookMs: number } | null;
   readonly message: string;
 }
@@ -128,7 +131,7 @@ export interface FailureReport {
 export interface EventsReport {
   /** The newest first. */
   readonly events: readonly EventReport[];
-  /** Without the limit. */
+  /** The number of matching events before the limit was applied. */
   readonly total: number;
   /** By node id. */
   readonly failures: readonly FailureReport[];

@@ -11,7 +11,7 @@ export interface MachineFields {
   readonly cpuModel: string | null;
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** What the cgroup allows, or the machine. */
+  /** The limits of the cgroup, or else those of the machine. */
   readonly cpuLimit: number;
   readonly memoryLimitBytes: number;
 }
@@ -32,11 +32,11 @@ export interface ConnectorFields {
   readonly tasks: readonly { readonly id: number; readonly state: string; readonly exceptions: readonly string[] }[];
 }
 
-/** Each part is a request of its own, so that a slow one does not cost the others. */
+/** Each part is fetched by a separate request, so that a slow part does not cause the others to be lost. */
 export interface ReportParts {
   readonly process: {
     readonly machine: MachineFields;
-    /** Those with which it has started. */
+    /** The settings with which the process has started. */
     readonly settings: readonly SettingFields[];
     readonly log: { readonly lines: readonly RecentLine[]; readonly olderCount: number };
   };

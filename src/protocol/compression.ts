@@ -17,11 +17,12 @@ export interface BlockCodecs {
   lz4FrameDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
   snappyCompress(bytes: Uint8Array): Uint8Array;
   snappyDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
-  /** lz4's high-compression levels, 1 to 17 (above 12 as 12). */
+  /** Compresses with lz4's high-compression levels, 1 to 17. Levels above 12 act like 12. */
   lz4HighCompress(bytes: Uint8Array, level: number): Uint8Array;
   /**
-   * A batch's records (message format 2) at one look, compressed or not. Null or undefined: something is odd. Else greatest timestamp (-1:
-   * none is set), least one that is set (Infinity: none is), records without a key, length of the longest record, length of the content.
+   * Scans a batch's records (message format 2) in one pass, whether they are compressed or not. Returns null or undefined if it finds
+   * anything unusual. Otherwise it returns the maximum timestamp (-1 if none is set), the minimum timestamp that is set (Infinity if none
+   * is), the number of records without a key, the length of the longest record, and the length of the content.
    */
   scanRecords?(
     codec: number,
@@ -35,12 +36,12 @@ export interface BlockCodecs {
 const XERIAL_MAGIC = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00];
 const XERIAL_HEADER_BYTES = 16;
 const XERIAL_VERSION = 1;
-/** snappy-java's default. */
+/** The block size, which is snappy-java's default. */
 const XERIAL_BLOCK_BYTES = 32 * 1024;
 
 /**
- * Kafka's default levels (CompressionType): gzip's is the library's own; lz4's means the fast codec, every other level the high-compression
- * one.
+ * Kafka's default levels (CompressionType). That of gzip is the library's own default. That of lz4 selects the fast codec, and every other
+ * lz4 level selects the high-compression codec.
  */
 export const GZIP_DEFAULT_LEVEL = -1;
 export const LZ4_DEFAULT_LEVEL = 9;
@@ -48,7 +49,7 @@ export const ZSTD_DEFAULT_LEVEL = 3;
 
 const loadZlib = (): typeof import("node:zlib") => require("node:zlib");
 
-/** `level` is the codec's own; snappy has none. Undefined: Kafka's default. */
+/** `level` is specific to the codec, and snappy has none. If it is undefined, Kafka's default applies. */
 export function compress(codec: number, bytes: Uint8Array, blocks: BlockCodecs, level?: number): Uint8Array {
   switch (codec) {
     case Codec.none:
@@ -142,8 +143,8 @@ const DICTIONARY_ID_BYTES = [0, 1, 2, 4];
 const CONTENT_SIZE_BYTES = [0, 2, 4, 8];
 
 /**
- * Walks the frames' block headers (RFC 8878 section 3.1.1): the runtime's bounded zstd decoder takes a truncated frame for its end and
- * would give back a part of the content.
+ * Checks that all zstd frames are complete, by walking their block headers (RFC 8878 section 3.1.1). The runtime's bounded decoder mistakes
+ * a truncated frame for the end, and would return partial content.
  */
 function expectWholeZstdFrames(bytes: Uint8Array): void {
   let at = 0;

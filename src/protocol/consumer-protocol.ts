@@ -27,7 +27,7 @@ export interface EmbeddedAssignment {
   readonly hasUserData: boolean;
 }
 
-/** Undefined when the bytes are something else. */
+/** Returns undefined if the bytes are not a subscription. */
 export function readSubscription(metadata: Uint8Array): EmbeddedSubscription | undefined {
   return tryRead(metadata, (reader) => {
     const version = reader.readInt16();
@@ -40,7 +40,7 @@ export function readSubscription(metadata: Uint8Array): EmbeddedSubscription | u
   });
 }
 
-/** Reads only what every version begins with. Undefined when the bytes are something else. */
+/** Reads only the topic list, with which every version begins. Returns undefined if the bytes are not a subscription. */
 export function readSubscribedTopics(metadata: Uint8Array): readonly string[] | undefined {
   return tryRead(metadata, (reader) => {
     reader.readInt16();
@@ -57,7 +57,10 @@ export function readAssignment(bytes: Uint8Array): EmbeddedAssignment | undefine
   });
 }
 
-/** Returns the same bytes if all their topics are kept. Otherwise the user data goes too, because assignors put names into it. */
+/**
+ * Removes topics from a subscription. Returns the same bytes if all topics are kept. Otherwise the user data is removed too, because
+ * assignors put topic names into it.
+ */
 export function filterSubscription(metadata: Uint8Array, isKept: (topic: string) => boolean): Uint8Array {
   const { topics = [], owned = new Map<string, readonly number[]>() } = readSubscription(metadata) ?? {};
   if ([...topics, ...owned.keys()].every(isKept)) return metadata;
@@ -81,7 +84,7 @@ export function filterAssignment(bytes: Uint8Array, isKept: (topic: string) => b
 
 type NamedPartitions = readonly (readonly [topic: string, partitions: readonly number[]])[];
 
-/** Without user data. */
+/** Encodes an assignment without user data. */
 export function encodeAssignment(partitions: NamedPartitions, version: number): Uint8Array {
   const writer = new Writer();
   writer.writeInt16(version);
@@ -107,7 +110,7 @@ export function renameSubscription(metadata: Uint8Array, rename: Rename): Uint8A
     const topics = reader.readStringArray(reader.readArrayLength("topics"), "topics");
     writer.writeArrayLength(topics.length);
     for (const topic of topics) writer.writeString(rename(topic), "topic");
-    // Some clients put their assignor's version first, and send no owned partitions all the same.
+    // Some clients write their assignor's version in the version field, but still send no owned partitions.
     keep();
     if (version < 1) return;
     const userDataAt = reader.pos;
@@ -122,7 +125,10 @@ export function renameAssignment(bytes: Uint8Array, rename: Rename): Uint8Array 
   return rewrite(bytes, (reader, writer) => renamePartitions(reader, writer, rename));
 }
 
-/** `copy` begins behind the version. What follows its end is appended. If it cannot read on, only what it wrote before `keep` counts. */
+/**
+ * Rewrites a subscription or an assignment. `copy` begins after the version, and the bytes that it does not read are appended unchanged. If
+ * it fails to read, only what it wrote before its last call of `keep` counts.
+ */
 function rewrite(bytes: Uint8Array, copy: (reader: Reader, writer: Writer, version: number, keep: () => void) => void): Uint8Array {
   const writer = new Writer();
   let [readBytes, writtenBytes] = [0, 0];

@@ -7,9 +7,9 @@ export interface TopicCostFields {
   readonly producedBytes: number;
   /** Bytes of record batches in the object store, before Weir's compression. */
   readonly storedBytes: number;
-  /** The same after it. Absent, as the next two: the broker is of an earlier release. */
+  /** The stored bytes after Weir's compression. A broker of an earlier release sends neither this field nor the next two. */
   readonly objectBytes?: number;
-  /** The files of its table's current snapshot. */
+  /** The size of the files in the current snapshot of the topic's table. */
   readonly tableBytes?: number;
   /** Tables whose size is not known now. */
   readonly unknownTables?: number;
@@ -26,7 +26,7 @@ export interface ZonePairFields {
   readonly bytes: number;
 }
 
-/** Bytes of record batches at their owner, by where the client was. */
+/** The bytes of record batches at their leader, by the location of the client. */
 export interface RecordPathFields {
   readonly local: number;
   readonly crossed: number;
@@ -50,7 +50,7 @@ export interface TopicZoneFields {
   readonly shareFetched?: RecordPathFields;
   /** The part of `produced` in batches with a key. Absent: the broker is of an earlier release. */
   readonly keyedBytes?: number;
-  /** If no other topic shared them. */
+  /** The parcels that the topic needs if it shares them with no other topic. */
   readonly parcels: ParcelCountFields;
 }
 
@@ -60,19 +60,19 @@ export type ZoneBucketPriceFields = Readonly<Record<"writes" | "reads" | "writte
 /** The sums over all buckets of `zone.buckets`. */
 export interface ZoneBucketFields {
   readonly writes: number;
-  /** The part of `writes` that stores the WAL. */
+  /** The number of `writes` that store the WAL. */
   readonly walWrites: number;
   readonly reads: number;
   readonly sentBytes: number;
   readonly receivedBytes: number;
-  /** The part of both that concerns the buckets of other zones. */
+  /** The part of `sentBytes` and `receivedBytes` that concerns the buckets of other zones. */
   readonly crossedBytes: number;
-  /** The broker's own zone has one, which is for its parcels. */
+  /** Whether the broker's own zone has a bucket for its parcels. */
   readonly hasParcels: boolean;
   readonly prices: ZoneBucketPriceFields;
 }
 
-/** What the records of clients need with `express:`, whichever WAL the broker has. */
+/** The PUTs and bytes that the clients' records would need with an `express:` WAL, whichever WAL the broker has. */
 export interface ExpressWalFields {
   readonly puts: number;
   readonly bytes: number;
@@ -81,14 +81,14 @@ export interface ExpressWalFields {
 }
 
 export interface ZoneCostFields {
-  /** The broker's own. */
+  /** The broker's own zone. */
   readonly zone: string;
   /** `zone.price` */
   readonly price: number;
   readonly pairs: readonly ZonePairFields[];
-  /** Those with traffic. */
+  /** The topics that have traffic. */
   readonly topics: readonly TopicZoneFields[];
-  /** If all topics shared them. */
+  /** The parcels that are needed if all topics share them. */
   readonly parcels: ParcelCountFields;
   /** Absent: the broker is of an earlier release, or its cloud has no buckets for `express:`. */
   readonly expressWal?: ExpressWalFields;
@@ -97,20 +97,22 @@ export interface ZoneCostFields {
 /** The costs of one broker since it started. */
 export interface CostReportFields {
   readonly elapsedMs: number;
-  /** Whose prices apply unless settings say otherwise, such as "S3". Absent: the broker is of an earlier release. */
+  /**
+   * The storage service whose prices apply unless settings override them, such as "S3". A broker of an earlier release does not send it.
+   */
   readonly service?: string;
   readonly requests: { readonly writes: number; readonly reads: number; readonly deletions: number };
   /** The part of `requests.writes` that stores the WAL in a bucket. Absent: none. */
   readonly walWrites?: number;
   readonly sentBytes: number;
-  /** In its uploads: objects' bytes for each byte of record batches. */
+  /** The ratio of object bytes to record batch bytes in this broker's uploads. */
   readonly objectShare: number;
   readonly prices: { readonly writes: number; readonly reads: number; readonly storage: number };
-  /** Only the partitions that it leads. */
+  /** The costs by topic, only for the partitions that this broker leads. */
   readonly topics: readonly TopicCostFields[];
   /** Absent: the broker has no zone, or is of an earlier release. */
   readonly zones?: ZoneCostFields;
-  /** No part of `requests` and `sentBytes`. Absent: the broker has no `zone.buckets`. */
+  /** The usage of zone buckets, which is not included in `requests` and `sentBytes`. Absent if the broker has no `zone.buckets`. */
   readonly zoneBuckets?: ZoneBucketFields;
 }
 

@@ -12,7 +12,7 @@ const names = new Array<string>(CELLS).fill("");
 const uuids = new Array<string | undefined>(CELLS).fill(undefined);
 const uuidBytes = new Uint8Array(CELLS * UUID_BYTES);
 
-/** The text of at most MAX_NAME_BYTES. Undefined: it is not ASCII. */
+/** Returns the string for at most MAX_NAME_BYTES bytes, or undefined if they are not ASCII. */
 export function findName(bytes: Uint8Array, start: number, end: number): string | undefined {
   let hash = 0;
   let bits = 0;

@@ -1,5 +1,5 @@
 /**
- * The tagged fields that Weir adds to Kafka's messages. Servers and clients that do not know a tag pass over it. The tags begin at 10,100, far
+ * The tagged fields that Weir adds to Kafka's messages. Servers and clients that do not know a tag ignore it. The tags begin at 10,100, far
  * above those that Kafka assigns one by one. A tag that is declared twice stops the start.
  *
  * A call is a field of DescribeCluster, whose response has the same tag. It is declared beside its types, and `api/own/own-calls.ts` serves
@@ -25,7 +25,7 @@ export interface OwnField<Value> {
   write(value: Value): UnknownTaggedField[];
   /** Undefined: the message does not have the field. For an answer, that means that the server does not know the tag. */
   read(message: Tagged): Value | undefined;
-  /** As `write` and `read`, for values that grow with the cluster. */
+  /** Like `write` and `read`, but spread over event-loop iterations, for values that grow with the cluster. */
   writeInTurns(value: Value, turns: Turns): Promise<UnknownTaggedField[]>;
   readInTurns(message: Tagged, startTurns: () => Turns): Promise<Value | undefined>;
 }
@@ -70,10 +70,10 @@ function makeField<Value>(tag: number, { encode, decode }: TagCodec<Value>): Own
 const encodeJson = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value));
 const decodeJson = <Value>(data: Uint8Array): Value => JSON.parse(Buffer.from(data).toString()) as Value;
 
-/** For a field that says all by being there. */
+/** The codec of a field without data, whose presence is the whole message. */
 export const EMPTY: TagCodec<null> = { encode: () => new Uint8Array(), decode: () => null };
 
-/** It checks nothing, so it is for answers. */
+/** A JSON codec that validates nothing, so it is meant for responses. */
 export function json<Value>(): TagCodec<Value> {
   return { encode: encodeJson, decode: decodeJson };
 }
@@ -82,7 +82,7 @@ export function pickStrings(list: unknown): string[] {
   return Array.isArray(list) ? [...new Set(list.filter((each) => typeof each === "string"))] : [];
 }
 
-/** For a request in JSON. `read` checks its fields. */
+/** A JSON codec for requests. `read` validates the fields. */
 export function checked<Request>(read: (fields: Record<string, unknown>) => Request): TagCodec<Request> {
   return {
     ...json<Request>(),
@@ -97,16 +97,22 @@ export function checked<Request>(read: (fields: Record<string, unknown>) => Requ
 }
 
 /**
- * In AlterPartitionReassignments. `weir cluster move` and `drain` name one broker for each partition, which becomes the owner. The replication
- * factor stays. The moves of a drain pin no partition. Earlier releases pass over the tag, and do the same.
+ * A tagged field of AlterPartitionReassignments. `weir cluster move` and `drain` name one broker for each partition, which becomes the
+ * owner. The replication factor stays. The moves of a drain pin no partition. Earlier releases ignore the tag, and do the same.
  */
 export const OWNER_MOVE = ownField<{ readonly isDrain: boolean }>(10_102, {
   encode: ({ isDrain }) => (isDrain ? Uint8Array.of(1) : new Uint8Array()),
   decode: (data) => ({ isDrain: data[0] === 1 }),
 });
 
-/** In Metadata, which names the relay of the client's zone as the leader of a relayed topic. With this field it names the owner. */
+/**
+ * A tagged field of Metadata. Without it, the response names the relay in the client's zone as the leader of a relayed topic. With it, the
+ * response names the real leader.
+ */
 export const OWNER_LISTING = ownField(10_105, EMPTY);
 
-/** In ListGroups. The response has the number of partitions of `__consumer_offsets` without a leader, whose groups no broker lists. */
+/**
+ * A tagged field of ListGroups. The response has the number of partitions of `__consumer_offsets` without a leader, whose groups no broker
+ * lists.
+ */
 export const OFFLINE_GROUPS = ownCall(10_106, EMPTY, json<number>());

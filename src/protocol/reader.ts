@@ -18,7 +18,7 @@ export const MAX_TAGGED_FIELDS = 10_000;
 export const MAX_STRING_BYTES = 0x7fff;
 export const ZERO_UUID = "AAAAAAAAAAAAAAAAAAAAAA";
 
-/** For the values of eight bytes, which only a view can make. */
+/** Scratch space for 8-byte values, which only a DataView can decode. */
 const wide = new DataView(new ArrayBuffer(8));
 
 export class Reader {
@@ -87,7 +87,7 @@ export class Reader {
 
   readInt64(): bigint {
     const view = this.#takeWide();
-    // Each other bigint is a new object. Many requests have -1 or -2 for each partition.
+    // Any other bigint allocates a new object. Many requests have -1 or -2 for each partition.
     if (view.getInt32(0) === -1 && view.getInt32(4) === -1) return -1n;
     if (view.getInt32(0) === -1 && view.getInt32(4) === -2) return -2n;
     return view.getBigInt64(0);
@@ -173,7 +173,7 @@ export class Reader {
   toStoredName(name: string | null): string | null {
     if (this.namePrefix === "" || name === null) return name;
     const stored = toStoredName(this.namePrefix, name);
-    // A stored name is written again, to a relay or to an internal topic.
+    // The stored name must fit a protocol string, because it is written again to a relay or to an internal topic.
     if (stored.length > MAX_STRING_BYTES / 3 && Buffer.byteLength(stored) > MAX_STRING_BYTES)
       throw new DecodeError(`a name has more than ${MAX_STRING_BYTES} bytes with the prefix of its tenant`);
     return stored;
@@ -211,7 +211,7 @@ export class Reader {
     return this.bytes.subarray(start, start + length);
   }
 
-  /** Number of elements; each takes at least one byte, so more than the bytes left cannot be meant. */
+  /** Reads the number of elements. Each takes at least one byte, so a count above the remaining bytes is invalid. */
   readArrayLength(field: string): number {
     const length = this.readNullableArrayLength(field);
     if (length < 0) throw nullField(field);

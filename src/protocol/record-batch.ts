@@ -44,7 +44,7 @@ export function batchEnd(bytes: Uint8Array, at: number, limit = bytes.length): n
   return at + size;
 }
 
-/** Where each field of the header lies; the one table, for readers of every kind. */
+/** The byte position of each header field. All readers of batches use these constants. */
 export const LENGTH_AT = 8;
 export const LEADER_EPOCH_AT = 12;
 export const MAGIC_AT = 16;

@@ -30,7 +30,7 @@ import { uvarintSize, type Writer } from "./writer.ts";
 
 export interface RecordHeader {
   readonly key: string;
-  /** Only of a name that is not UTF-8. It is written instead of `key`. */
+  /** The raw bytes of a header name that is not UTF-8. If present, they are written instead of `key`. */
   readonly keyBytes?: Uint8Array;
   readonly value: Uint8Array | null;
 }
@@ -44,10 +44,10 @@ export interface DecodedRecord {
   readonly headers: readonly RecordHeader[];
 }
 
-/** At least this many bytes per record: length, attributes, two deltas, key and value length, header count. */
+/** The minimum size of a record: length, attributes, two deltas, key and value length, and header count. */
 const MIN_RECORD_BYTES = 7;
 
-/** Content of a batch's compressed payload; `compression.ts` has it. */
+/** Decompresses a batch's payload. `compression.ts` implements it. */
 export type Decompress = (codec: number, payload: Uint8Array) => Uint8Array;
 
 /**
@@ -75,7 +75,7 @@ export function* iterateRecords(
 }
 
 export interface OpenBatch {
-  /** At the first record. */
+  /** A reader that is positioned at the first record. */
   readonly reader: Reader;
   readonly count: number;
   readonly baseOffset: bigint;
@@ -207,7 +207,7 @@ function writeRecord(writer: Writer, record: RecordInput, baseTimestamp: bigint,
     sizeBytes += varBytesSize(header.keyBytes?.length ?? Buffer.byteLength(header.key)) + varBytesSize(header.value?.length);
   writer.writeVarint(sizeBytes + varintSize(headers.length));
   writer.writeInt8(0);
-  // Each step with a bigint allocates.
+  // Zero is written directly, because each bigint operation allocates.
   if (timestampDelta === 0n) writer.writeInt8(0);
   else writer.writeVarlong(timestampDelta);
   writer.writeVarint(offsetDelta);

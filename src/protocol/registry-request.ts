@@ -4,9 +4,9 @@
 import { ownCall, type TagCodec } from "./own-tags.ts";
 
 export const REGISTRY_CONTENT_TYPE = "application/vnd.schemaregistry.v1+json";
-/** The largest schema fits, with the escapes of a JSON string. */
+/** The maximum size of a request. The largest schema fits, even with the escapes of a JSON string. */
 export const MAX_REGISTRY_REQUEST_BYTES = 2 * 1024 ** 2;
-/** In base64 it still fits into a message between brokers. */
+/** The maximum size of a response. In base64 it still fits into a message between brokers. */
 export const MAX_REGISTRY_ANSWER_BYTES = 11 * 1024 ** 2;
 
 export const LEVELS = ["NONE", "BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE"] as const;
@@ -14,7 +14,7 @@ export type Level = (typeof LEVELS)[number];
 export const MODES = ["READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT"] as const;
 export type Mode = (typeof MODES)[number];
 
-/** Its settings apply to all contexts. */
+/** The scope whose settings apply to all contexts. */
 export const GLOBAL_SCOPE = ":.__GLOBAL:";
 
 export interface RegistryRequest {

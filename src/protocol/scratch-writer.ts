@@ -10,7 +10,7 @@ export class ScratchWriter {
     this.#keptBytes = keptBytes;
   }
 
-  /** An empty writer. It is a new one if the last has not come back. */
+  /** Returns an empty writer. It is a new one if the previous writer has not been given back. */
   take(): Writer {
     const writer = this.#spare ?? new Writer(1024);
     this.#spare = undefined;

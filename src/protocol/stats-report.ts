@@ -6,27 +6,27 @@ import { json, ownCall } from "./own-tags.ts";
 
 const REQUEST_BYTES_MAX = 256 * 1024;
 
-/** A step of the history. Step N begins at wall time N times this, so the steps of all brokers can be added. */
+/** The length of one step of the history. Step N begins at wall time N times this, so the steps of all brokers can be added. */
 export const STEP_MS = 10_000;
-/** An hour. */
+/** The number of steps in an hour. */
 export const HISTORY_STEPS = 360;
 export const DAY_STEPS = 24 * HISTORY_STEPS;
 
-/** The steps before `endStep`. The asker names it, so that all brokers cut their past into the same cells. */
+/** A range of steps that ends before `endStep`. The client chooses it, so that all brokers divide their history into the same cells. */
 export interface HistorySpan {
   readonly endStep: number;
   readonly steps: number;
 }
 
 export interface StatsRequest {
-  /** Whose rows are wanted. */
+  /** The topics whose rows are requested. */
   readonly topics?: "all" | "busiest" | readonly string[] | undefined;
-  /** Also what every broker knows from the metadata log. One broker is asked for it. */
+  /** Also requests the survey, which every broker knows from the metadata log. Only one broker is asked for it. */
   readonly isSurveyed?: boolean | undefined;
   readonly hasMoves?: boolean | undefined;
-  /** Also the summaries of `topics`. */
+  /** Also requests the summaries of `topics`. */
   readonly hasSummaries?: boolean | undefined;
-  /** A topic, or null for all that the client may describe. */
+  /** Requests the history of a topic, or with null that of all topics that the client may describe. */
   readonly history?: string | null | undefined;
   /** Asks only for the past lag of this group. It needs `span`. */
   readonly group?: string | undefined;
@@ -39,9 +39,9 @@ export type RateFields = readonly number[];
 export interface TopicRowFields {
   readonly name: string;
   readonly rates: RateFields;
-  /** In the object store, of all its partitions. */
+  /** The bytes of all the topic's partitions in the object store. */
   readonly uploadedBytes: number;
-  /** Only in this broker's WAL. */
+  /** The bytes that are only in this broker's WAL. */
   readonly tailBytes: number;
 }
 
@@ -49,7 +49,7 @@ export interface TopicRowFields {
 export interface TopicSummaryFields {
   readonly name: string;
   readonly partitions: number;
-  /** Their offsets without gaps, as decimal text. */
+  /** The number of offsets in these partitions, without gaps, as decimal text. */
   readonly records: string;
   /** Null without DESCRIBE_CONFIGS on the topic. */
   readonly cleanupPolicy: string | null;
@@ -74,7 +74,7 @@ export interface MoveFields {
   readonly to: number | null;
   readonly why: string;
   readonly count: number;
-  /** The first few. */
+  /** The first few partitions of the move. */
   readonly partitions: readonly NamedPartition[];
   readonly pauseMs: number | null;
 }
@@ -83,7 +83,7 @@ export interface FailingFields extends NamedPartition {
   readonly count: number;
   /** Null: the partition cannot be opened. */
   readonly offset: number | null;
-  /** That of the Trouble. Missing before version 0.5.0. */
+  /** The code of the Trouble. Missing before version 0.5.0. */
   readonly code?: string;
   readonly reason: string;
   readonly remedy: string | null;
@@ -118,17 +118,17 @@ export interface VitalFields {
   readonly oldFormat?: { readonly level: number; readonly upgradeCommand: string } | undefined;
 }
 
-/** A step, how many more partitions the broker owned after it, and how many of those were created in it. */
+/** A step, the change in the number of partitions that the broker leads, and how many of those were created in that step. */
 export type OwnershipStep = readonly [step: number, gained: number, created: number];
 
 export interface HistoryFields {
-  /** Nothing is known of earlier steps. */
+  /** The first step that the history covers. */
   readonly firstStep: number;
   /** The cells with traffic: the first step, the four counts, and perhaps the requests in each latency bucket. */
   readonly rows: readonly (readonly number[])[];
   /** The first step of each cell, and the end of the last. An earlier release sends neither this nor `ownership`. */
   readonly borders?: readonly number[] | undefined;
-  /** How many partitions the topics have now, how many of them this broker owns, and how that came about. */
+  /** The topics' current partition count, the number of those that this broker leads, and the changes that led to it. */
   readonly ownership?: { readonly partitions: number; readonly owned: number; readonly changes: readonly OwnershipStep[] } | undefined;
 }
 

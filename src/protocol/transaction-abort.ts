@@ -2,8 +2,8 @@
 import { checked, json, ownCall, ownField } from "./own-tags.ts";
 
 /**
- * In InitProducerId: it only aborts this transaction, and is answered CONCURRENT_TRANSACTIONS. If the transaction is no longer ongoing,
- * nothing changes, and the answer is INVALID_TXN_STATE.
+ * A tagged field of InitProducerId. The request then only aborts this transaction, and gets CONCURRENT_TRANSACTIONS. If the transaction is
+ * no longer ongoing, nothing changes, and the error is INVALID_TXN_STATE.
  */
 export const ONLY_TRANSACTION = ownField<{ readonly producerId: number; readonly startTimestampMs: number }>(
   10_145,
@@ -25,7 +25,7 @@ export interface TransactionPlace {
 /** "deleted": its records are gone, and with them the outcome. "not-owner": the broker does not serve the partition now. */
 export type TransactionOutcome = "open" | "aborted" | "committed" | "deleted" | "not-owner";
 
-/** For the partition's owner, about a transaction that is known to have begun at that offset. */
+/** Asks the partition's leader for the outcome of a transaction that is known to have begun at that offset. */
 export const TRANSACTION_OUTCOME_CALL = ownCall<TransactionPlace, { readonly outcome: TransactionOutcome }>(
   10_147,
   checked(({ topic, partition, firstOffset }) => ({

@@ -42,7 +42,7 @@ export interface DeferredList {
   readonly isCompact: boolean;
 }
 
-/** Smaller Uint8Arrays are cheaper to copy than to send as a piece of their own. */
+/** The size below which a Uint8Array is cheaper to copy than to send as a separate piece. */
 const COPY_BELOW_BYTES = 4096;
 const ASCII_LOOP_CHARS = 48;
 /** Up to this size, a loop copies the bytes in less time than it takes to create a view of them. */
@@ -61,7 +61,10 @@ export class Writer {
   namePrefix = "";
   /** The errors of the response that was written. Undefined: it has none. */
   errors: WrittenError[] | undefined;
-  /** An array with more entries than this is deferred. Whoever lowers it must look at `deferred`. */
+  /**
+   * The number of array entries that may still be written directly. A longer array is deferred. A caller that lowers it must check
+   * `deferred`.
+   */
   entriesLeft = ALL_ENTRIES;
   deferred: DeferredList[] | undefined;
 
@@ -76,7 +79,7 @@ export class Writer {
     return this.#pos + this.#externalBytes;
   }
 
-  /** Room for the 4-byte frame length, which `finish` fills in. Only as the first thing written. */
+  /** Reserves the 4-byte frame length, which `finish` fills in. It must be the first write. */
   reserveFrameLength(): void {
     if (this.#pos !== 0 || this.#cuts !== undefined) throw new EncodeError("the frame length comes first");
     this.#framed = true;
@@ -136,7 +139,10 @@ export class Writer {
     if (this.#framed) this.#view.setInt32(0, this.sizeBytes - 4);
   }
 
-  /** Each piece is copied by itself. A view of one copy would give it an ArrayBuffer, which a garbage collection must visit. */
+  /**
+   * Builds the output. Each piece is copied separately, because a view of one shared copy would create an ArrayBuffer, which the garbage
+   * collector must visit.
+   */
   #cut(isCopy: boolean): Output {
     if (this.deferred !== undefined) throw new EncodeError("a deferred list has not been written");
     const { sizeBytes } = this;
@@ -317,7 +323,7 @@ export class Writer {
     else this.writeCompactBytes(value);
   }
 
-  /** The bytes alone, copied. */
+  /** Copies the bytes, without a length prefix. */
   writeRaw(value: Uint8Array): void {
     const at = this.#room(value.length);
     this.#buffer.set(value, at);
@@ -341,7 +347,7 @@ export class Writer {
     this.writePiece(value);
   }
 
-  /** The bytes alone. Only a small array is copied. */
+  /** Writes the bytes without a length prefix. Only a small array is copied. */
   writePiece(value: Records): void {
     if (value instanceof Uint8Array && value.length < COPY_BELOW_BYTES) {
       this.writeRaw(value);
@@ -375,7 +381,7 @@ export class Writer {
     return true;
   }
 
-  /** A repeated list is short, and is written at once all the same. */
+  /** Defers a list. A `RepeatedList` is short, so it is written at once instead. */
   deferList(
     holder: object,
     entries: DeferredList["entries"] | RepeatedList<object>,
@@ -445,7 +451,7 @@ export class Writer {
   }
 }
 
-/** Above every tag. */
+/** A value above every valid tag. */
 export const NO_TAG = 0x1_0000_0000;
 export const NO_TAGS: readonly UnknownTaggedField[] = [];
 export const NO_BYTES = new Uint8Array(0);

@@ -1,4 +1,4 @@
-/** A problem or a warning of a broker. People read its text, and code decides by its cause. */
+/** A problem or a warning of a broker. People read its text, and programs act on its cause. */
 
 /**
  * | Cause           | Meaning                                                            |
@@ -17,7 +17,7 @@ export type ConditionCause = "store" | "store-full" | "side-stalled" | "side-fal
 
 export interface Condition {
   readonly text: string;
-  /** Undefined: no code decides by it. */
+  /** Undefined if no program depends on the cause. */
   readonly cause?: ConditionCause | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** What an error code does not say, and code decides by. The error's message is only for people. */
+/** The machine-readable cause of an error, beyond what its error code says. The error's message is only for people. */
 import { checked, ownField } from "../own-tags.ts";
 
 /** A later release may send other kinds. */
@@ -22,10 +22,10 @@ export type ErrorCause =
   /** NOT_ENOUGH_REPLICAS stands for this error of a transaction, so that producers retry. */
   | { readonly kind: "transaction-unverified"; readonly underlying: string };
 
-/** How Weir's own client names its software in ApiVersions. */
+/** The client software name that Weir's own client sends in ApiVersions. */
 export const OWN_CLIENT_SOFTWARE = "weir";
 
-/** Beside an error code, and only for Weir's own client. Earlier releases pass over it. */
+/** A tagged field beside an error code, sent only to Weir's own client. Earlier releases ignore it. */
 export const ERROR_CAUSE = ownField(
   10_220,
   checked((fields) => fields as ErrorCause),

@@ -1,5 +1,6 @@
 /**
- * Finds the causes in the texts of release 0.3.0 and earlier, which send no causes. No other file decides by a broker's own wording.
+ * Finds the causes in the texts of release 0.3.0 and earlier, which send no causes. No other file depends on the wording of Weir's
+ * messages.
  *
  * These patterns are frozen, like the releases. A message that is reworded today needs no change here, because its cause travels with it.
  */

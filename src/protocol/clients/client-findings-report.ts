@@ -7,12 +7,12 @@
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { ApplicationName } from "./clients-report.ts";
 
-/** Of each list in a request or an answer. */
+/** The maximum length of each list in a request or a response. */
 export const CLIENT_FINDINGS_MAX = 50;
 /** Records are counted in periods of this length. WRITE_PERIODS complete periods are evaluated. */
 export const WRITE_PERIOD_MS = 20_000;
 export const WRITE_PERIODS = 4;
-/** A topic is uneven if one partition gets this share of its records. */
+/** The fraction of a topic's records in one partition from which the topic counts as uneven. */
 export const UNEVEN_SHARE = 0.9;
 
 /** An application that keeps asking for metadata, and does nothing else at this broker. */
@@ -22,27 +22,27 @@ export interface MetadataOnlyFields {
   /** "host:port" of the first few brokers in its last response. */
   readonly givenAddresses: readonly string[];
   readonly requests: number;
-  /** Since the first of them. */
+  /** The time since the first of these requests. */
   readonly forMs: number;
 }
 
 export interface OldTimestampFields {
-  /** Null: the user may not see it. */
+  /** Null if the user may not see the application. */
   readonly application: ApplicationName | null;
   readonly topic: string;
   readonly records: number;
-  /** The greatest one in the last such batch. */
+  /** The maximum timestamp of the last expired batch. */
   readonly timestamp: number;
   readonly isLikeSeconds: boolean;
   readonly retentionMs: number;
-  /** Since that batch. */
+  /** The time since that batch arrived. */
   readonly agoMs: number;
 }
 
 /** The records that clients have sent to this broker in one period. */
 export interface WritePeriodFields {
   readonly records: number;
-  /** The partition with most of them, if one has the majority. Otherwise any partition, or -1. */
+  /** The partition with the majority of the records, if there is one. Otherwise it is any partition, or -1. */
   readonly partition: number;
   /** A lower bound of the number of records that this partition has received. */
   readonly partitionRecords: number;
@@ -57,7 +57,7 @@ export interface TopicWritesFields {
   readonly unevenBytes: number;
 }
 
-/** Counts of a partition's latest records. It has nothing of their content. */
+/** Key counts of a partition's latest records. They reveal nothing of the records' content. */
 export interface KeySample {
   readonly records: number;
   readonly withoutKey: number;
@@ -91,7 +91,7 @@ export interface ClientFindingsRequest {
 export interface ClientFindingsAnswer {
   readonly metadataOnly: readonly MetadataOnlyFields[];
   readonly oldTimestamps: readonly OldTimestampFields[];
-  /** The topics that look uneven from here. */
+  /** The topics that look uneven from this broker's counts. */
   readonly uneven: readonly string[];
   /** For each application of the request, whether it does more here than ask for metadata. */
   readonly isWorking: readonly boolean[];

@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 
-/** Bytes of records, and requests, in a second. They are means over the last minute, or since the application came. */
+/** Record bytes and requests per second. They are means over the last minute, or since the application first connected. */
 export interface ClientRates {
   readonly producedBytes: number;
   readonly fetchedBytes: number;
@@ -16,7 +16,7 @@ export interface ClientRates {
 /** A topic that the application has written or read through this broker in the last hour. */
 export interface ClientTopicFields {
   readonly name: string;
-  /** In a second, as in `ClientRates`. Null: the application has not done that. */
+  /** Bytes per second, as in `ClientRates`. A rate is null if the application has not produced or not fetched. */
   readonly producedBytes: number | null;
   readonly fetchedBytes: number | null;
   /** Wall time. */
@@ -47,7 +47,7 @@ export interface ClientErrorFields {
   readonly lastMs: number;
 }
 
-/** A client setting that costs the application or the cluster much. */
+/** A client setting that is expensive for the application or the cluster. */
 export interface ClientHintFields {
   /** A fixed name, such as "connection-per-record". Brokers that see the same habit give the same name. */
   readonly name: string;
@@ -66,7 +66,7 @@ export interface ApplicationFields {
   readonly addresses: readonly string[];
   readonly listeners: readonly string[];
   readonly zones: readonly string[];
-  /** Open now. */
+  /** The number of connections that are open now. */
   readonly connections: number;
   /** Wall times. */
   readonly firstMs: number;
@@ -89,13 +89,13 @@ export interface ApplicationFields {
   readonly givenAddresses?: readonly string[] | undefined;
 }
 
-/** What tells one application from another. */
+/** The fields that identify an application. */
 export type ApplicationName = Pick<ApplicationFields, "principal" | "clientId" | "addresses">;
 
-/** Weir's own command line and console. */
+/** The client ids of Weir's own command line and console. */
 export const TOOL_CLIENT_IDS: readonly (string | null)[] = ["weir-cli", "weir-http", "weir-doctor"];
 
-/** A broker cuts longer names, and ends them with "…". */
+/** The maximum length of a name. A broker truncates longer names, and ends them with "…". */
 export const MAX_NAME_CHARS = 255;
 
 export interface ClientsRequest {
@@ -119,7 +119,7 @@ export interface AbortFields extends Pick<ClientErrorFields, "reason" | "remedy"
 }
 
 export interface ClientsReport {
-  /** Those of the last hour, the latest first. No filter applies to them. Earlier releases leave them out. */
+  /** The forced aborts of the last hour, most recent first. No filter applies to them. Earlier releases leave them out. */
   readonly aborts?: readonly AbortFields[] | undefined;
   readonly applications: readonly ApplicationFields[];
   /** Applications that the broker has forgotten in the last hour, because it had too many. */
@@ -155,7 +155,7 @@ export function isProblem({ isRoutine, lastMs }: ClientErrorFields, nowMs: numbe
   return !isRoutine && nowMs - lastMs <= PROBLEM_AGE_MAX_MS;
 }
 
-/** It is the same at every broker, and is safe in a URL whatever the client id is. */
+/** Returns an application's id. It is the same at every broker, and is safe in a URL whatever the client id is. */
 export function toApplicationId({ principal, clientId, addresses }: ApplicationName): string {
   const key = JSON.stringify([principal, clientId, clientId === null ? addresses[0] : null]);
   return createHash("sha256").update(key).digest("hex").slice(0, 16);

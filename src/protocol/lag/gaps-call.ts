@@ -3,7 +3,7 @@ import type { Gap } from "../../base/collections/offset-gaps.ts";
 import { checked, json, ownCall } from "../own-tags.ts";
 
 export interface GapsRequest {
-  /** The id is the same with and without a tenant's prefix. */
+  /** The topic is named by id, which is the same with and without a tenant's prefix. */
   readonly topicId: string;
   readonly partitions: readonly number[];
 }

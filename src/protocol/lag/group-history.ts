@@ -26,7 +26,7 @@ export type RebalanceCause =
   | "rebalance-timeout"
   /** Another process has joined with the member's `group.instance.id`. */
   | "replaced"
-  /** Subscribed topics have come, gone or grown. */
+  /** Subscribed topics were created or deleted, or got more partitions. */
   | "topics-changed"
   /** The coordinator has a cause of its own, which is in `reason`. */
   | "coordinator";
@@ -40,19 +40,19 @@ export interface RetentionFields {
 export type GroupEventFields = { /** Wall time. */ readonly atMs: number } & (
   | {
       readonly kind: "rebalance";
-      /** Until every member had its assignment, or the group was empty. Null: it has not ended. */
+      /** The time until every member had its assignment, or the group was empty. Null if the rebalance has not ended. */
       readonly durationMs: number | null;
       readonly cause: RebalanceCause;
-      /** Who caused it. */
+      /** The member that caused the rebalance. */
       readonly member: GroupMemberFields | null;
-      /** In the client's words, from JoinGroup or LeaveGroup (KIP-800). */
+      /** The reason that the client gave in JoinGroup or LeaveGroup (KIP-800). */
       readonly reason: string | null;
-      /** After it, or now. */
+      /** The number of members after the rebalance, or now if it has not ended. */
       readonly memberCount: number;
       /** A few other members that timed out during it. */
       readonly removed?: readonly { readonly cause: RebalanceCause; readonly member: GroupMemberFields; readonly reason: string | null }[];
     }
-  /** `topics` has a few of them. */
+  /** `topics` lists a few of the topics whose offsets have expired. */
   | ({ readonly kind: "offsets-expired"; readonly topics: readonly string[]; readonly partitions: number } & RetentionFields)
   /** The group had no offsets for the topic, and began after `records` that it has not read. */
   | { readonly kind: "began-at-end"; readonly topic: string; readonly records: number }

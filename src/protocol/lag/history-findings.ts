@@ -17,12 +17,12 @@ export type HistoryFindingFields = { readonly group: string } & (
   | {
       readonly kind: "rebalances";
       readonly pattern: RebalancePattern;
-      /** `member`, `cause` and `reason` are those of the last time. */
+      /** `member`, `cause` and `reason` describe the most recent occurrence. */
       readonly member: GroupMemberFields;
       readonly cause: RebalanceCause;
       readonly reason: string | null;
       readonly count: number;
-      /** Since the first time. */
+      /** The time since the first occurrence. */
       readonly forMs: number;
       /** It was the same client id each time. */
       readonly isOneClient: boolean;
@@ -33,10 +33,10 @@ export type HistoryFindingFields = { readonly group: string } & (
   | {
       readonly kind: "offsets-expired";
       readonly member: GroupMemberFields | null;
-      /** A few of them. */
+      /** A few of the topics whose offsets have expired. */
       readonly topics: readonly string[];
       readonly retention: RetentionFields;
-      /** Since the expiry. */
+      /** The time since the offsets expired. */
       readonly agoMs: number;
     }
 );

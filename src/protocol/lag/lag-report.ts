@@ -5,11 +5,11 @@ import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { HistoryFindingFields } from "./history-findings.ts";
 
-/** An open transaction is reported as a finding from this age on. It is the default timeout of producers. */
+/** The age from which an open transaction is reported as a finding. It is the producers' default transaction timeout. */
 export const OLD_TRANSACTION_MS = 60_000;
-/** A group is reported after this long without progress. It is the default `max.poll.interval.ms`. */
+/** The time without progress after which a group is reported. It is the default `max.poll.interval.ms`. */
 export const STUCK_MS = 300_000;
-/** A group that keeps fetching is reported after this long without a commit. Sinks often commit only a few times an hour. */
+/** The time without a commit after which a group that keeps fetching is reported. Sinks often commit only a few times an hour. */
 export const UNCOMMITTED_MS = 3_600_000;
 
 /** The least number of offsets that a partition skips in a failover, in a restore or after a lost WAL. */
@@ -22,23 +22,23 @@ export interface PartitionLagFields {
   readonly offset: number;
   /** Null in a share group. */
   readonly committedAtMs: number | null;
-  /** For how long the oldest unread record has waited. 0: there is none. Null: it is not known yet. */
+  /** The time for which the oldest unread record has waited. It is 0 if there is none, and null if it is not known yet. */
   readonly lagMs: number | null;
-  /** The offset of that record. It is no marker and is not aborted. */
+  /** The offset of that record, which is neither a transaction marker nor aborted. */
   readonly next: number | null;
-  /** For how long it has waited although members subscribe to the topic. */
+  /** The time for which that record has waited although members subscribe to the topic. */
   readonly stuckMs: number;
   /** Offsets that were deleted before the group had committed them. */
   readonly deleted: number;
-  /** Absent: there are none, or they are not known. */
+  /** The offset gaps. Absent if there are none, or if they are not known. */
   readonly gaps?: readonly Gap[];
 }
 
 export interface GroupLagFields {
   readonly group: string;
-  /** The greatest of its partitions. */
+  /** The maximum over the group's partitions. */
   readonly lagMs: number | null;
-  /** The latest of its partitions. */
+  /** The time of the latest commit in any of the group's partitions. */
   readonly committedAtMs: number | null;
   /** Empty unless they were asked for. */
   readonly partitions: readonly PartitionLagFields[];
@@ -57,7 +57,7 @@ export interface OpenTransactionFields {
   readonly firstOffset: number;
   /** The partition's high watermark. */
   readonly endOffset: number;
-  /** Absent: the partition has none. */
+  /** The partition's offset gaps. Absent if it has none. */
   readonly gaps?: readonly Gap[];
   readonly ageMs: number;
   /**
@@ -76,7 +76,10 @@ export interface OpenTransactionFields {
   readonly coordinator: number | null;
   /** Null: it has no timeout, or that is not known. */
   readonly timesOutInMs: number | null;
-  /** By its coordinator. With the producer id, it tells the transaction from later ones. Earlier releases leave it out. */
+  /**
+   * The start time as the coordinator has recorded it. With the producer id, it distinguishes the transaction from later ones. Earlier
+   * releases leave it out.
+   */
   readonly startTimestampMs?: number | undefined;
 }
 
@@ -84,7 +87,10 @@ export interface OpenTransactionFields {
 export const countHeldBack = ({ firstOffset, endOffset, gaps }: OpenTransactionFields): number =>
   countRecords(firstOffset, endOffset, gaps);
 
-/** A transaction's partition with the greatest weight stands for all. Consumers read no committed offsets as records. */
+/**
+ * Weighs one partition of a transaction. The heaviest partition represents the transaction. The offsets topic weighs 0, because consumers
+ * do not read it as records.
+ */
 export function weighTransaction(open: OpenTransactionFields): number {
   return open.topic === GROUPS_TOPIC ? 0 : countHeldBack(open);
 }
@@ -100,7 +106,7 @@ export interface GroupClientFields {
   readonly host: string;
 }
 
-/** What the member that has a stuck partition fetches there. */
+/** The fetch behaviour of the member that is assigned a stuck partition. */
 export type StuckCause =
   /** The member has gone back to the record at least `count` times. */
   | { readonly kind: "retries"; readonly count: number }
@@ -111,7 +117,7 @@ export type StuckCause =
   /** It goes on fetching, and the group used to commit promptly. */
   | { readonly kind: "no-commit"; readonly fetchOffset: number };
 
-/** A record that waits. `partition` is the worst one of the topic. */
+/** A record that has not been consumed. `partition` is the worst one of the topic. */
 interface WaitingRecord {
   readonly topic: string;
   readonly partition: number;
@@ -119,7 +125,10 @@ interface WaitingRecord {
   readonly forMs: number;
 }
 
-/** `clients`: the members that it is about. Earlier releases leave them out, and know only "rebalancing", "stuck" and "deleted". */
+/**
+ * `clients` lists the members that the finding is about. Earlier releases leave them out, and know only "rebalancing", "stuck" and
+ * "deleted".
+ */
 export type GroupFindingFields = { readonly group: string; readonly clients?: readonly GroupClientFields[] } & (
   | { readonly kind: "rebalancing"; readonly forMs: number }
   /**
@@ -163,7 +172,7 @@ export interface LagFindings {
   readonly history?: readonly HistoryFindingFields[];
   /** The broker has applied the request's filter, also to `omitted`. Earlier releases leave it out. */
   readonly isFiltered?: true;
-  /** Left out, because there are too many. */
+  /** The number of findings of each kind that were left out, because there are too many. */
   readonly omitted: Readonly<Partial<Record<FindingKind, number>>>;
 }
 
@@ -173,7 +182,7 @@ export const GROUP_LAG_CALL = ownCall<LagRequest, { readonly groups: readonly Gr
   json(),
 );
 
-/** Each broker answers for the partitions that it owns. Null: of all topics. */
+/** Each broker reports the partitions that it leads. If `topics` is null, it reports those of all topics. */
 export const OPEN_TRANSACTIONS_CALL = ownCall<
   { readonly topics: readonly string[] | null },
   { readonly transactions: readonly OpenTransactionFields[] }

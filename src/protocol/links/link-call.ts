@@ -34,7 +34,10 @@ export type LinkQuestion =
 /** What a promotion, a failover, a resync or a deletion did with one topic, or would do. */
 export interface TopicResult {
   readonly topic: string;
-  /** "unchanged": it was in the wanted state before. "planned": of a dry run, or of a failover whose loss is not accepted. */
+  /**
+   * "unchanged" means that the topic was already in the wanted state. "planned" is the outcome of a dry run, or of a failover whose loss is
+   * not accepted.
+   */
   readonly outcome: "done" | "unchanged" | "planned" | "refused";
   readonly problem?: LinkProblem;
   /** After a promotion: how long producers were held. */
@@ -56,7 +59,7 @@ export interface TopicResult {
 export type LinkAnswer =
   /** Nothing was changed. */
   | { readonly kind: "refused"; readonly problem: LinkProblem }
-  /** To "create" and "update". */
+  /** The response to "create" and "update". */
   | { readonly kind: "plan"; readonly plan: LinkPlan; readonly isApplied: boolean }
   | { readonly kind: "status"; readonly links: readonly LinkStatus[] }
   | { readonly kind: "topics"; readonly topics: readonly TopicResult[] };

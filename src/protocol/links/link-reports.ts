@@ -8,7 +8,7 @@ export interface LinkProblem {
   readonly code: string;
   readonly message: string;
   readonly remedy?: string;
-  /** What the message names. A client that may not describe it does not get the message. */
+  /** The topic and the group that the message names. A client that may not describe them does not get the message. */
   readonly topic?: string;
   readonly group?: string;
 }
@@ -16,7 +16,7 @@ export interface LinkProblem {
 /** The code of a warning: the source's `max.message.bytes` allows larger batches than this cluster can store. */
 export const SETTING_LOWERED = "link-setting-lowered";
 
-/** How far a copy is. null: not known yet. */
+/** The progress of a copy. A field is null if it is not known yet. */
 export interface CopyProgress {
   /** Offsets between the copy's durable end and the end that the source reported last. */
   readonly lagRecords: number | null;
@@ -38,7 +38,7 @@ export interface LinkedTopicStatus extends CopyProgress {
   readonly problem: LinkProblem | null;
   /** Offsets that the source's retention deleted before they were copied. */
   readonly skippedOffsets: number;
-  /** Since a producer last wrote to the source itself. null: none was seen. */
+  /** The time since a producer last wrote directly to the source. Null if no such write was seen. */
   readonly directWriteAgeSeconds: number | null;
   /** For a promoted topic: the source's end of each partition at the switch. */
   readonly endOffsets?: readonly number[];
@@ -46,19 +46,21 @@ export interface LinkedTopicStatus extends CopyProgress {
 
 export interface LinkedGroupStatus {
   readonly group: string;
-  /** "moved": in at least one topic. */
+  /** "moved" means that the group has moved in at least one topic. */
   readonly state: "copying" | "moved";
   /** null: the source does not answer. */
   readonly membersAtSource: number | null;
   readonly topics: readonly string[];
-  /** Those whose offsets follow the source, and those in which the group has moved. Without them, `state` holds for all topics. */
+  /**
+   * The topics whose offsets follow the source, and those in which the group has moved. Without these lists, `state` holds for all topics.
+   */
   readonly copiedTopics?: readonly string[];
   readonly movedTopics?: readonly string[];
 }
 
 export interface LinkStatus extends CopyProgress {
   readonly name: string;
-  /** null: from the brokers' files. */
+  /** The source's address. Null if it comes from the brokers' files. */
   readonly from: string | null;
   readonly sourceClusterId: string;
   readonly topicPatterns: readonly string[];
@@ -95,6 +97,6 @@ export interface LinkPlan {
   readonly estimatedSeconds: number | null;
   /** What will not move: name conflicts, dropped settings, principals without a user, transactional producers. */
   readonly warnings: readonly LinkProblem[];
-  /** The link is not created while there is one. */
+  /** The problems that prevent the creation of the link. */
   readonly obstacles: readonly LinkProblem[];
 }

@@ -1,7 +1,7 @@
 /** The patterns that choose the topics of a cluster link. `*` stands for any characters, and `?` for one. */
 import { CLUSTER_METADATA_TOPIC, isInternalTopicName } from "../../config/topics/topic-names.ts";
 
-/** It takes at most the product of the two lengths in steps. */
+/** Matches a name. The number of steps is at most the product of the two lengths. */
 export function matchesPattern(pattern: string, name: string): boolean {
   let [patternAt, nameAt, starAt, starNameAt] = [0, 0, -1, 0];
   while (nameAt < name.length) {
@@ -33,7 +33,10 @@ export function tryGetSourceName({ tenant }: Pick<TopicChoice, "tenant">, stored
   return storedName.startsWith(`${tenant}.`) ? storedName.slice(tenant.length + 1) : undefined;
 }
 
-/** A topic whose name begins with two underscores is chosen only by a pattern that begins so. The coordinators' topics never are. */
+/**
+ * Returns whether a link copies the topic. A name that begins with two underscores matches only a pattern that begins with them too. The
+ * coordinators' topics never match.
+ */
 export function isChosen(choice: TopicChoice, storedName: string): boolean {
   const name = tryGetSourceName(choice, storedName);
   if (name === undefined || isInternalTopicName(name) || name === CLUSTER_METADATA_TOPIC) return false;

@@ -7,10 +7,13 @@ export type Lazy<Message> = {
 };
 type LazyForms<Value> = Value extends (infer Entry extends object)[] ? LazyList<Lazy<Entry>> | RepeatedList<Entry> : never;
 
-/** Undefined: the list has no entry for this element. */
+/** The result of building an entry. Undefined means that the list has no entry for this element. */
 export type Made<Entry> = Entry | undefined | Promise<Entry | undefined>;
 
-/** It is read once. Other work runs between two calls of `make`. Entries that are promises overlap, and keep their order. */
+/**
+ * A list that can be read only once. Other work may run between two calls of `make`. Entries that are promises run concurrently, and keep
+ * their order.
+ */
 export class LazyList<Entry> {
   readonly source: Iterable<unknown>;
   readonly make: (element: never) => Made<Entry>;
@@ -21,12 +24,15 @@ export class LazyList<Entry> {
   }
 }
 
-/** Leave elements out in `make`. A source that filters would pass over any number of them in one step. */
+/**
+ * Creates a lazy list. To leave an element out, return undefined from `make`. A source that filters could skip any number of elements in
+ * one step.
+ */
 export function lazyList<Element, Entry>(source: Iterable<Element>, make: (element: Element) => Made<Entry>): LazyList<Entry> {
   return new LazyList(source, make);
 }
 
-/** Up to this length an array costs less than a lazy list. */
+/** The list length up to which an array costs less than a lazy list. */
 export const SHORT_LENGTH = 32;
 
 /** A list with the entries for the indexes below `length`, such as the partitions of a topic. A short one is made at once. */

@@ -41,7 +41,7 @@ class Begun<Outer, Inner, Entry> {
     const made = this.#make(this.#source[this.#made.length]!);
     this.#made.push(made);
     if (!(made instanceof Promise)) return false;
-    // A failure is passed on when its entry is written, which may be in a later turn.
+    // A failure is passed on when its entry is written, which may be in a later event-loop iteration.
     made.catch(() => {});
     this.mustWait = true;
     return true;
@@ -61,7 +61,9 @@ export function nestedList<Outer, Inner, InnerEntry, OuterEntry>(
   return lazyList(beginAhead(source, nesting), (begun) => begun && nesting.wrap(begun.outer, begun.toList()));
 }
 
-/** It yields undefined for work that has no entry yet, so that the writer can end its turn. */
+/**
+ * Starts entries ahead of the writer. It yields undefined for work that has no entry yet, so that the writer can yield to the event loop.
+ */
 function* beginAhead<Outer, Inner, Entry>(
   source: Iterable<Outer>,
   { listInner, makerOf }: Omit<Nesting<Outer, Inner, Entry, unknown>, "wrap">,

@@ -13,7 +13,7 @@ export const ENTRIES_AT_ONCE = 2048;
 const PIECE_BYTES = 64 * 1024;
 /** The most entries of one list that may be begun but not yet written, for example while they wait for the bucket. */
 export const MAX_PENDING_ENTRIES = 256;
-/** Further errors are only counted, so that their entries are not kept. */
+/** The maximum number of errors that are kept. Further errors are only counted, so that their entries can be freed. */
 export const MAX_KEPT_ERRORS = 256;
 
 export interface WrittenMessage {
@@ -23,7 +23,7 @@ export interface WrittenMessage {
 
 interface PendingEntry {
   entry: object | undefined;
-  /** Undefined once the entry is made. It stays if that has failed. */
+  /** Undefined once the entry is built. If building it has failed, the promise stays. */
   making: Promise<void> | undefined;
 }
 
@@ -34,9 +34,9 @@ interface OpenList {
   /** The bytes up to the next deferred list of the same entry, or up to that entry's end. */
   readonly tail: Uint8Array;
   readonly pending: PendingEntry[];
-  /** Undefined at its end. */
+  /** Undefined once the source is exhausted. */
   source: Iterator<unknown> | undefined;
-  /** Where the length belongs. The piece is -1 until the list begins. */
+  /** The position at which the list's length is inserted. The piece is -1 until the list begins. */
   lengthPiece: number;
   lengthAt: number;
   length: number;
@@ -50,12 +50,12 @@ export interface PieceGate {
   leave(): void;
 }
 
-/** `writer` has what the codec has written of `message`. */
+/** Writes the deferred lists of `message`. `writer` holds the bytes that the codec has already written for it. */
 export function writeLists(writer: Writer, message: object, version: number, gate?: PieceGate): Steps<WrittenMessage> {
   return new ListWriter(writer, version).write(message, gate);
 }
 
-/** Writes a message behind what `writer` has, and returns all of it in one array. */
+/** Appends a message to the content of `writer`, and returns all bytes in one array. */
 export function* writeInSteps<Message>(
   writer: Writer,
   write: (writer: Writer, message: Message, version: number) => void,
@@ -74,7 +74,7 @@ class ListWriter {
   readonly #writer: Writer;
   readonly #version: number;
   readonly #pieces: Uint8Array[] = [];
-  /** The last one is being written. */
+  /** The stack of open lists. The last one is being written. */
   readonly #lists: OpenList[] = [];
   #errors: WrittenError[] | undefined;
   /** The errors beyond MAX_KEPT_ERRORS, by code. */
@@ -181,7 +181,10 @@ class ListWriter {
     list.lengthAt = this.#writer.sizeBytes;
   }
 
-  /** The length is inserted, because the size of a varint depends on it. The places of all open lists are before it, and stay right. */
+  /**
+   * Ends a list. Its length is inserted, because the size of a varint depends on its value. The length positions of all open lists come
+   * before it, and stay valid.
+   */
   #end({ deferred, lengthPiece, lengthAt, length, tail }: OpenList): void {
     this.#lists.pop();
     lengthWriter.writeListLength(length, deferred.isCompact);

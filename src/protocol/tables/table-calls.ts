@@ -1,11 +1,12 @@
 /**
- * Weir's own requests for managing Iceberg tables, from `weir table` and the console. `api/own/table-request.ts` serves it at every broker.
+ * Weir's own requests for managing Iceberg tables, from `weir table` and the console. `api/own/table-request.ts` serves them at every
+ * broker.
  */
 import { checked, json, ownCall, pickStrings } from "../own-tags.ts";
 import type { TableFields, TableProblem } from "./table-report.ts";
 
 export interface TablesRequest {
-  /** Null: all that the client may describe. */
+  /** Null stands for all topics that the client may describe. */
   readonly topics: readonly string[] | null;
   readonly hasDetail: boolean;
   /** Only tables that are on, and that have a gap or are not current. */
@@ -26,11 +27,14 @@ export type CatalogLogin =
   | { readonly kind: "oauth2"; readonly uri: string | undefined; readonly scope: string | undefined }
   | { readonly kind: "sigv4"; readonly signingName: string | undefined };
 
-/** What readers must know of the catalog and the files. It has no secret. `client/admin/table-lines.ts` makes their lines of it. */
+/**
+ * What readers must know of the catalog and the files. It has no secret. `client/admin/table-lines.ts` builds the readers' configuration
+ * from it.
+ */
 export interface TableReading {
   /** Null: the built-in catalog. */
   readonly outside: { readonly uri: string; readonly warehouse: string | undefined } | null;
-  /** That suits the client who has asked. */
+  /** The login method that suits the requesting client. */
   readonly login: CatalogLogin;
   /** "vended": the catalog hands out credentials. Iceberg's properties, such as `s3.endpoint`, describe a bucket for which readers have their own. */
   readonly files: "folder" | "vended" | Readonly<Record<string, string>>;
@@ -43,7 +47,7 @@ export interface TablesAnswer {
   readonly tables: readonly TableFields[];
   /** Why no table can be turned on, as a sentence with its remedy. */
   readonly obstacle: string | null;
-  /** Null: it is not served there. */
+  /** The endpoint of the built-in catalog. Null if this broker does not serve it. */
   readonly door: CatalogEndpoint | null;
   /** Only with the detail of a table. */
   readonly reading: TableReading | null;
@@ -57,7 +61,7 @@ export interface DropRequest {
 /** What a drop has done, or would do. */
 export interface DroppedTable {
   readonly topic: string;
-  /** With its namespace. */
+  /** The table's name, with its namespace. */
   readonly table: string;
   /** The table stays in an outside catalog. Weir only forgets it. */
   readonly isOutside: boolean;
@@ -73,7 +77,7 @@ export interface DroppedTable {
 
 export type DropAnswer = { readonly dropped: DroppedTable } | { readonly problem: TableProblem };
 
-/** `passed`: what had stopped the table, or still does after a dry run. */
+/** `passed` is the problem that had stopped the table, or that still stops it after a dry run. */
 export type ResumeAnswer = { readonly passed: TableProblem } | { readonly problem: TableProblem };
 
 export const TABLES_CALL = ownCall<TablesRequest, TablesAnswer>(

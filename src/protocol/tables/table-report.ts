@@ -30,7 +30,7 @@ export interface TableProblem {
   readonly remedy: string | null;
 }
 
-/** Null: it is not known. */
+/** The status of one table. Null stands for a value that is not known. */
 export interface TableFields {
   readonly topic: string;
   readonly namespace: string;
@@ -42,15 +42,15 @@ export interface TableFields {
   readonly committedAtMs: number | null;
   /** Uploaded offsets that the table lacks. */
   readonly lagOffsets: number | null;
-  /** For how long the oldest of them has been waiting. */
+  /** The time for which the oldest of those offsets has been waiting. */
   readonly lagMs: number | null;
-  /** Without replaced and deleted ones. */
+  /** The number of rows, without replaced and deleted ones. */
   readonly rows: number | null;
   readonly errorRows: number | null;
   readonly files: number | null;
   readonly bytes: number | null;
   readonly gaps: readonly OffsetGap[];
-  /** Only if it was asked for. */
+  /** Present only if it was requested. */
   readonly detail: TableDetail | null;
 }
 
@@ -61,7 +61,7 @@ export interface TableDetail {
   readonly location: string | null;
   /** The text of the newest error row since this committer began. It may repeat a part of a record, so it needs READ. */
   readonly lastError: string | null;
-  /** The top-level ones. A type is written as in SQL, such as `list<string>`. */
+  /** The top-level columns. A type is written as in SQL, such as `list<string>`. */
   readonly columns: readonly { readonly name: string; readonly type: string }[];
   /** Values that were ever written as null, because their columns could not hold them. An earlier release sends neither this nor warnings. */
   readonly unfitValues?: number | null;

@@ -15,7 +15,7 @@ export interface AdoptionFinding {
 
 export interface AdoptionPlan {
   readonly adopted: readonly AdoptedName[];
-  /** Something that works now would stop working. The creation is refused unless it accepts them. */
+  /** The things that work now and would stop working. The creation is rejected unless the request accepts them. */
   readonly conflicts: readonly AdoptionFinding[];
   /** Running applications are not affected, but members or later changes are. */
   readonly warnings: readonly AdoptionFinding[];

@@ -7,7 +7,7 @@ import { hasPartSuffix } from "../../config/topics/record-parts.ts";
 import { tryReadTenantName } from "../../config/topics/tenant-names.ts";
 import { EMPTY, ownField } from "../own-tags.ts";
 
-/** In ApiVersions. The connection uses stored names from then on, also if it is a member's. */
+/** A tagged field of ApiVersions. The connection uses stored names from then on, also if it is a member's. */
 export const STORED_NAMES = ownField(10_181, EMPTY);
 
 /** The empty name stays empty. It often means that there is no name, as beside a topic id. */
@@ -20,11 +20,11 @@ export function removePrefix(prefix: string, storedName: string): string {
   return storedName.startsWith(prefix) ? storedName.slice(prefix.length) : "";
 }
 
-/** A member's Kafka clients write it before a stored name of another tenant: `__tenant.shop.orders`. */
+/** The prefix that a member's Kafka clients write before a stored name of another tenant, as in `__tenant.shop.orders`. */
 export const OTHER_TENANT = "__tenant.";
 const OF_A_TENANT = /^[a-z0-9]{1,32}\./;
 
-/** For a pattern or a prefix. The dot is left out, because a pattern may escape it. */
+/** Returns whether a pattern or a prefix refers to other tenants. The dot is left out of the test, because a pattern may escape it. */
 export const asksForOtherTenants = (text: string): boolean => text.includes(OTHER_TENANT.slice(0, -1));
 
 /** Whether a short name is `OTHER_TENANT` and a stored name. An own name that looks like that is written in this way too. */

@@ -25,7 +25,7 @@ export interface TenantReport {
   readonly users: number;
 }
 
-/** What is missing stays as it is. */
+/** The changes to a tenant. An absent field leaves its setting unchanged. */
 export interface TenantSettings {
   readonly addAdmins?: readonly string[];
   readonly removeAdmins?: readonly string[];

@@ -8,7 +8,10 @@ export interface TenantCostFields {
   readonly producedBytes: number;
   /** Bytes in the bucket, after Weir's compression. */
   readonly objectBytes: number;
-  /** By its members, and by ordinary users from its topics. Absent, as the next two: the broker runs release 0.2.0. */
+  /**
+   * The bytes fetched by the tenant's members, and by ordinary users from its topics. A broker of release 0.2.0 sends neither this field
+   * nor the next two.
+   */
   readonly fetchedBytes?: number;
   /** As in `TopicCostFields`. */
   readonly tableBytes?: number;

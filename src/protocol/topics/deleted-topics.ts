@@ -12,7 +12,7 @@ export interface DeletedTopic {
   readonly sizeBytes: number;
   readonly deletedAtMs: number;
   readonly expiresAtMs: number;
-  /** Its table is kept with it, and may have rows whose records it has lost. */
+  /** Whether the topic's table is kept with it, and may have rows whose records the topic no longer has. */
   readonly holdsTableRows?: boolean;
 }
 
@@ -23,7 +23,7 @@ export interface DeletedTopics {
   readonly obstacle: string | null;
   /** Why a topic may be gone before that time, as a sentence. Only a broker with `--memory` has it. */
   readonly limit?: string;
-  /** Those that the client may describe, the newest first. */
+  /** The deleted topics that the client may describe, newest first. */
   readonly topics: readonly DeletedTopic[];
 }
 
@@ -35,8 +35,8 @@ export function explainMissingTopic(obstacle: string | null | undefined, limit: 
 export const DELETED_TOPICS_CALL = ownCall(10_120, EMPTY, json<DeletedTopics>());
 
 /**
- * In DeleteTopics: nothing is kept for an undeletion. A name also stands for the deleted topics of that name, and an id may be that of a deleted
- * topic. A server that passes over the tag keeps nothing anyway.
+ * A tagged field of DeleteTopics. With it, nothing is kept for an undeletion. A name also stands for the deleted topics of that name, and
+ * an id may be that of a deleted topic. A server that ignores the tag keeps nothing anyway.
  */
 export const PURGE = ownField(10_121, EMPTY);
 

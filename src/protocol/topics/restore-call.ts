@@ -7,7 +7,7 @@ import { json, ownCall } from "../own-tags.ts";
 
 export type RestoredSettings = Readonly<Record<string, string>>;
 
-/** It concerns the offsets [fromOffset, endOffset) of a partition. */
+/** The data for the offsets [fromOffset, endOffset) of a partition. */
 export interface RestorePiece {
   readonly partition: number;
   readonly fromOffset: number;
@@ -39,7 +39,7 @@ export interface RestoreAnswer {
   readonly topicId?: string;
   /** Missing: the topic is not being restored. */
   readonly source?: string;
-  /** For "begin": what the settings mean in this cluster. -1 is no limit. */
+  /** For "begin", the retention that the settings have in this cluster. -1 means no limit. */
   readonly retention?: { readonly ms: number; readonly bytes: number };
   /** For "append": the log's end, for each piece. */
   readonly endOffsets?: readonly number[];
@@ -47,7 +47,7 @@ export interface RestoreAnswer {
 
 const LENGTH_BYTES = 4;
 const MAX_SOURCE_LENGTH = 500;
-/** It leaves room for the epochs of later owners. */
+/** The maximum leader epoch of a restored topic. It leaves room for the epochs of later leaders. */
 const MAX_LEADER_EPOCH = 2 ** 31 - 2 ** 20;
 
 function encode(request: RestoreRequest): Uint8Array {

@@ -12,9 +12,9 @@ export type WalWait =
   | { readonly cause: "starting" }
   /** Its broker still has time to respond through the metadata log. */
   | { readonly cause: "suspicion"; readonly by: number; readonly leftMs: number }
-  /** The takeover waits for the turn of `by`. */
+  /** The takeover is scheduled, and `by` is the next broker to attempt it. */
   | { readonly cause: "due"; readonly by: number; readonly leftMs: number }
-  /** Null: a starting broker or a command. */
+  /** The recovery is running. `by` is null for a starting broker or a command. */
   | { readonly cause: "recovering"; readonly by: number | null }
   /** `by` has one side of a mirror, and waits for the other. `isTorn`: the one that it has ends with a torn or damaged commit. */
   | {
@@ -24,7 +24,7 @@ export type WalWait =
       readonly isTorn: boolean;
       readonly leftMs: number;
     }
-  /** Null: the process that made the attempt has not said it. */
+  /** An attempt has failed. A detail is null if the process that made the attempt has not reported it. */
   | { readonly cause: "failed"; readonly by: number | null; readonly trouble: TroubleReport | null; readonly leftMs: number | null }
   /** `by` may not fence the broker's process, and does not try again. */
   | { readonly cause: "refused"; readonly by: number; readonly trouble: TroubleReport }
@@ -41,5 +41,8 @@ export type WalWait =
   | { readonly cause: "unassigned" }
   /** Its broker has started again with another WAL. */
   | { readonly cause: "wal-missing" }
-  /** The takeover is up to a broker that has not said how far it is, such as one of an earlier release. Null: any broker. */
+  /**
+   * The takeover is up to a broker that has not reported its progress, such as one of an earlier release. If `by` is null, it may be any
+   * broker.
+   */
   | { readonly cause: "unreported"; readonly by: number | null };
