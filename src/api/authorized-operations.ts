@@ -1,4 +1,7 @@
-/** Bit fields of the operations that a client may do on a resource (KIP-430), among those that Kafka knows for its type (AclEntry.supportedOperations). */
+/**
+ * Bit fields of the operations that a client may do on a resource (KIP-430), among those that Kafka knows for its type
+ * (AclEntry.supportedOperations).
+ */
 
 import { ErrorCodes } from "../protocol/error-codes.ts";
 import { editEntries, type LazyList } from "../protocol/lists/lazy-list.ts";

@@ -212,7 +212,7 @@ function findValuesError(
     const error = findClientMetricsError(configs);
     return error && (error.kind === "request" ? invalidRequest : invalidConfig)(error.message);
   }
-  // Kafka looks at the operations first.
+  // Kafka validates the operations first.
   if (resourceType === ConfigResourceType.GROUP && resourceName === "") return invalidRequest("Default group resources are not allowed.");
   const message =
     resourceType === ConfigResourceType.TOPIC

@@ -287,9 +287,9 @@ export function isAllowedOnCluster(asked: Asked, context: Asker, right: Right, i
 type AskedWithImage = Asked & { readonly metadata: Pick<ClusterMetadata, "image"> };
 
 /**
- * Whether a topic is in the client's list of all topics. For a topic that is shared with a tenant, `right` is not enough, because an offered
- * grant gives it, and so does being an administrator. `weir` and the console use stored names. They list offered topics too, so that people
- * can find them.
+ * Whether a topic is in the client's list of all topics. For a topic that is shared with a tenant, `right` is not enough, because an
+ * offered grant gives it, and so does being an administrator. `weir` and the console use stored names. They list offered topics too, so
+ * that people can find them.
  */
 export function mayList(
   asked: AskedWithImage,

@@ -13,8 +13,8 @@ export function toProducerId(value: bigint): number {
 }
 
 /**
- * For a client's own AddPartitionsToTxn or AddOffsetsToTxn. If the coordinator has moved, the request follows it. librdkafka may have sent an
- * abort behind this request, and that abort is fatal if no transaction has begun.
+ * For a client's own AddPartitionsToTxn or AddOffsetsToTxn. If the coordinator has moved, the request follows it. librdkafka may have sent
+ * an abort behind this request, and that abort is fatal if no transaction has begun.
  */
 export async function addForClient(
   { transactions, gate, metadata }: Pick<ApiServices, "gate" | "metadata" | "transactions">,

@@ -1,9 +1,9 @@
 /**
  * The messages of the protocol between brokers. Each frame is a length (4 bytes, big-endian) and a message as `body-codec.ts` writes it.
  *
- * The connecting side sends `hello`, the accepting side answers with its own. Both name the highest protocol version they speak, and the lower one counts.
- * After that the connecting side sends `request` and `tell`, and the accepting side one `answer` or `failure` for each request, in any order.
- * A newer release may add properties, kinds and, above a version, types.
+ * The connecting side sends `hello`, the accepting side answers with its own. Both name the highest protocol version they speak, and the
+ * lower one counts. After that the connecting side sends `request` and `tell`, and the accepting side one `answer` or `failure` for each
+ * request, in any order. A newer release may add properties, kinds and, above a version, types.
  */
 import { nonRetryable } from "../base/trouble.ts";
 import { decodeBody, encodeBody, type Renames } from "./body-codec.ts";

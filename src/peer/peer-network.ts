@@ -50,9 +50,9 @@ export interface PeerNetwork {
    */
   setPeers(peers: readonly PeerPlace[]): void;
   /**
-   * Above a limit of `open-calls.ts`, it rejects at once with the retryable Trouble "peer-busy".
-   * Rejects with Trouble "peer-unreachable" or "peer-timeout" (retryable; the peer may have done what was asked), "peer-unsupported" when its release does not
-   * know the kind, "peer-message-too-large", or the Trouble that its handler ended with.
+   * Above a limit of `open-calls.ts`, it rejects at once with the retryable Trouble "peer-busy". Rejects with Trouble "peer-unreachable" or
+   * "peer-timeout" (retryable; the peer may have done what was asked), "peer-unsupported" when its release does not know the kind,
+   * "peer-message-too-large", or the Trouble that its handler ended with.
    */
   request<Request, Reply>(nodeId: number, call: PeerCall<Request, Reply>, request: NoInfer<Request>, deadlineMs: number): Promise<Reply>;
   /** Sends a message on a best-effort basis, without a response. */

@@ -92,7 +92,10 @@ export class Writer {
     return this.#cut(false);
   }
 
-  /** Like `finish`, but the output is a copy, so the writer can be used again after `clear`. For a small output that costs much less than a new writer. */
+  /**
+   * Like `finish`, but the output is a copy, so the writer can be used again after `clear`. For a small output that costs much less than a
+   * new writer.
+   */
   finishCopy(): Output {
     this.#fillFrameLength();
     return this.#cut(true);

@@ -1,8 +1,8 @@
 /**
  * What a broker remembers about one application, which is a user and a client id. Every list here is short, and every text is cut.
  *
- * Rates need no timer. Time is divided into periods of 30 s, and a rate is the mean of the last period and the current one. The next request
- * or report ends a period that is over.
+ * Rates need no timer. Time is divided into periods of 30 s, and a rate is the mean of the last period and the current one. The next
+ * request or report ends a period that is over.
  */
 
 import { BoundedMap } from "../../base/collections/bounded-map.ts";

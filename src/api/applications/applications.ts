@@ -1,12 +1,12 @@
 /**
  * The applications of one broker, and its count of error responses.
  *
- * At most `MAX_APPLICATIONS` are remembered. An application without connections makes room for a new one, first those without problems.
- * If all have connections, further clients are added up in one entry. So a program that invents a client id for each connection pushes out
+ * At most `MAX_APPLICATIONS` are remembered. An application without connections makes room for a new one, first those without problems. If
+ * all have connections, further clients are added up in one entry. So a program that invents a client id for each connection pushes out
  * neither a running application nor, while there are others to forget, one that has failed.
  *
- * Entries are replaced at a limited rate, because the garbage collector frees an old entry late. Clients above that rate also share one entry,
- * until their connection has lasted a second.
+ * Entries are replaced at a limited rate, because the garbage collector frees an old entry late. Clients above that rate also share one
+ * entry, until their connection has lasted a second.
  */
 
 import type { Clock } from "../../base/clock.ts";

@@ -4,8 +4,9 @@
  * Only a batch can move a reader, so the response is one empty batch at the last offset. It has no producer and is no control batch. This
  * is the only empty batch that a client ever receives.
  *
- * KafkaJS and kafka-go do not move past an empty batch. If it came at once, KafkaJS would fetch in a busy loop, and kafka-go would go back to
- * offset 1, which it does unless its own deadline for the fetch has passed. So the Fetch versions of these libraries wait for a record first.
+ * KafkaJS and kafka-go do not move past an empty batch. If it came at once, KafkaJS would fetch in a busy loop, and kafka-go would go back
+ * to offset 1, which it does unless its own deadline for the fetch has passed. So the Fetch versions of these libraries wait for a record
+ * first.
  */
 import type { Crc32c } from "../../base/crc32c.ts";
 import { makeEmptyBatch } from "../../partition/batch/empty-batch.ts";

@@ -133,7 +133,9 @@ export function isOutdated(read: FetchRead, isReadCommitted: boolean): boolean {
   });
 }
 
-/** Never rejects: a partition that cannot be read has an error code, the others their records. It returns a promise only if it must wait. */
+/**
+ * Never rejects: a partition that cannot be read has an error code, the others their records. It returns a promise only if it must wait.
+ */
 export function readTargets(
   services: Services,
   targets: readonly FetchTarget[],

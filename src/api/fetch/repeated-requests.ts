@@ -96,7 +96,7 @@ export class RepeatedRequests<Kept> {
     return repeated;
   }
 
-  /** True when the hash has come REPEATS times. Its count then begins again. */
+  /** Counts a hash, and returns true when it has arrived REPEATS times. Its count then starts again. */
   #count(hash: number): boolean {
     const [index, rest] = [hash & (COUNTERS - 1), hash & -COUNTERS];
     const counter = this.#counters[index]!;

@@ -1,10 +1,10 @@
 /**
  * ListOffsets (key 2), versions 1-11.
  *
- * Behaviour: by timestamp to the exact record, inside compressed batches too; -1 latest (high watermark; last stable offset for read_committed),
- * -2 earliest, -3 greatest timestamp. Weir's segment objects are Kafka's remote tier: -4 is the first offset that ring or WAL device still hold, -5 the
- * last in a segment object that the metadata log names, -6 the one after it. What lies at or above what the reader may see is "not found": offset
- * -1 without an error, never 0 (case B2).
+ * Behaviour: by timestamp to the exact record, inside compressed batches too; -1 latest (high watermark; last stable offset for
+ * read_committed), -2 earliest, -3 greatest timestamp. Weir's segment objects are Kafka's remote tier: -4 is the first offset that ring or
+ * WAL device still hold, -5 the last in a segment object that the metadata log names, -6 the one after it. What lies at or above what the
+ * reader may see is "not found": offset -1 without an error, never 0 (case B2).
  */
 
 import { messageOf } from "../../base/trouble.ts";

@@ -5,7 +5,8 @@
  * both allow it, and the response already has their partitions with a leader. `replicas.ts` says which replicas a partition lists. For a
  * relayed topic the response depends on the client's zone (`relay/client-routes.ts`).
  *
- * A name is neither looked up nor created before the client's permissions to it are known. Where all topics are asked for, those without DESCRIBE are left out.
+ * A name is neither looked up nor created before the client's permissions to it are known. Where all topics are asked for, those without
+ * DESCRIBE are left out.
  *
  * Not done: creation of Kafka's internal topics.
  */

@@ -4,7 +4,8 @@
  * Behaviour: responds when durable; fenced by generation or member epoch, member and instance id; topic ids from v10 (KIP-848); a retention
  * of the client's own in v2-4. Offsets are the client's: any int64 is kept as it is.
  *
- * Commits of one connection are appended in order and share durable writes, because a consumer may send one after each poll without waiting.
+ * Commits of one connection are appended in order and share durable writes, because a consumer may send one after each poll without
+ * waiting.
  */
 
 import type { GroupError } from "../../group/group-types.ts";

@@ -1,9 +1,9 @@
 /**
  * OffsetFetch (key 9), versions 1-10.
  *
- * Behaviour: only durable offsets are returned; when stable ones are required (KIP-447), a partition that a transaction is about to change is
- * UNSTABLE_OFFSET_COMMIT. Several groups from v8, topic ids from v10. What was never committed, or was committed for a deleted topic of the
- * same name, is -1, never 0 (case B2). From v9 members of consumer groups receive offsets only under their epoch (KIP-848).
+ * Behaviour: only durable offsets are returned; when stable ones are required (KIP-447), a partition that a transaction is about to change
+ * is UNSTABLE_OFFSET_COMMIT. Several groups from v8, topic ids from v10. What was never committed, or was committed for a deleted topic of
+ * the same name, is -1, never 0 (case B2). From v9 members of consumer groups receive offsets only under their epoch (KIP-848).
  */
 
 import type { FetchedOffset, TopicOffsetsWanted } from "../../group/group-coordinator.ts";

@@ -1,7 +1,8 @@
 /**
  * ListGroups (key 16), versions 0-5.
  *
- * Behaviour: the groups that this broker coordinates; filters by state from v4 (KIP-518) and by type from v5 (KIP-848), both without regard to case.
+ * Behaviour: the groups that this broker coordinates; filters by state from v4 (KIP-518) and by type from v5 (KIP-848), both without regard
+ * to case.
  */
 
 import { GROUPS_TOPIC } from "../../config/topics/topic-names.ts";

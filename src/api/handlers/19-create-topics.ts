@@ -10,8 +10,8 @@
  *
  * A client above its quota for mutations is rejected from version 6 on, and before that only throttled. A dry run counts too, as in Kafka.
  *
- * Settings that begin with `weir.fork.` make the topic a fork of another one: `topic-fork.ts`. Those with `weir.undelete.` bring a deleted one back:
- * `topic-undelete.ts`.
+ * Settings that begin with `weir.fork.` make the topic a fork of another one: `topic-fork.ts`. Those with `weir.undelete.` bring a deleted
+ * one back: `topic-undelete.ts`.
  *
  * Not done: policies.
  */

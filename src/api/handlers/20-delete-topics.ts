@@ -3,7 +3,8 @@
  * answers is the order asked for. A client above its quota for mutations is rejected from version 5 on, and before that only throttled.
  * Permissions come before existence: the name of an id is returned only to those who may describe the topic.
  *
- * A deleted topic stays as a hidden fork for `weir topic undelete`. With the tag `PURGE` it does not, and the same permission removes hidden forks.
+ * A deleted topic stays as a hidden fork for `weir topic undelete`. With the tag `PURGE` it does not, and the same permission removes
+ * hidden forks.
  */
 
 import { findRepeated } from "../../base/collections/lists.ts";

@@ -1,7 +1,8 @@
 /**
- * DescribeConfigs (key 32), versions 1-4: topics, this broker, what is set for all brokers, groups, and subscriptions to client metrics. Values, sources, synonyms, types and documentation as Kafka
- * answers them. A setting that this server binds when it starts is read-only. Passwords, and settings of unknown names, are answered as null.
- * The loggers of a broker are in `broker-loggers.ts`. Members of tenants get the broker settings of `tenants/broker-settings.ts`.
+ * DescribeConfigs (key 32), versions 1-4: topics, this broker, what is set for all brokers, groups, and subscriptions to client metrics.
+ * Values, sources, synonyms, types and documentation are as Kafka returns them. A setting that this server binds when it starts is
+ * read-only. Passwords, and settings of unknown names, are returned as null. The loggers of a broker are in `broker-loggers.ts`. Members of
+ * tenants get the broker settings of `tenants/broker-settings.ts`.
  */
 
 import type { SettingName } from "../../config/settings.ts";
@@ -128,8 +129,9 @@ export class DescribeConfigsHandler extends BaseHandler<Services, DescribeConfig
   }
 
   /**
-   * The brokers give `__transaction_state` and `__share_group_state` their `min.insync.replicas`, also in a cluster that is smaller than that. It is reported as at most the number of replicas,
-   * or Kafka's tools would call every such cluster unhealthy. Another value was set by a client, and is reported as it is.
+   * The brokers give `__transaction_state` and `__share_group_state` their `min.insync.replicas`, also in a cluster that is smaller than
+   * that. It is reported as at most the number of replicas, or Kafka's tools would call every such cluster unhealthy. Another value was set
+   * by a client, and is reported as it is.
    */
   #capMinIsr(topic: TopicView, image: ImageView): ReadonlyMap<string, string> {
     const { config } = this.services;

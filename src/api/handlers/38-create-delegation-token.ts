@@ -4,7 +4,8 @@
  * Behaviour: a token with which clients can authenticate as its owner. Its HMAC is returned here and by DescribeDelegationToken, and stored
  * nowhere. Responds when the other brokers know the token.
  *
- * Beyond Kafka: one user, or all members of a tenant together, can have asked for at most `MAX_TOKENS` tokens, and names and number of renewers are bounded, because all brokers keep them in memory.
+ * Beyond Kafka: one user, or all members of a tenant together, can have asked for at most `MAX_TOKENS` tokens, and names and number of
+ * renewers are bounded, because all brokers keep them in memory.
  */
 import { randomUuid } from "../../base/random.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -1,12 +1,14 @@
 /**
- * AlterPartitionReassignments (key 45), versions 0-1 (KIP-455): gives partitions other replica lists, and cancels reassignments that have not ended.
+ * AlterPartitionReassignments (key 45), versions 0-1 (KIP-455): changes the replica lists of partitions, and cancels reassignments that
+ * have not ended.
  *
- * The first broker of a list becomes the owner, and the list is stored (`metadata/replica-assignments.ts`). Its length is the partition's replication factor from then
- * on. The request is answered when the owner has taken the move. The move goes on in the background, and ListPartitionReassignments shows it until it ends.
+ * The first broker of a list becomes the owner, and the list is stored (`metadata/replica-assignments.ts`). Its length is the partition's
+ * replication factor from then on. The request is answered when the owner has taken the move. The move goes on in the background, and
+ * ListPartitionReassignments shows it until it ends.
  *
- * Checks and messages are those of ReplicationControlManager of 4.4. A move to a broker that does not run, is still starting or is leaving is
- * rejected. Kafka waits for such a broker. The rest of a list may name absent brokers, because Metadata lists them.
- * `weir cluster` also cordons brokers with this request.
+ * Checks and messages are those of ReplicationControlManager of 4.4. A move to a broker that does not run, is still starting or is leaving
+ * is rejected. Kafka waits for such a broker. The rest of a list may name absent brokers, because Metadata lists them. `weir cluster` also
+ * cordons brokers with this request.
  */
 
 import type { MoveOutcome, MoveRequest } from "../../cluster/cluster-admin.ts";

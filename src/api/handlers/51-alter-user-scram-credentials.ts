@@ -5,7 +5,8 @@
  * password for an authentication, and only keys made from it are stored. Responds when every broker that runs knows the change. Connections
  * of a user without any credential end (`server/login.ts`).
  *
- * Beyond Kafka: the delegation tokens of such a user are removed. Otherwise they would work until they expire, and only that user could remove them.
+ * Beyond Kafka: the delegation tokens of such a user are removed. Otherwise they would work until they expire, and only that user could
+ * remove them.
  */
 
 import { findRepeated } from "../../base/collections/lists.ts";

@@ -1,6 +1,6 @@
 /**
- * DescribeCluster (key 60), versions 0-2: brokers of the listener that was asked, fenced ones from v2 when wanted. There is no controller endpoint.
- * It also carries Weir's own calls (`own/own-calls.ts`).
+ * DescribeCluster (key 60), versions 0-2: brokers of the listener that was asked, fenced ones from v2 when wanted. There is no controller
+ * endpoint. It also carries Weir's own calls (`own/own-calls.ts`).
  */
 
 import { ErrorCodes } from "../../protocol/error-codes.ts";

@@ -1,8 +1,8 @@
 /**
  * DescribeProducers (key 61), version 0 (KIP-664).
  *
- * Behaviour: the producers that a partition remembers, idempotent and transactional, in no promised order; where a transaction is open, the offset it
- * began at. A name that no topic can have is INVALID_TOPIC_EXCEPTION. Waits for nothing but the partition's opening.
+ * Behaviour: the producers that a partition remembers, idempotent and transactional, in no promised order; where a transaction is open, the
+ * offset it began at. A name that no topic can have is INVALID_TOPIC_EXCEPTION. Waits for nothing but the partition's opening.
  */
 
 import { whenDone } from "../../base/work/steps.ts";

@@ -1,7 +1,8 @@
 /**
  * DescribeTransactions (key 65), version 0 (KIP-664).
  *
- * Behaviour: the state of transactional ids whose coordinator this broker is; partitions are those that still lack their marker once it ends.
+ * Behaviour: the state of transactional ids whose coordinator this broker is; partitions are those that still lack their marker once the
+ * transaction ends.
  */
 
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";

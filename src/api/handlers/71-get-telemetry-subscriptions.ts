@@ -1,6 +1,6 @@
 /**
- * GetTelemetrySubscriptions (key 71), version 0 (KIP-714): a client asks which metrics it should push, and how often. Served only with `client.metrics.enable`, because Java clients
- * push to every broker that advertises it.
+ * GetTelemetrySubscriptions (key 71), version 0 (KIP-714): a client asks which metrics it should push, and how often. Served only with
+ * `client.metrics.enable`, because Java clients push to every broker that advertises it.
  */
 import { randomUuid } from "../../base/random.ts";
 import { Codec } from "../../protocol/compression.ts";

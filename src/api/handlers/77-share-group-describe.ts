@@ -1,8 +1,8 @@
 /**
  * ShareGroupDescribe (key 77), version 1 (KIP-932).
  *
- * Behaviour: share groups with their members and what each was assigned. A group of another type is GROUP_ID_NOT_FOUND. The client must be allowed
- * to describe every assigned topic. Other topics that it may not describe are left out of subscriptions, where Kafka names them.
+ * Behaviour: share groups with their members and what each was assigned. A group of another type is GROUP_ID_NOT_FOUND. The client must be
+ * allowed to describe every assigned topic. Other topics that it may not describe are left out of subscriptions, where Kafka names them.
  */
 
 import { collectSteps, everyInSteps, type Steps, visitInSteps } from "../../base/work/steps.ts";

@@ -1,9 +1,9 @@
 /**
  * StreamsGroupHeartbeat (key 88), versions 0-1 (KIP-1071).
  *
- * Behaviour: a member joins with its topology (epoch 0), reports its tasks, receives its assignment, and leaves (-1, or -2 for a static member
- * that will be back). Missing internal topics are created with its permissions. The list of statuses is always sent, because a client keeps
- * the last one that it received.
+ * Behaviour: a member joins with its topology (epoch 0), reports its tasks, receives its assignment, and leaves (-1, or -2 for a static
+ * member that will be back). Missing internal topics are created with its permissions. The list of statuses is always sent, because a
+ * client keeps the last one that it received.
  *
  * Not done, as in Kafka 4.4: source patterns, changes of the topology, warm-up tasks.
  */

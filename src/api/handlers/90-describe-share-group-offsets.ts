@@ -1,9 +1,9 @@
 /**
  * DescribeShareGroupOffsets (key 90), versions 0-1 (KIP-932, KIP-1226).
  *
- * Behaviour: the stored start offset of each share-partition, and from v1 its lag: the records from there to the high watermark that are not finished.
- * Both are -1 where there is no start. Any broker answers for named topics, and the group's coordinator for all. State that cannot be read now is
- * COORDINATOR_NOT_AVAILABLE for its partition, where Kafka says -1.
+ * Behaviour: the stored start offset of each share-partition, and from v1 its lag: the records from there to the high watermark that are
+ * not finished. Both are -1 where there is no start. Any broker answers for named topics, and the group's coordinator for all. State that
+ * cannot be read now is COORDINATOR_NOT_AVAILABLE for its partition, where Kafka says -1.
  */
 import { isRefusal } from "../../group/members/member-types.ts";
 import type { ShareOffset } from "../../group/share/state-calls.ts";

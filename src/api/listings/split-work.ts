@@ -18,7 +18,7 @@ export function runSplit<Result>(clock: Clock, context: RequestContext, steps: S
   return runSteps(clock, context.apiName, steps, { signal, onTime });
 }
 
-/** For a handler that must look at all elements before it can declare its list. */
+/** Visits all elements over several event-loop iterations, for a handler that must see all of them before it can declare its list. */
 export function visitAll<Element>(
   clock: Clock,
   context: RequestContext,

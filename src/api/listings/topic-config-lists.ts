@@ -1,4 +1,7 @@
-/** The settings of the topics in one DescribeConfigs response. Most topics have the same few, so each combination is described and encoded once. */
+/**
+ * The settings of the topics in one DescribeConfigs response. Most topics have the same few, so each combination is described and encoded
+ * once.
+ */
 import { RepeatedList } from "../../protocol/lists/lazy-list.ts";
 
 /** The maximum number of cached combinations. Further ones are described for each topic. */

@@ -1,8 +1,8 @@
 /**
  * Serves the applications of this broker to `weir cluster clients` and the console.
  *
- * DESCRIBE on the cluster shows all applications. A tenant's administrator sees those of the tenant's members. Everybody sees those of their
- * own user. A failed login counts for the user that was tried, because its owner must repair the password or learn of the attempt.
+ * DESCRIBE on the cluster shows all applications. A tenant's administrator sees those of the tenant's members. Everybody sees those of
+ * their own user. A failed login counts for the user that was tried, because its owner must repair the password or learn of the attempt.
  *
  * Names that the asker may not describe are removed before the filters apply, so a filter cannot find them. Denials are not logged.
  */

@@ -2,10 +2,11 @@
  * Verifies a transaction with its coordinator before its first batch is appended to a partition (KIP-890). From Produce 12 on this adds the
  * partitions to the transaction. Before that they must be part of it. See Kafka's AddPartitionsToTxnManager.
  *
- * Batches of transactions that are open in their partition need no verification, so a transaction asks once a partition. Without a
- * transactional id every verification is answered INVALID_TXN_STATE.
+ * Batches of transactions that are open in their partition need no verification, so a transaction is verified once for each partition.
+ * Without a transactional id every verification is answered INVALID_TXN_STATE.
  *
- * Neighbours: `handlers/00-produce.ts` calls it before it appends; `partition/verification.ts` hands out the guards; the gate is the transaction coordinator.
+ * Neighbours: `handlers/00-produce.ts` calls it before it appends; `partition/verification.ts` hands out the guards; the gate is the
+ * transaction coordinator.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -151,8 +152,9 @@ async function askOnce(
 }
 
 /**
- * Answers a batch that the partition refuses after the coordinator has agreed, because a marker came in between. With an epoch per transaction it is mostly the
- * marker of the producer's last transaction, which was late: the producer sends the batch again, and the coordinator is asked again.
+ * Sets the error of a batch that the partition rejects after the coordinator has agreed, because a marker came in between. With an epoch
+ * per transaction it is mostly the marker of the producer's last transaction, which was late: the producer sends the batch again, and the
+ * coordinator is asked again.
  */
 export function refuseLateAppend({ guard, answer }: VerifiedAppend, apiVersion: number): void {
   if (guard !== NO_GUARD && apiVersion >= ADDS_PARTITIONS_FROM) askToRetry(answer, "CONCURRENT_TRANSACTIONS");

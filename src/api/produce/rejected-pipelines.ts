@@ -1,12 +1,13 @@
 /**
  * Rejects a batch for a temporary reason if it is out of order only because this connection's batch before it was rejected for one.
  *
- * Example: a producer has the sequences 10 and 11 in flight. Batch 10 meets a move, and gets NOT_LEADER_OR_FOLLOWER. Batch 11 reaches the new
- * leader through this broker, and the leader expects 10. If librdkafka gets OUT_OF_ORDER_SEQUENCE_NUMBER for 11, it aborts its transaction,
- * or raises its epoch and sends all open batches again as new ones. So 11 gets NOT_LEADER_OR_FOLLOWER too, and the client retries both.
+ * Example: a producer has the sequences 10 and 11 in flight. Batch 10 meets a move, and gets NOT_LEADER_OR_FOLLOWER. Batch 11 reaches the
+ * new leader through this broker, and the leader expects 10. If librdkafka gets OUT_OF_ORDER_SEQUENCE_NUMBER for 11, it aborts its
+ * transaction, or raises its epoch and sends all open batches again as new ones. So 11 gets NOT_LEADER_OR_FOLLOWER too, and the client
+ * retries both.
  *
- * It stands before every other handler of Produce, at the broker that has the client's connection. So it sees the rejections of this broker,
- * of leaders behind a relay, and of a link's source.
+ * It stands before every other handler of Produce, at the broker that has the client's connection. So it sees the rejections of this
+ * broker, of leaders behind a relay, and of a link's source.
  *
  * The error is replaced only once for each rejection. If the client has given up 10 and sends 11 again, it learns of the gap.
  * `other-routes.ts` covers a batch whose predecessor was sent on another connection.
@@ -46,7 +47,10 @@ export class RejectedPipelines implements Handler {
   readonly #inner: Handler;
   /** The answers that have not settled, in the order of their requests. */
   readonly #open = new WeakMap<ConnectionView, Set<Answer>>();
-  /** Names each batch that would follow a rejected one. It has no producer id, because a link may replace that id in the request's bytes. */
+  /**
+   * The keys of the batches that would follow a rejected one. A key has no producer id, because a link may replace that id in the request's
+   * bytes.
+   */
   readonly #behindRejected = new BoundedMap<string, true>(MAX_REJECTED);
 
   constructor(inner: Handler) {

@@ -101,7 +101,7 @@ export function joinProduce<Key>(
   return newProduceResponse({ responses, throttleTimeMs: Math.max(0, ...answers.values().map(({ throttleTimeMs }) => throttleTimeMs)) });
 }
 
-/** Nothing of the request was appended, and the client should look for the leader. */
+/** Builds a response that says that nothing was appended, and makes the client look up the leader again. */
 export function refuseProduce({ topicData }: ProduceRequest): ProduceResponse {
   const refuse = ({ index }: PartitionProduceData) =>
     newPartitionProduceResponse({ index, baseOffset: -1n, errorCode: ErrorCodes.NOT_LEADER_OR_FOLLOWER });

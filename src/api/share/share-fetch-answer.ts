@@ -13,7 +13,7 @@ import { type Acknowledged, type LeaderHints, NO_HINT, type PartitionPlace } fro
 const NO_RECORDS = new Uint8Array(0);
 
 export class ShareFetchAnswer {
-  /** The client must look for a leader, so the fetch does not wait. */
+  /** Whether the client must find a new leader, so that the fetch does not wait. */
   hasMoved = false;
   readonly #hints: LeaderHints;
   readonly #topics = new Map<string, Map<number, PartitionData>>();

@@ -70,7 +70,9 @@ export function showEmbeddedTopics(
   return (kind, bytes) => RENAMERS[kind](hide(kind, bytes), (name) => toShortName(namePrefix, name));
 }
 
-/** An ordinary user may have given a streams group its topology. Its statuses and endpoints then name topics that the member has not sent. */
+/**
+ * An ordinary user may have given a streams group its topology. Its statuses and endpoints then name topics that the member has not sent.
+ */
 export function hasForeignTopic(services: Services, context: RequestContext, topology: Topology): boolean {
   const isKnown = findTopicFilter(services, context);
   return isKnown !== undefined && !listNamedTopics(topology).every(isKnown);

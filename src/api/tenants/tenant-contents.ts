@@ -1,4 +1,7 @@
-/** Finds what keeps a tenant from being deleted, and removes what a later one would inherit. Groups are not in the metadata log, so the client looks for those. */
+/**
+ * Finds what keeps a tenant from being deleted, and removes what a later one would inherit. Groups are not in the metadata log, so the
+ * client checks them.
+ */
 
 import { listLinks } from "../../metadata/links/link-maps.ts";
 import { findObstacle } from "../../metadata/maps/tenant-rules.ts";

@@ -1,7 +1,8 @@
 /**
- * The replicas that clients see. Weir copies no partition, but any running broker can take one over. So a partition lists its owner first, then other running
- * brokers up to its replication factor, all in sync. Brokers that a client has assigned come first (`metadata/replica-assignments.ts`).
- * If too few brokers run, absent ones fill the list, as offline replicas (`absent-brokers.ts`). Clients learn the factor from its length.
+ * The replicas that clients see. Weir copies no partition, but any running broker can take one over. So a partition lists its owner first,
+ * then other running brokers up to its replication factor, all in sync. Brokers that a client has assigned come first
+ * (`metadata/replica-assignments.ts`). If too few brokers run, absent ones fill the list, as offline replicas (`absent-brokers.ts`).
+ * Clients learn the factor from its length.
  *
  * A partition has no leader while its owner has signed off or is down. Brokers notice the latter at almost the same time. Everything else
  * depends only on the image and the time, so all brokers give the same response.

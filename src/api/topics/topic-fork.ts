@@ -28,7 +28,10 @@ type Services = Pick<ApiServices, "clock" | "logger" | "metadata" | "partitions"
 /** The interval at which the uploads of other brokers are polled. */
 const LOOK_MS = 50;
 const FORK_SETTINGS: ReadonlySet<string> = new Set([FORK_SOURCE, FORK_AT, FORK_UNCLEANED]);
-/** With the source's settings, compaction would remove the restored records again. With its retention, which it may never have applied, the old ones would expire at once. */
+/**
+ * With the source's settings, compaction would remove the restored records again. With its retention, which it may never have applied, the
+ * old ones would expire at once.
+ */
 const KEEP_EVERYTHING = [
   ["cleanup.policy", "delete"],
   ["retention.ms", "-1"],

@@ -3,8 +3,9 @@
  * new topic is a fork of a hidden fork, at its end. Permissions and settings follow the rules of `topic-fork.ts`, with the old name as the
  * source. Its table comes back too (`undeleted-table.ts`).
  *
- * The hidden fork is removed in the same change. It stays if the new topic's retention is about to delete records, so that the client can try again with
- * other settings. It also stays if the client may not delete it: a reader could otherwise take it under a name of its own, and purge that.
+ * The hidden fork is removed in the same change. It stays if the new topic's retention is about to delete records, so that the client can
+ * try again with other settings. It also stays if the client may not delete it: a reader could otherwise take it under a name of its own,
+ * and purge that.
  */
 import { FORK_AT, UNDELETE_ID, UNDELETE_SOURCE } from "../../config/fork-settings.ts";
 import { isMemoryMode, MEMORY_UNDELETE_RULE } from "../../config/memory-mode.ts";

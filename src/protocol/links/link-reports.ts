@@ -33,7 +33,10 @@ export interface CopyProgress {
 export interface LinkedTopicStatus extends CopyProgress {
   readonly topic: string;
   readonly partitions: number;
-  /** "following" is "copying" with a lag below 5 s. "conflict": an ordinary topic of this cluster has the name. "waiting": it is not linked yet. */
+  /**
+   * "following" is "copying" with a lag below 5 s. "conflict": an ordinary topic of this cluster has the name. "waiting": it is not linked
+   * yet.
+   */
   readonly state: "waiting" | "copying" | "following" | "promoting" | "stopped" | "conflict" | "promoted" | "failed-over";
   readonly problem: LinkProblem | null;
   /** Offsets that the source's retention deleted before they were copied. */

@@ -36,7 +36,10 @@ export interface TableReading {
   readonly outside: { readonly uri: string; readonly warehouse: string | undefined } | null;
   /** The login method that suits the requesting client. */
   readonly login: CatalogLogin;
-  /** "vended": the catalog hands out credentials. Iceberg's properties, such as `s3.endpoint`, describe a bucket for which readers have their own. */
+  /**
+   * "vended": the catalog hands out credentials. Iceberg's properties, such as `s3.endpoint`, describe a bucket for which readers have
+   * their own.
+   */
   readonly files: "folder" | "vended" | Readonly<Record<string, string>>;
   /** The URL scheme of the locations in `table.store`, such as "gs". Absent: an outside catalog, a directory, or an earlier release. */
   readonly scheme?: string;

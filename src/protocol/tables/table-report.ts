@@ -63,7 +63,9 @@ export interface TableDetail {
   readonly lastError: string | null;
   /** The top-level columns. A type is written as in SQL, such as `list<string>`. */
   readonly columns: readonly { readonly name: string; readonly type: string }[];
-  /** Values that were ever written as null, because their columns could not hold them. An earlier release sends neither this nor warnings. */
+  /**
+   * Values that were ever written as null, because their columns could not hold them. An earlier release sends neither this nor warnings.
+   */
   readonly unfitValues?: number | null;
   /** Sentences on why a query may give a wrong result. They name columns. */
   readonly warnings?: readonly string[];

@@ -21,7 +21,9 @@ export interface TenantCostFields {
 
 export interface TenantCostReport {
   readonly elapsedMs: number;
-  /** With DESCRIBE on the cluster: all tenants and the row of no tenant. Otherwise those that the client is a member or an administrator of. */
+  /**
+   * With DESCRIBE on the cluster: all tenants and the row of no tenant. Otherwise those that the client is a member or an administrator of.
+   */
   readonly tenants: readonly TenantCostFields[];
 }
 

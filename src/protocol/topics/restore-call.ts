@@ -1,7 +1,8 @@
 /**
  * The requests of `weir restore --topic`, which sends a topic's batches from a backup to the leaders of a new topic.
  *
- * A request is the length of its JSON as uint32, that JSON, and the bytes of its pieces. In the JSON, a piece has their size in their place.
+ * A request is the length of its JSON as uint32, that JSON, and the bytes of its pieces. In the JSON, a piece has their size in their
+ * place.
  */
 import { json, ownCall } from "../own-tags.ts";
 
