@@ -6,7 +6,7 @@ import type { SchemaDecoder } from "../schema/schema-decoder.ts";
 import type { LogFields } from "../telemetry/telemetry.ts";
 import { writeLine } from "./terminal.ts";
 
-/** Its process starts at the first call, and ends with the command. */
+/** The decoder's process starts at the first call, and ends with the command. */
 export function openCommandDecoder(): SchemaDecoder {
   const ignore = (): void => {};
   // The other events reach the user as the failure of a call.

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { invalidValue } from "../base/trouble.ts";
 
 interface Node {
-  /** "" for the program, "topic create" for a subcommand's subcommand. */
+  /** The command's path: "" for the program itself, or for example "topic create" for a nested subcommand. */
   readonly path: string;
   readonly subcommands: readonly { readonly name: string; readonly description: string }[];
   readonly options: readonly { readonly name: string; readonly description: string }[];

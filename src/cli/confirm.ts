@@ -5,7 +5,7 @@ import { eraseStatusLine } from "./status-line.ts";
 
 export const isInteractive = (): boolean => [0, 1, 2].every((descriptor) => isatty(descriptor));
 
-/** The end of the input is a no. */
+/** End of input counts as "no". */
 export async function confirm(question: string): Promise<boolean> {
   eraseStatusLine();
   process.stderr.write(`${question} [y/N] `);

@@ -1,11 +1,11 @@
-/** Warns of names that are probably not meant, before a command runs. They are used as given, because such a name can exist. */
+/** Warns of names that are probably mistakes, before a command runs. They are used as given, because such a name can exist. */
 import type { Command } from "commander";
 import { findNameDoubt, spellName } from "../base/text/name-doubt.ts";
 import { warn } from "./terminal.ts";
 
 const NAME_ARGUMENT = /^(name|source|topic|group|subject|partition)s?$/;
 const NAME_OPTION = /^--(as|alias|exclude|user|(.*-)?principal|(with-|share-)?group(-prefix)?|topic(-prefix)?|transactional-id(-prefix)?)$/;
-/** As in orders:0,3. */
+/** Matches a list of partitions, as in orders:0,3. */
 const PARTITIONS = /:\d+(,\d+)*$/;
 
 export function warnOfDoubtfulNames(command: Command): void {

@@ -11,7 +11,7 @@ import type { FirstUser } from "../security/first-users.ts";
 import { buildConfig, readBrokerConfig, type StartOptions } from "./read-config.ts";
 
 export interface Inheritance extends WorldInheritance {
-  /** As `BrokerConfig.values`. Placeholders are resolved. */
+  /** The same as `BrokerConfig.values`, with placeholders resolved. */
   readonly values: ReadonlyMap<string, SetValue>;
   readonly firstUsers: readonly FirstUser[];
   /** The command line of the first process. */

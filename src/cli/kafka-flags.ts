@@ -39,8 +39,8 @@ function translate(noun: string, tool: KafkaTool, args: readonly string[]): read
 }
 
 /**
- * The subcommand, which is no longer in `given`: what a flag asks for, or the first word that is no option. Kafka's tools take some options
- * before their subcommand.
+ * Removes the subcommand from `given` and returns it. It is the one that a flag selects, or the first word that is not an option. Kafka's
+ * tools take some options before their subcommand.
  */
 function takeSubcommand(noun: string, given: (string | GivenFlag)[]): string | undefined {
   const subcommands = new Set(
@@ -59,7 +59,7 @@ function takeSubcommand(noun: string, given: (string | GivenFlag)[]): string | u
 
 const isOption = (word: string | GivenFlag | undefined): boolean => typeof word === "string" && word.startsWith("-");
 
-/** Flags of the tool, with their values, between words that pass unchanged. */
+/** Splits the arguments into the tool's flags with their values, and words that pass unchanged. */
 function parse(tool: KafkaTool, args: readonly string[]): (string | GivenFlag)[] {
   const given: (string | GivenFlag)[] = [];
   for (let index = 0; index < args.length; index++) {

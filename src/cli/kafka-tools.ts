@@ -24,16 +24,16 @@ interface ServedFlag {
 
 interface UnservedFlag {
   readonly takes: Takes;
-  /** Weir's way to do the same. */
+  /** How to do the same in Weir. */
   readonly remedy: string;
 }
 
 export type Flag = ServedFlag | UnservedFlag;
 
 export interface KafkaTool {
-  /** As in Kafka's bin folder. */
+  /** The script's name in Kafka's bin folder. */
   readonly script: string;
-  /** What Kafka calls subcommands of Weir; undefined: the word has no subcommands. */
+  /** Maps Kafka's names of subcommands to Weir's. Undefined if the command has no subcommands. */
   readonly subcommands?: Readonly<Record<string, string>>;
   readonly flags: Readonly<Record<string, Flag>>;
 }
@@ -48,7 +48,7 @@ const withValue = (become: ServedFlag["become"]): Flag => ({ takes: "a value", b
 const asSubcommand = (subcommand: string): Flag => ({ takes: "nothing", subcommand, become: () => [] });
 const asOption = (name: string): Flag => withValue((value) => [option(name, value)]);
 const asProperty = (name: string): Flag => withValue((value) => [option("--command-property", `${name}=${value}`)]);
-/** What Weir does anyway, or what only tunes the Java client. */
+/** A flag for something that Weir does anyway, or that only tunes the Java client. */
 const needless: Flag = { takes: "nothing", become: () => [] };
 const needlessValue: Flag = withValue(() => []);
 
@@ -93,7 +93,7 @@ const TOPICS: KafkaTool = {
   },
 };
 
-/** "NAME=VALUE" of --property. */
+/** Splits the "NAME=VALUE" of --property. */
 function readProperty(text: string): readonly [string, string] {
   const equals = text.indexOf("=");
   return equals < 0 ? [text, ""] : [text.slice(0, equals), text.slice(equals + 1)];
@@ -104,7 +104,7 @@ function isTrue(name: string, value: string): boolean {
   return value.trim().toLowerCase() === "true";
 }
 
-/** A setting of Java's client that a subcommand has an option for; the others are those of `--command-property`. */
+/** Maps a Java client setting to the subcommand's option for it. Other settings become `--command-property`. */
 const clientProperty = (options: Readonly<Record<string, string>>): Flag =>
   withValue((text) => {
     const [name, value] = readProperty(text);
@@ -243,13 +243,13 @@ const GROUPS: KafkaTool = {
   },
 };
 
-/** By the plural that Kafka's tool takes. */
+/** Maps the plural that Kafka's tool takes to Weir's entity type. */
 const ENTITY_KINDS: Readonly<Record<string, string>> = { topics: "topic", brokers: "broker", groups: "group" };
 const entity = (kind: string): Flag => withValue((name) => [asArgument(1, kind), asArgument(2, name)]);
 const NO_ENTITY = "Weir has settings of topics, brokers and groups only";
 const NO_USERS = "`weir user` manages passwords, and the console manages quotas";
 
-/** "a=1,b=[2,3]" is two settings. */
+/** Splits at commas outside brackets, so "a=1,b=[2,3]" is two settings. */
 function splitSettings(text: string): readonly string[] {
   return [...text.matchAll(/(?:\[[^\]]*\]|[^,])+/g)].map(([setting]) => setting.trim().replace(/^([^=]+)=\[(.*)\]$/, "$1=$2"));
 }
@@ -314,7 +314,7 @@ const ACLS: KafkaTool = {
   },
 };
 
-/** By Weir's first word. */
+/** Remedies for flags that the bench does not support. */
 const OWN_VALUES = "the bench writes values that it can check; use --record-size and --values";
 const OWN_KEYS = "use --keys COUNT; records take the keys in turn";
 const OWN_TRANSACTIONS = "use --transactions, which commits every 100 ms";

@@ -3,7 +3,7 @@ import { escapeControls, invalidValue, mistake, type Trouble } from "../base/tro
 
 export type OutputForm = "table" | "json";
 
-/** `condition`: when the operator should accept the loss. */
+/** `condition` says when the operator should accept the loss. */
 export function lossNotAccepted(condition: string): Trouble {
   return mistake("data-loss-not-accepted", "nothing was changed", `if ${condition}, repeat the command with --accept-data-loss`);
 }
@@ -20,13 +20,13 @@ export function parseOutput(text: string): OutputForm {
 
 export type Cell = string | number | bigint | boolean | null | undefined;
 
-/** Clients choose the names of groups and members. Those must not forge a row or command the terminal. */
+/** Clients choose the names of groups and members. Those names must not forge a row or control the terminal. */
 function show(cell: Cell): string {
   if (cell === null || cell === undefined || cell === "") return "-";
   return escapeControls(String(cell));
 }
 
-/** Columns padded to their widest cell, numbers to the right. Empty rows leave the header, so that a table is never nothing. */
+/** Pads each column to its widest cell, and right-aligns numbers. A table without rows still has its header. */
 export function renderTable(header: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const widths = header.map((name, column) => Math.max(name.length, ...rows.map((row) => show(row[column]).length)));
   const isNumeric = header.map((_, column) => rows.length > 0 && rows.every((row) => /^(?:-|-?\d+)$/.test(show(row[column]))));
@@ -38,40 +38,40 @@ export function renderTable(header: readonly string[], rows: readonly (readonly 
   return line(header.map((name) => name.toUpperCase())) + rows.map((row) => line(row.map(show))).join("");
 }
 
-/** "name  value", a line each. */
+/** Prints one "name value" line for each field. */
 export function renderFields(fields: readonly (readonly [string, Cell])[]): string {
   const width = Math.max(...fields.map(([name]) => name.length));
   return fields.map(([name, value]) => `${name.padEnd(width)}  ${show(value)}\n`).join("");
 }
 
-/** An empty line between the parts that are not empty. Each part ends with a line feed. */
+/** Puts an empty line between the parts that are not empty. Each part ends with a line feed. */
 export function joinParts(parts: readonly string[]): string {
   return parts.filter((part) => part !== "").join("\n");
 }
 
-/** "1 topic", "2 topics". */
+/** Returns for example "1 topic" or "2 topics". */
 export function counted(count: number | bigint, noun: string): string {
   return `${count} ${noun}${Number(count) === 1 ? "" : "s"}`;
 }
 
-/** "$12.50", "$0.0031", "-$4.00"; "-" for null. */
+/** Returns for example "$12.50", "$0.0031" or "-$4.00", and "-" for null. */
 export function renderDollars(dollars: number | null): string {
   if (dollars === null) return "-";
   const amount = Math.abs(dollars);
   return `${dollars < 0 ? "-" : ""}$${amount.toFixed(amount < 1 ? 4 : 2)}`;
 }
 
-/** One line. Offsets that a number holds exactly are numbers, others strings. */
+/** Returns one line of JSON. Offsets that are safe integers become numbers, and others become strings. */
 export function renderJson(value: unknown): string {
   return `${JSON.stringify(value, (_, each: unknown) => (typeof each === "bigint" ? (Number.isSafeInteger(Number(each)) ? Number(each) : String(each)) : each))}\n`;
 }
 
-/** For all text that a command writes. Tabs and line feeds stay, and JSON keeps its value. */
+/** Escapes all text that a command writes. Tabs and line feeds stay, and JSON keeps its value. */
 export function escapeOutput(text: string): string {
   return escapeHighControls(text).replace(/[^\P{Cc}\t\n]/gu, escapeControls);
 }
 
-/** A line each. A name within one cannot begin another. */
+/** Prints each string on its own line. A name within a string cannot start another line. */
 export function renderLines(lines: readonly string[]): string {
   return lines.map((line) => `${escapeControls(line)}\n`).join("");
 }

@@ -80,7 +80,7 @@ interface StartFlags extends ConfigFlags {
   readonly allInterfaces?: true;
 }
 
-/** As commander does it, without the defaults that say nothing: false and []. */
+/** Describes an option as commander does, but omits the defaults false and []. */
 function describeOption(option: Option): string {
   const { defaultValue, description } = option;
   const isNothing = defaultValue === false || (Array.isArray(defaultValue) && defaultValue.length === 0);
@@ -223,21 +223,22 @@ const PROGRAM_WORDS = 2;
 
 /** Runs one command and ends the process with its exit code. */
 export async function runCommandLine(argv: readonly string[]): Promise<void> {
-  // While the top-level `await` is pending and nothing holds the event loop, the runtime spins instead of sleeping. That happens whenever
-  // a command has no socket open and waits for a timer, as between two attempts to reach the object store. `process.exit` ends the hold.
+  // While the top-level `await` is pending and nothing holds the event loop, the runtime spins instead of sleeping. That happens whenever a
+  // command has no socket open and waits for a timer, as between two attempts to reach the object store. This timer holds the event loop
+  // until `process.exit`.
   new SystemClock({ holdsProcess: true }).schedule(Number.POSITIVE_INFINITY, () => {});
   let exitCode = 0;
   const program = buildProgram((code) => {
     exitCode = code;
   }, argv);
   try {
-    // It would turn certificate checks off. The configuration still warns of it.
+    // This variable would turn certificate checks off. The configuration still warns of it.
     hideVariable(NO_CHECK_VARIABLE);
     refuseUnsafeRuntimeOptions(process.execArgv);
     await program.parseAsync([...argv.slice(0, PROGRAM_WORDS), ...translateKafkaFlags(argv.slice(PROGRAM_WORDS))]);
   } catch (error) {
     if (error instanceof CommanderError) {
-      // Help was asked for (0), or the usage was wrong; commander has written its line.
+      // Help was requested (0), or the usage was wrong. Commander has already written its message.
       exitCode = error.exitCode === 0 ? 0 : 2;
     } else {
       const end = renderEnd(error);

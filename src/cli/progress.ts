@@ -6,7 +6,7 @@ import { writeLine } from "./terminal.ts";
 const FIRST_DRAW_MS = 1_000;
 const REDRAW_MS = 200;
 const TICK_MS = 1_000;
-/** For work that can take hours, and whose stderr is then often a log. */
+/** The interval between progress lines for work that can take hours, whose stderr is often a log. */
 export const LOG_EVERY_MS = 5_000;
 
 /** It may be called for each record. A function is called only if its text is shown. */
@@ -26,7 +26,7 @@ export function makeProgress(clock: Pick<Clock, "monotonicMs">, logEveryMs = Num
   };
 }
 
-/** For work that cannot say how far it is. A terminal shows the text and the seconds that have passed, until this is disposed. */
+/** Shows a wait for work whose progress is unknown. A terminal shows the text and the seconds that have passed, until this is disposed. */
 export function showWait(clock: Pick<Clock, "monotonicMs" | "schedule">, text: string | (() => string)): Disposable {
   if (!hasStatusLine()) return { [Symbol.dispose]() {} };
   const startMs = clock.monotonicMs();

@@ -15,35 +15,35 @@ export interface StartOptions {
   readonly configFile: string | undefined;
   readonly overrides: readonly string[];
   readonly inMemory: boolean;
-  /** `weir local --all-interfaces` */
+  /** Whether the command is `weir local --all-interfaces`. */
   readonly isPublished?: boolean;
   /** The values of `--add-scram`. */
   readonly firstUsers?: readonly string[];
   /** Process id of the supervisor of several brokers. */
   readonly parentId?: number;
-  /** This process had a broker that has left after a cloud's notice. */
+  /** This process ran a broker that has left after the cloud's termination notice. */
   readonly isAfterNotice?: boolean;
   /** The settings come from the process that has started this one (`inheritance.ts`). */
   readonly inherits?: boolean;
 }
 
-/** For commands that work on a broker's WAL or bucket and serve no clients. Throws a Trouble with exit code 2. */
+/** Reads the configuration for commands that work on a broker's WAL or bucket and serve no clients. Throws a Trouble with exit code 2. */
 export function readConfig(options: StartOptions): LoadedConfig {
   return loadConfig({ ...readInput(options), opensNoListener: true });
 }
 
-/** As a broker reads it, with all checks of its security. Throws a Trouble with exit code 2. */
+/** Reads the configuration as a broker does, with all security checks. Throws a Trouble with exit code 2. */
 export function readBrokerConfig(options: StartOptions): LoadedConfig {
   return loadConfig(readInput(options));
 }
 
-/** From the settings of another configuration. It reads no file that they came from. Throws a Trouble with exit code 2. */
+/** Builds a configuration from the settings of another one. It reads no file that they came from. Throws a Trouble with exit code 2. */
 export function buildConfig(values: BrokerConfig["values"], overrides: readonly string[]): BrokerConfig {
   return overrideConfig(values, { overrides, ...readMachine(), hostName: hostname() });
 }
 
 function readInput(options: StartOptions): ConfigInput {
-  // After `--override KEY VALUE`, the value is taken for the file, whose name an error would show.
+  // After `--override KEY VALUE`, the value would be mistaken for the file, whose name an error would show.
   readCommandLine(options);
   return {
     ...(options.configFile === undefined ? {} : { file: readPropertiesFile("--config", options.configFile) }),
@@ -57,7 +57,7 @@ function readInput(options: StartOptions): ConfigInput {
   };
 }
 
-/** `brokers=N`: what each broker has for itself. Empty for a single one. Throws a Trouble with exit code 2. */
+/** Returns each broker's own settings with `brokers=N`. The list is empty for a single broker. Throws a Trouble with exit code 2. */
 export function listBrokers(config: BrokerConfig, owners?: DeviceOwners): readonly BrokerShare[] {
   return shareAmongBrokers(config, readMachine(), owners);
 }

@@ -3,7 +3,10 @@ import { hideSecrets } from "../base/hide-secrets.ts";
 
 const TAKES_SETTING = /^--(override|command-property|add-scram)(=|$)/;
 
-/** `message` without the secrets of URLs, the value of an unknown option, and the stray words that follow a secret setting in `args`. */
+/**
+ * Returns `message` without the secrets of URLs, the value of an unknown option, and the stray words that follow a secret setting in
+ * `args`.
+ */
 export function hideSecretArguments(message: string, args: readonly string[]): string {
   const stray: string[] = [];
   let state: "elsewhere" | "before-setting" | "after-secret" = "elsewhere";

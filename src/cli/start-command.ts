@@ -1,6 +1,7 @@
 /**
- * `weir start`: configuration, one broker, and its life until a signal; or several brokers, each a process that runs this command again. Exit code 0 after a
- * drain, 70 when fenced; start-up mistakes are thrown as Troubles with their own codes.
+ * `weir start` reads the configuration and runs one broker until a signal arrives. It can also run several brokers, each in a process that
+ * runs this command again. The exit code is 0 after a drain, and 70 when fenced. Startup errors are thrown as Troubles with their own
+ * codes.
  */
 
 import { readThreadCpuMs } from "../base/system/boot-clock.ts";
@@ -42,7 +43,7 @@ import { renderEnd, renderTrouble, writeLine } from "./terminal.ts";
 
 /** The system's monotonic clock counts from the start of the process. */
 const PROCESS_STARTED_MS = 0;
-/** For signals that have come during the end of a drain, or in answer to its last log line. */
+/** The time to wait for signals that were sent at the end of a drain, or in reaction to its last log line. */
 const SIGNALS_ARRIVE_MS = 100;
 
 /** Resolves with the exit code; rejects with a Trouble when the broker cannot start. */
@@ -178,7 +179,7 @@ async function readStart(options: StartOptions) {
   };
 }
 
-/** `overrides` lead brokers to their supervisor, on a cloud that would throttle them. */
+/** On a cloud that would throttle the brokers' requests for notices, `overrides` direct those requests to the supervisor. */
 function shareNotices(config: Config, logger: StructuredLogger): { readonly overrides: readonly string[]; close(): void } {
   const clock = new SystemClock();
   const cloud = tryFindCloud(config, { readTextFile: tryReadFile, connect: connectMetadataService, clock });
@@ -195,7 +196,7 @@ async function superviseBrokers(
   status: StartStatus,
   health: StatusSource,
 ): Promise<number> {
-  // While all brokers wait for their next start, nothing but a timer holds this process.
+  // While all brokers wait for their next start, only a timer keeps this process alive.
   const clock = new SystemClock({ holdsProcess: true });
   const writeError = (line: string): void => writeLine(2, line, line.startsWith("weir: warning: ") ? "warn" : "error");
   const nodeIds = brokers.map(({ nodeId }) => nodeId);
@@ -245,9 +246,9 @@ async function superviseBrokers(
 }
 
 /**
- * SIGTERM and SIGINT: before anything is served the process just ends; then the first one drains, and the second ends the process at once,
- * as a power cut would: nothing acknowledged depends on a drain. One of several brokers only drains: a terminal sends the signal to it and to its supervisor,
- * which sends it too, and ends it at once if that is wanted.
+ * Handles SIGTERM and SIGINT. Before anything is served, the process just exits. Later, the first signal starts a drain, and the second
+ * ends the process at once, as a power cut would. Nothing acknowledged depends on a drain. One of several brokers only drains, because a
+ * terminal signals both it and its supervisor, which forwards the signal. The supervisor ends the broker at once if that is wanted.
  */
 class SignalWatch {
   isDraining = false;

@@ -22,7 +22,7 @@ function noteFailure(error: unknown): void {
 
 const toBytes = (data: string | Uint8Array): Uint8Array => (typeof data === "string" ? Buffer.from(escapeOutput(data)) : data);
 
-/** Blocks until stdout has taken it. False: stdout takes nothing any more. */
+/** Blocks until stdout has accepted the data. Returns false if stdout accepts nothing any more. */
 export function printNow(data: string | Uint8Array): boolean {
   const bytes = toBytes(data);
   if (bytes.length > 0 && process.stdout.isTTY) eraseStatusLine();
@@ -37,7 +37,7 @@ export function printNow(data: string | Uint8Array): boolean {
   return failure === undefined;
 }
 
-/** As `printNow`, but the event loop goes on while the reader of a pipe is slow. */
+/** Works like `printNow`, but the event loop keeps running while the reader of a pipe is slow. */
 export function printAll(data: string | Uint8Array): Promise<boolean> {
   if (isPipe === undefined) {
     const status = fstatSync(STDOUT);
@@ -67,7 +67,7 @@ export function isStdoutClosed(): boolean {
   }
 }
 
-/** Why the output is incomplete, unless its reader has only gone. */
+/** Returns why the output is incomplete, unless its reader has merely closed the pipe. */
 export function getOutputTrouble(): Trouble | undefined {
   if (failure === undefined || READER_IS_GONE.includes(codeOf(failure.error) ?? "")) return undefined;
   return nonRetryable(

@@ -7,7 +7,7 @@ import { withPriority } from "./service/journal.ts";
 import { eraseStatusLine } from "./status-line.ts";
 import { printNow } from "./stdout.ts";
 
-/** Tries of a write whose pipe is full before the line is dropped: a reader that stands still must not stop the broker. */
+/** The number of attempts to write to a full pipe before the line is dropped. A stalled reader must not stop the broker. */
 const WRITE_TRIES = 100;
 
 let isStdoutLog = false;
@@ -37,13 +37,13 @@ export function writeLine(descriptor: 1 | 2, line: string, level: LogLevel = "in
 
 export const warn = (text: string): void => writeLine(2, `weir: warning: ${escapeControls(text)}`, "warn");
 
-/** "weir: MESSAGE; REMEDY (CODE)", always one line. */
+/** Returns one line of the form "weir: MESSAGE; REMEDY (CODE)". */
 export function renderTrouble(trouble: Trouble): string {
   const remedy = trouble.remedy === undefined ? "" : `; ${trouble.remedy.replace(/\.$/, "")}`;
   return `weir: ${trouble.message}${remedy} (${trouble.code})`.replace(/\s*[\r\n]+\s*/g, " ");
 }
 
-/** The line for whatever a command ended with, and the exit code. A bug keeps its stack. */
+/** Returns the line and the exit code for the error that ended a command. For a bug, the line includes the stack. */
 export function renderEnd(error: unknown): { readonly line: string; readonly exitCode: number } {
   if (error instanceof Trouble) return { line: renderTrouble(error), exitCode: error.exitCode };
   const stack = stackOf(error);

@@ -5,7 +5,7 @@ import { type Check, failed, ok, unknown, warning } from "../doctor/doctor-rows.
 import { type BackupFacts, type ClusterFacts, findClusterStore, type NewestPoint, type Read, Unread } from "./facts.ts";
 import { unread } from "./rows.ts";
 
-/** The same as in the alert WeirBackupOld. */
+/** The maximum age of the newest backup point. The alert WeirBackupOld uses the same value. */
 export const OLDEST_POINT_MS = 2 * 3_600_000;
 const [PLACE, AGE] = ["backup place", "backup age"];
 const OTHER_BUCKET = "keep the backup in a bucket of its own";
@@ -19,10 +19,13 @@ export function checkBackup(facts: ClusterFacts, backup: BackupFacts | undefined
   return [checkPlace(backup, store), checkAge(backup, facts.clusterId, store)];
 }
 
-/** "s3://vault/weir" is in the bucket "s3://vault". */
+/** Returns the bucket of a place. For example, "s3://vault/weir" is in the bucket "s3://vault". */
 const nameBucket = ({ uri }: StorePlace): string => uri.split("/", 3).join("/");
 
-/** One bucket can have several host names, and an access point gives it another name. So names can prove only that it is the same. */
+/**
+ * One bucket can have several host names, and an access point gives it another name. So names can prove that two buckets are the same, but
+ * not that they differ.
+ */
 function checkPlace({ place, hasCluster }: BackupFacts, store: Read<StorePlace>): Check {
   if (place.keptIn !== "region") return failed(PLACE, `${place.name} is not a bucket`, OTHER_BUCKET);
   if (store instanceof Unread) return unread(PLACE, store);

@@ -6,9 +6,11 @@ import { counted } from "../output.ts";
 import { type ClusterFacts, findHealthGap, findSamples, findStore, pickSettings, Unread } from "./facts.ts";
 import { type BrokerRule, describeByBroker, type Fault, ifRead, judgeEachBroker, unread } from "./rows.ts";
 
-/** After the loss of one of three, each WAL still has its replica in another zone. */
+/** The minimum number of brokers. After the loss of one of three, each WAL still has its replica in another zone. */
 export const LEAST_BROKERS = 3;
-/** A thousand applications open about 6,000 connections. The usual defaults of 1,024 and 4,096 are too few. */
+/**
+ * The minimum limit of open files. A thousand applications open about 6,000 connections. The usual defaults of 1,024 and 4,096 are too few.
+ */
 export const LEAST_OPEN_FILES = 16_384;
 
 export function checkBrokers(facts: ClusterFacts): readonly Check[] {

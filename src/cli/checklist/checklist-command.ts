@@ -16,7 +16,7 @@ export interface ChecklistOptions {
   /** The URL of the backup. */
   readonly backup?: string;
   readonly profile?: string;
-  /** In milliseconds, for the cluster and for the backup each. */
+  /** The timeout in milliseconds. It applies separately to the cluster and to the backup. */
   readonly timeout: number;
 }
 

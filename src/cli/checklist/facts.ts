@@ -1,4 +1,7 @@
-/** What `weir cluster checklist` judges. Each fact is a value or an `Unread`, so that no row can take a missing fact for a good one. */
+/**
+ * The facts that `weir cluster checklist` evaluates. Each fact is a value or an `Unread`, so that no row can take a missing fact for a good
+ * one.
+ */
 import type { Sample } from "../../backup/sample-point.ts";
 import { Trouble } from "../../base/trouble.ts";
 import type { Judgement } from "../../client/admin/attention.ts";
@@ -24,9 +27,9 @@ export type Settings = ReadonlyMap<string, string | null>;
 
 export interface BrokerFacts {
   readonly report: BrokerReportFields;
-  /** From DescribeConfigs, with the defaults. */
+  /** The settings from DescribeConfigs, including the defaults. */
   readonly settings: Read<Settings>;
-  /** Those that were set at its start. Only they include the keys of one listener. */
+  /** The settings that were set when the broker started. Only they include the listener-specific keys. */
   readonly startSettings: Read<Settings>;
   /** Lines in Prometheus' format. */
   readonly metrics: Read<readonly string[]>;
@@ -36,7 +39,7 @@ export interface BackupFacts {
   readonly place: StorePlace;
   /** Whether the backup's bucket lists the cluster's own objects. */
   readonly hasCluster: Read<boolean>;
-  /** Null: the place holds no backup, or no point. */
+  /** Null if the place holds no backup, or the backup has no point. */
   readonly newest: Read<NewestPoint | null>;
 }
 
@@ -45,9 +48,9 @@ export interface NewestPoint {
   /** Negative if the point is ahead of the clock. */
   readonly ageMs: number;
   readonly clusterId: string;
-  /** The names of the bucket that it was made from. Undefined: a release before 0.4.0 has made it. */
+  /** The names of the bucket that the point was made from. Undefined if a release before 0.4.0 made the point. */
   readonly bucketNames: readonly string[] | undefined;
-  /** How many objects it needs. */
+  /** The number of objects that the point needs. */
   readonly objects: number;
   readonly sample: Read<Sample>;
   /** A newer point exists, and its manifest is damaged. */
@@ -56,7 +59,7 @@ export interface NewestPoint {
 
 export interface ClusterFacts {
   readonly clusterId: Read<string>;
-  /** At least one, and none that has left. */
+  /** There is at least one broker. Brokers that have left are not included. */
   readonly brokers: Read<readonly BrokerFacts[]>;
   readonly health: Read<Judgement & Pick<ClusterState, "findings">>;
   readonly format: Read<FormatReport>;
@@ -68,12 +71,12 @@ export const ANONYMOUS = "User:ANONYMOUS";
 
 const GAP_CODES = ["figures-partial", "findings-partial", "tables-unchecked"];
 
-/** `weir cluster` says "healthy" also if some brokers have not responded in time. This gives its note about them. */
+/** `weir cluster` says "healthy" also if some brokers have not responded in time. This returns its note about them. */
 export function findHealthGap({ attention }: Judgement): string | undefined {
   return attention.find(({ code }) => GAP_CODES.includes(code))?.message;
 }
 
-/** The values of `names`, in their order. */
+/** Returns the values of `names`, in the same order. */
 export function pickSettings<const Names extends readonly string[]>(
   { settings }: Pick<BrokerFacts, "settings">,
   ...names: Names
@@ -89,7 +92,7 @@ export function findStore(broker: BrokerFacts): Read<StorePlace> {
   return values instanceof Unread ? values : tryParse("object.store", () => parseObjectStore(values[0], "the broker"));
 }
 
-/** All brokers of a cluster have the same, so one that tells is enough. */
+/** All brokers of a cluster have the same object store, so one broker's report is enough. */
 export function findClusterStore({ brokers }: Pick<ClusterFacts, "brokers">): Read<StorePlace> {
   if (brokers instanceof Unread) return brokers;
   const stores = brokers.map(findStore);
@@ -107,7 +110,7 @@ export function tryParse<Value>(name: string, parse: () => Value): Read<Value> {
   }
 }
 
-/** The samples of one metric. There is at least one. */
+/** Returns the samples of one metric. There is at least one. */
 export function findSamples({ metrics }: BrokerFacts, name: string): Read<readonly number[]> {
   if (metrics instanceof Unread) return metrics;
   const lines = metrics.filter((line) => line.startsWith(`${name} `) || line.startsWith(`${name}{`));

@@ -50,7 +50,7 @@ const ANY_ALLOW = {
 
 /** Rejects with a Trouble if no broker accepts the connection and the login. */
 export async function readClusterFacts(client: KafkaClient, timeoutMs: number): Promise<ClusterFacts> {
-  // This client retries, and those of the run do not.
+  // This client retries, but the clients of the report run do not.
   const { place } = await client.retrying(() => client.any());
   using run = new ReportRun(client.options, timeoutMs);
   const connect = (): KafkaClient => run.makeClient([place]);
@@ -126,7 +126,7 @@ async function readBroker(run: ReportRun, id: number, place: Place | undefined):
   };
 }
 
-/** A broker rejects the id of another one. So an address that leads to the wrong broker gives no settings. */
+/** A broker rejects a request for another broker's settings. So an address that leads to the wrong broker gives no settings. */
 async function readSettings(connection: ClientConnection, id: number): Promise<Settings> {
   const [answer] = await describeConfigs(connection, ConfigResourceType.BROKER, [String(id)]);
   expectSuccess(answer, "the settings cannot be read");

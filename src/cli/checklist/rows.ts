@@ -2,7 +2,7 @@
 import { type Check, ok, unknown } from "../doctor/doctor-rows.ts";
 import { type BrokerFacts, type ClusterFacts, type Read, Unread } from "./facts.ts";
 
-/** A text says what is wrong. Undefined: nothing is. */
+/** A string says what is wrong. Undefined means that nothing is wrong. */
 export type Fault = Read<string | undefined>;
 
 export interface BrokerRule {
@@ -29,7 +29,7 @@ export function judgeEachBroker({ brokers }: Pick<ClusterFacts, "brokers">, rule
   return gaps.length > 0 ? unknown(check, detail, null) : ok(check, passed);
 }
 
-/** "brokers 1, 2: TEXT; broker 3: OTHER TEXT" */
+/** Formats the entries as "brokers 1, 2: TEXT; broker 3: OTHER TEXT". */
 export function describeByBroker(entries: readonly { readonly id: number; readonly text: string }[]): string {
   const groups = [...Map.groupBy(entries, ({ text }) => text)];
   return groups.map(([text, same]) => `broker${same.length === 1 ? "" : "s"} ${same.map(({ id }) => id).join(", ")}: ${text}`).join("; ");
@@ -40,7 +40,7 @@ export function ifRead<Value>(fact: Read<Value>, judge: (value: Value) => Fault)
   return fact instanceof Unread ? fact : judge(fact);
 }
 
-/** A fault that is certain comes before one that could not be excluded. */
+/** A confirmed fault takes precedence over one that could not be ruled out. */
 export function findWorst(faults: readonly Fault[]): Fault {
   const texts = faults.filter((fault) => typeof fault === "string");
   return texts.length > 0 ? texts.join(", and ") : faults.find((fault) => fault !== undefined);

@@ -111,14 +111,17 @@ const CERTIFICATES: BrokerRule = {
   findFault: (broker) => (hasNoCertificate(broker) ? undefined : findWorst([findExpiryFault(broker), findRenewalFault(broker)])),
 };
 
-/** Such a broker has no metrics about certificates. The rows about TLS judge its listeners. */
+/** A broker without certificates has no metrics about certificates. The rows about TLS judge its listeners. */
 function hasNoCertificate(broker: BrokerFacts): boolean {
   const [kafka, http] = [findListeners(broker), pickSettings(broker, ...HTTP_SETTINGS)];
   if (kafka instanceof Unread || http instanceof Unread) return false;
   return !kafka.some(({ securityProtocol }) => securityProtocol.endsWith("SSL")) && !http.some((text) => /^https:/i.test(text));
 }
 
-/** As the alert WeirCertificateExpires. Releases up to 0.4.0 do not report when a renewal is due, so only the days count there. */
+/**
+ * Applies the rule of the alert WeirCertificateExpires. Releases up to 0.4.0 do not report when a renewal is due, so only the days count
+ * there.
+ */
 function findExpiryFault(broker: BrokerFacts): Fault {
   return ifRead(findSamples(broker, "weir_certificate_expiry_seconds"), (seconds) => {
     const days = Math.min(...seconds) / DAY_SECONDS;

@@ -10,9 +10,9 @@ const WITHIN_MS = 3_000;
 const REACH_REMEDY = "check advertised.listeners, name resolution and firewalls, here and on a client's machine";
 
 interface Expected {
-  /** Undefined: the bucket does not tell. */
+  /** Undefined if the cluster id cannot be read from the bucket. */
   readonly clusterId: string | undefined;
-  /** No response is a failure only while the broker runs. */
+  /** A missing response is a failure only while the broker runs. */
   readonly isRunning: boolean;
 }
 

@@ -36,13 +36,13 @@ import { measureVolume } from "./doctor-volume.ts";
 
 const FLUSHES = 200;
 const SCRATCH_BLOCK = 3;
-/** A device that takes longer for one read or write hangs. */
+/** The time after which a single read or write counts as hung. */
 const HUNG_MS = 10_000;
 const HUNG_REMEDY = "look at the kernel log and the volume's health; a volume that hangs must be detached or the machine restarted";
-/** A device slower than this keeps acknowledgements from being single-digit milliseconds. */
+/** The flush latency above which a device cannot give single-digit millisecond acknowledgements. */
 const SLOW_FLUSH_MS = 10;
 const RACES = 5;
-/** AWS rejects signatures beyond 15 minutes; Weir wants far less. */
+/** The maximum clock skew. AWS rejects signatures beyond 15 minutes, but Weir needs a far smaller skew. */
 const MAX_SKEW_MS = 60_000;
 const WARN_SKEW_MS = 2_000;
 const STORE_DEADLINE = { deadlineMs: 10_000 } as const;
@@ -81,7 +81,7 @@ export async function checkDevice(
       await judgeContent(place, file, "file", world, clusterId);
       await file.close();
     }
-    // A file's latency is that of its file system: a scratch file beside it tells it without touching the log.
+    // A file's latency is that of its file system. So a scratch file beside it is measured, and the WAL is not touched.
     const scratch = openScratchFile(addon, world.random, wal.path, { createSizeBytes: 16 * WAL_BLOCK_BYTES, ...writing });
     const rows = await measureOpen(place, wal.path, scratch, config, world);
     if (!found.exists) await inTime(refuseFullDisk(place, wal.path, wal.createSizeBytes ?? 0), world, `looking at ${wal.path}`);
@@ -95,7 +95,7 @@ export async function checkDevice(
   }
 }
 
-/** A start allocates the whole file at once. */
+/** A broker allocates the whole file when it starts. */
 async function refuseFullDisk(place: string, path: string, sizeBytes: number): Promise<void> {
   const { blocks, bsize, bfree, bavail } = await statfs(dirname(path));
   const freeBytes = bsize * (process.geteuid?.() === 0 ? bfree : bavail);
@@ -111,11 +111,11 @@ function judgeDevice(path: string, detail: string): Check {
   return warning("device", `${detail}; it is in memory (${memory}), so a reboot or a power cut empties it`, "put the WAL on a disk");
 }
 
-/** For the details of measurements. */
+/** Names the kind of writes in the detail text of a measurement. */
 export const nameWrites = (path: string, what: string): string =>
   findMemoryAt(path) === undefined ? `durable ${what}` : `${what} to memory`;
 
-/** Rejects as a start would. Closes the device then, unless it hangs. */
+/** Rejects where a broker's start would fail. It then closes the device, unless the device hangs. */
 async function judgeContent(place: string, device: WalDevice, kind: "file" | "block", world: World, clusterId?: string): Promise<string> {
   const { capacityBytes, description } = device;
   const read: WalDevice["read"] = (offset, length) => inTime(device.read(offset, length), world, "a read");
@@ -135,7 +135,7 @@ async function judgeContent(place: string, device: WalDevice, kind: "file" | "bl
   }
 }
 
-/** No row for a WAL on a local file system or a block device. */
+/** Returns no row for a WAL on a local file system or a block device. */
 export async function checkFileSystem({ wal }: Config, world: World): Promise<readonly Check[]> {
   const { filePath } = getWalKind(wal);
   if (filePath === undefined) return [];
@@ -150,7 +150,7 @@ export async function checkFileSystem({ wal }: Config, world: World): Promise<re
   return [warning("file system", detail, "put the WAL on a local file system, or use wal=block:DEVICE")];
 }
 
-/** `path` is the device's; closes it. */
+/** `path` is the device's path. This function closes the device. */
 async function measureOpen(place: string, path: string, device: WalDevice, config: Config, world: World): Promise<readonly Check[]> {
   const queue = readDeviceQueue(path);
   const cache = queue === undefined ? "" : `, ${describeQueue(queue)}`;
@@ -158,7 +158,7 @@ async function measureOpen(place: string, path: string, device: WalDevice, confi
   const block = world.allocateRing(WAL_BLOCK_BYTES);
   const write = (): Promise<void> => inTime(device.write(block, SCRATCH_BLOCK * WAL_BLOCK_BYTES), world, "a write");
   rows.push(await measureVolume({ write, depth: WAL_WRITE_DEPTH, clock: world.clock, statedIops: readVolumeLimits(config)?.iops }));
-  // Not after a failure: closing waits for a write that hangs. The process ends soon.
+  // The device is not closed after a failure, because closing waits for a hung write. The process ends soon anyway.
   await device.close();
   return rows;
 }
@@ -196,7 +196,7 @@ async function measureFlushes(path: string, device: WalDevice, world: World): Pr
   );
 }
 
-/** Bucket, clock, permissions, conditional writes, listings and deletion, each by trying. */
+/** Checks the bucket, the clock, permissions, conditional writes, listings and deletion with real requests. */
 export async function checkStore(
   place: StorePlace,
   store: ObjectStore,
@@ -226,7 +226,7 @@ export async function checkStore(
   return rows;
 }
 
-/** Makes a good row `bucket` a warning if the objects are in memory. */
+/** Turns a passing `bucket` row into a warning if the objects are in memory. */
 export function warnOfMemory(row: Check, { keptIn, logDir }: StorePlace): Check {
   if (row.check !== "bucket" || row.verdict !== "ok") return row;
   const remedy = "set object.store to a bucket, or to a folder on a disk";
@@ -246,7 +246,7 @@ export async function checkConditionalWrites(check: string, store: ObjectStore, 
   }
 }
 
-/** Exported for its thresholds: beyond two seconds a warning, beyond a minute a failure. */
+/** A skew above two seconds is a warning, and above a minute a failure. The function is exported for these thresholds. */
 export function checkClock({ clockSkewMs, serverUrl }: Pick<ObjectStore, "clockSkewMs" | "serverUrl">): Check {
   if (clockSkewMs === undefined && serverUrl !== undefined)
     return unknown("clock", "the store's responses have no Date", "check that this machine runs an NTP client");
@@ -295,10 +295,10 @@ export async function checkPermissions(
   ];
 }
 
-/** In byte order: what an order by folder, by letter or by number would list otherwise. */
+/** Key names in byte order. A store that sorts by folder, alphabetically or numerically would list them differently. */
 const ORDERED_NAMES = ["10", "9", "B", "a-b", "a/b", "b"];
 
-/** Objects are listed from a key on, so listings must have an order; they are deleted many at a time. */
+/** Weir lists objects from a start key, so listings must be sorted. It also deletes objects in batches. */
 async function checkManyKeys(store: ObjectStore, nonce: string, { permissions, vendor }: StorePlace): Promise<readonly Check[]> {
   const folder = `probe/doctor-${nonce}/`;
   const keys = ORDERED_NAMES.map((name) => folder + name);

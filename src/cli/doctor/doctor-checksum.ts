@@ -7,7 +7,7 @@ import { type Check, ok, unknown, warning } from "./doctor-rows.ts";
 const CHECK = "checksums";
 const CALL = { deadlineMs: 10_000, isSingleAttempt: true, waitsForKey: true } as const;
 
-/** No row for a vendor's own service. The caller has shown that a write with the right checksum succeeds. */
+/** Returns no row for a vendor's own service. The caller has shown that a write with the right checksum succeeds. */
 export async function checkChecksum(
   { server, checksum }: Pick<StorePlace, "server" | "checksum">,
   store: ObjectStore,

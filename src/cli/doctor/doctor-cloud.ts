@@ -8,10 +8,10 @@ import type { Config } from "../../config/config.ts";
 import { type Check, failedBy, ok, unknown, warning } from "./doctor-rows.ts";
 
 const CHECK = "cloud notices";
-/** Only Azure's first answer may take longer. */
+/** The timeout for the metadata service. Only Azure's first response may take longer. */
 const WITHIN_MS = 5_000;
 
-/** No row without a cloud. A broker works without notices, so the check fails only if the configuration names the cloud. */
+/** Returns no row without a cloud. A broker works without notices, so the check fails only if the configuration names the cloud. */
 export async function checkCloud(config: Pick<Config, "get">, world: Pick<World, "findCloud" | "clock">): Promise<readonly Check[]> {
   const cloud = world.findCloud();
   if (cloud === undefined) return [];

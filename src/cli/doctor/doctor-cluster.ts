@@ -15,7 +15,7 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { ConfigResourceType } from "../../protocol/config-resource.ts";
 import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 
-/** `image` is undefined if there is no cluster yet. No row for a device-only WAL at the newest format. */
+/** `image` is undefined if there is no cluster yet. There is no row for a device-only WAL at the newest format. */
 export function checkFormat(
   { walRemote }: Pick<Config, "walRemote">,
   image: Pick<ClusterImage, "slot" | "formatLevel"> | undefined,
@@ -30,7 +30,7 @@ export function checkFormat(
   return [failed(check, detail, `run every broker with this release and its former wal, and then run \`${raise}\``)];
 }
 
-/** No row if the format allows the buckets of `wal` and `zone.buckets`. */
+/** Returns no row if the format allows the buckets of `wal` and `zone.buckets`. */
 export function checkBucketFormat(config: Config, image: ClusterImage | undefined): readonly Check[] {
   const trouble = image === undefined || image.slot === 0 ? undefined : findBucketFormatTrouble(config, image);
   return trouble === undefined ? [] : [failedBy("cluster format", trouble, "")];
@@ -43,7 +43,7 @@ export function asksForRelaying(config: Pick<Config, "get">, image: ClusterImage
   return [byDefault, ...ofTopics].some((mode) => parseTopicValue("weir.zone.relay", mode) !== "none");
 }
 
-/** For `auto:` and `peer:`. `doctor-zones.ts` checks the rack against `zone.buckets`. */
+/** Checks the rack for `auto:` and `peer:`. `doctor-zones.ts` checks the rack against `zone.buckets`. */
 export function checkRack(
   { walRemote, rack }: Pick<Config, "walRemote" | "rack">,
   image: { brokers(): Iterable<BrokerView> } | undefined,
@@ -60,7 +60,7 @@ export function checkRack(
   return [others.length === 0 ? ok(check, detail) : warning(check, detail, "start a broker in another zone, or correct broker.rack")];
 }
 
-/** No row without `cluster.id`. */
+/** Returns no row if `cluster.id` is not set. */
 export async function checkAskedId(config: Config, store: ObjectStore, world: World): Promise<readonly Check[]> {
   const [check, text] = ["cluster.id", getAskedId(config)];
   if (text === undefined) return [];

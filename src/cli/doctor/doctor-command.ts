@@ -61,7 +61,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   const logger = new StructuredLogger({ clock, level: "error", format: "text", write: (line) => writeLine(2, line) });
   const world = makeSystemWorld(config, logger, endWithBug);
   const addon = loadAddon();
-  // Waits of the store's retries do not hold the process.
+  // This timer keeps the process alive, which the store's retry timers do not.
   const hold = clock.schedule(LONGEST_RUN_MS, () => {});
   const rows: Check[] = warnings.map(({ message, names }) =>
     warning("configuration", `${message}: ${names.join(", ")}`, "check the names if they are meant for Weir"),
@@ -112,7 +112,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   return rows.some(({ verdict }) => verdict === "failed") ? 1 : 0;
 }
 
-/** `nodeId`: of its registration, if that is known. */
+/** `nodeId` is the id of the broker's registration, if that is known. */
 async function checkBroker(config: BrokerConfig, { image, serverUrl, folder }: StoreFindings, world: World, addon: Addon) {
   const reached = new LiveConfig(config);
   await chooseAdvertisedHost(reached, world.routes, serverUrl);
@@ -131,7 +131,7 @@ async function checkBroker(config: BrokerConfig, { image, serverUrl, folder }: S
     ...(await checkFileSystem(config, world)),
   ];
   const isVolatile = !hasDevice && config.walRemote === undefined;
-  // This process has a store in memory of its own.
+  // With an in-memory store, this process does not see the broker's store.
   const clusterId = config.objectStore.keptIn === "memory" ? undefined : folder;
   const ofNetwork = [
     ...(isRunning || isVolatile ? [] : checkPorts(config, world.transport)),
@@ -152,7 +152,7 @@ function isShared(config: BrokerConfig): boolean {
   return config.get("cluster.brokers") === "many";
 }
 
-/** A remote side is made for several machines. Otherwise only the running brokers tell. */
+/** A remote WAL replica implies several machines. Without one, only the running brokers show whether there are several. */
 function spansMachines(config: BrokerConfig, image: ClusterImage | undefined, world: World): boolean {
   if (config.walRemote !== undefined) return true;
   if (image === undefined || !isShared(config)) return false;
@@ -165,9 +165,9 @@ interface StoreFindings {
   readonly serverUrl?: string | undefined;
   /** The id of the cluster, or one for a new cluster. Unlike `clusterId`, it needs no read of the metadata log. */
   readonly folder?: string | undefined;
-  /** Undefined: the bucket does not answer. */
+  /** Undefined if the bucket does not respond. */
   readonly clusterId?: string;
-  /** Only of an existing cluster that several brokers may share. */
+  /** Set only for an existing cluster that several brokers may share. */
   readonly image?: ClusterImage | undefined;
 }
 

@@ -9,7 +9,7 @@ import { type Check, failedBy, ok, warning } from "./doctor-rows.ts";
 
 const ROW = "Kafka Connect";
 
-/** A row for each of `console.connect.urls`. A broker works without Connect, so a failure is only a warning. */
+/** Returns a row for each of `console.connect.urls`. A broker works without Connect, so a failure is only a warning. */
 export async function checkConnect(config: Config, world: Pick<World, "sendHttp" | "clock">): Promise<readonly Check[]> {
   const settings = readConnectSettings(config);
   if (settings === undefined) return [];

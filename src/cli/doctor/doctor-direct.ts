@@ -21,7 +21,7 @@ type BucketsConfig = Pick<Config, "objectStore" | "walRemote" | "zoneBuckets" | 
 type ProbeWorld = Pick<World, "clock" | "random" | "crc32c" | "logger" | "metrics" | "s3Access">;
 
 interface Bucket {
-  /** The name of its row begins with this. */
+  /** The prefix of the name of this bucket's row. */
   readonly prefix: string;
   readonly setting: "object.store" | "wal" | "zone.buckets" | "table.store";
   readonly url: string;
@@ -29,19 +29,19 @@ interface Bucket {
 }
 
 interface Outcome {
-  /** A broker's call would have failed. */
+  /** The error with which a broker's call would have failed. */
   failure?: string | undefined;
-  /** The request was then sent through the SDK. */
+  /** Why the request was rejected. It was then sent through the SDK. */
   rejection?: string | undefined;
-  /** As behind a proxy. */
+  /** Weir's own client is not used at all, for example behind a proxy. */
   isUnused?: boolean;
 }
 
 const CALL = { deadlineMs: 5_000 } as const;
-/** A body of this size needs many packets and TLS records. */
+/** The size of the probe object. A body of this size needs many packets and TLS records. */
 const PROBE_BYTES = 512 * 1024;
 
-/** A row for each S3 bucket. One that fails both ways has none, because other rows name the cause. */
+/** Returns a row for each S3 bucket. A bucket that fails with both clients has none, because other rows name the cause. */
 export async function checkDirectRequests(config: BucketsConfig, world: ProbeWorld, clusterId: string): Promise<readonly Check[]> {
   const rows = await Promise.all(listBuckets(config).map((bucket) => checkBucket(bucket, config, world, clusterId)));
   return rows.filter((row) => row !== undefined);
@@ -73,7 +73,7 @@ async function checkBucket(bucket: Bucket, config: BucketsConfig, world: ProbeWo
     if (isBad(first)) return undefined;
     return warning(check, `Weir's own S3 client works, and the AWS SDK has failed: ${sdk.failure}`, "run this again; brokers need both");
   }
-  // One failure may be chance.
+  // A single failure may be transient, so the probe is repeated.
   const { failure, rejection, isUnused } = isBad(first) ? await tryPath(false) : first;
   const remedy = adviseSdkOnly(bucket, config);
   if (failure !== undefined)
@@ -122,7 +122,7 @@ async function keepsBytes(store: ObjectStore, { random }: ProbeWorld): Promise<b
   }
 }
 
-/** It has the new URL only if no part of that may be a secret. */
+/** The advice contains the new URL only if no part of that URL may be a secret. */
 function adviseSdkOnly({ setting, url }: Bucket, config: BucketsConfig): string {
   const option = `${SDK_ONLY}=true`;
   const ready = addOption(removeOption(url, SDK_ONLY), option);

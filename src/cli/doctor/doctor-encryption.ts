@@ -2,7 +2,7 @@
 import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { type Check, warning } from "./doctor-rows.ts";
 
-/** Call it after a `put` to the store. No row if that response shows nothing wrong. */
+/** Call it after a `put` to the store. It returns no row if that response shows nothing wrong. */
 export function checkBucketKey(check: string, { lacksBucketKey }: ObjectStore): readonly Check[] {
   if (lacksBucketKey !== true) return [];
   const detail = "the bucket uses SSE-KMS without an S3 Bucket Key, so KMS adds 60 % to the price of a PUT and 750 % to a GET";

@@ -8,7 +8,10 @@ import { type Check, unknown } from "./doctor-rows.ts";
 
 type PlacesConfig = Pick<Config, "objectStore" | "walRemote" | "zoneBuckets" | "table" | "getStatic">;
 
-/** The rows of the cluster's bucket have no prefix. It holds WAL objects with every remote side, because a mirror falls back on it. */
+/**
+ * The rows of the cluster's bucket have no prefix. That bucket holds WAL objects with every kind of remote replica, because a mirror falls
+ * back on it.
+ */
 export async function checkFindings(
   config: PlacesConfig,
   { brokers, isRelaying }: { readonly brokers: number; readonly isRelaying: boolean },

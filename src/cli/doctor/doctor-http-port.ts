@@ -8,7 +8,7 @@ import { TABLES_CALL } from "../../protocol/tables/table-calls.ts";
 
 const TIMEOUTS = { connectTimeoutMs: 3000, requestTimeoutMs: 3000 };
 
-/** Undefined: the broker has none, or has not said which port it took. Never rejects. */
+/** Returns undefined if the broker has no HTTP listener, or has not reported which port it took. Never rejects. */
 export async function findRunningHttpListener(config: Config, world: World): Promise<HttpListenerConfig | undefined> {
   const [listener, kafka] = [config.httpListener, config.listeners[0]];
   if (listener === undefined || kafka === undefined || !mayChooseHttpPort(config)) return listener;

@@ -4,7 +4,7 @@ import type { Config } from "../../config/config.ts";
 import { openKerberosService } from "../../security/sasl/gssapi-exchange.ts";
 import { type Check, failedBy, ok, warning } from "./doctor-rows.ts";
 
-/** One row for each such listener. */
+/** Returns one row for each listener with GSSAPI. */
 export async function checkKerberos(
   config: Pick<Config, "listeners" | "advertisedListeners">,
   { getGssapi }: Pick<World, "getGssapi">,

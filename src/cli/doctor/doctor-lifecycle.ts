@@ -15,7 +15,7 @@ type OpenRules = (rules: BucketRules) => Promise<RuleReader>;
 
 const folderOf = (prefix: string): string => (prefix === "" ? "" : `${prefix}/`);
 
-/** Rules that reach into `prefix` ("" is the whole bucket). */
+/** Judges the rules that affect keys below `prefix`. An empty prefix means the whole bucket. */
 export function judgeLifecycle(rules: readonly LifecycleRule[], prefix: string, holdsWal = false): Check {
   const ours = folderOf(prefix);
   const harmful = rules.filter((rule) => rule.isEnabled && rule.harms && (ours.startsWith(rule.prefix) || rule.prefix.startsWith(ours)));
@@ -44,7 +44,7 @@ export function judgeVersioning(isVersioned: boolean, rules: readonly LifecycleR
   );
 }
 
-/** The cluster's bucket holds WAL objects with every kind of remote side, because it is the side that a mirror falls back on. */
+/** The cluster's bucket holds WAL objects with every kind of remote replica, because a mirror falls back on it. */
 export async function checkBucketRules(
   { objectStore, walRemote }: Pick<Config, "objectStore" | "walRemote">,
   open: OpenRules,
@@ -56,7 +56,7 @@ export async function checkBucketRules(
   return [...ofCluster, ...ofSide.map((row) => ({ ...row, check: `WAL bucket ${row.check}` }))];
 }
 
-/** Any of them may hold the WAL of another broker, whatever `wal` is here. */
+/** Any zone bucket may hold the WAL of another broker, regardless of this broker's `wal`. */
 export async function checkZoneBucketRules({ zoneBuckets }: Pick<Config, "zoneBuckets">, open: OpenRules): Promise<readonly Check[]> {
   const check = async ({ zone, store }: ZoneBucket): Promise<Check[]> => {
     const rows = await checkBucket(parseObjectStore(store, "zone.buckets").rules, true, true, open);

@@ -26,7 +26,7 @@ const PROBLEMS: Readonly<Record<AddressState, string | undefined>> = {
   unreachable: "cannot be reached",
 };
 
-/** The node id under which a broker with this configuration runs now. Without `node.id`, only its addresses tell. */
+/** Finds the node id under which a broker with this configuration is running. Without `node.id`, only its addresses identify it. */
 export async function findRunningNodeId(config: Config, image: ClusterImage | undefined, world: World): Promise<number | undefined> {
   if (image === undefined) return undefined;
   const isOwn = ({ host, port }: { readonly host: string; readonly port: number }): boolean =>
@@ -40,7 +40,7 @@ export async function findRunningNodeId(config: Config, image: ClusterImage | un
   return undefined;
 }
 
-/** For a cluster on several machines: the hosts that this broker would advertise. */
+/** Checks the hosts that this broker would advertise, for a cluster on several machines. */
 export function checkAdvertisedHosts(
   { advertisedListeners }: Pick<Config, "advertisedListeners">,
   routes: Routes,
@@ -64,8 +64,9 @@ async function findHostProblem(host: string, routes: Routes): Promise<string | u
 }
 
 /**
- * Rows for each running broker but those with `ownNodeIds`. A broker that answers nowhere is only a warning, because the log does not
- * notice a death. A closed peer port of a living broker fails a replicated WAL, whose failover and replication depend on it.
+ * Returns rows for each running broker except those in `ownNodeIds`. A broker that responds on no port is only a warning, because the
+ * metadata log does not notice a crash. A closed peer port of a live broker is a failure with a replicated WAL, whose failover and
+ * replication depend on it.
  */
 export async function checkPeers(
   config: Config,

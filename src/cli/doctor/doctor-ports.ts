@@ -6,10 +6,10 @@ import { mayChooseHttpPort } from "../../config/http-fallback.ts";
 import { listHttpListeners } from "../../config/security/http-listeners.ts";
 import { type Check, failedBy, ok, warning } from "./doctor-rows.ts";
 
-/** One row, or one for each port that cannot be used. */
+/** Returns one passing row, or one row for each port that cannot be used. */
 export function checkPorts(config: Config, transport: Transport): readonly Check[] {
   const places = listPlaces(config).filter(({ port }) => port !== 0);
-  // All are open at once, so that two settings with one port are noticed.
+  // All ports are open at the same time, so that two settings with the same port are detected.
   const opened: TransportListener[] = [];
   const failures = places.flatMap((place) => {
     const mayChange = place.setting === "http.listener" && mayChooseHttpPort(config);

@@ -8,7 +8,7 @@ export interface Check {
   readonly verdict: Verdict;
   readonly detail: string;
   readonly remedy: string | null;
-  /** Node id, where several brokers are checked and the row is about one of them. */
+  /** The node id, if several brokers are checked and the row is about one of them. */
   readonly broker?: number;
 }
 

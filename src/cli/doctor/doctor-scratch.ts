@@ -4,7 +4,9 @@ import type { Random } from "../../base/random.ts";
 import type { Addon } from "../../native/addon.ts";
 import { type NativeWalDevice, type OpenNativeWalOptions, openNativeWalDevice } from "../../storage/wal/native-wal-device.ts";
 
-/** The name is new, so that it is nobody else's file. It is deleted at once, so that a killed command leaves nothing. */
+/**
+ * The file gets a new name, so that no existing file is touched. It is unlinked at once, so that a killed command leaves nothing behind.
+ */
 export function openScratchFile(
   addon: Addon,
   random: Random,

@@ -26,9 +26,9 @@ import { openScratchFile } from "./doctor-scratch.ts";
 const STORE_DEADLINE = { deadlineMs: 5_000 } as const;
 const PUT_COUNT = 10;
 const PUT_BYTES = 64 * 1024;
-/** A bucket that takes longer is no better than a general purpose bucket. */
+/** The PUT latency above which a zone bucket is no better than a general purpose bucket. */
 const SLOW_ZONE_PUT_MS = 20;
-/** A smaller region is full after a few seconds without uploads. */
+/** The size below which a replica region counts as small. Such a region is full after a few seconds without uploads. */
 const SMALL_REGION_BYTES = 256 * 1024 ** 2;
 const TRANSFER_BYTES = 1024 ** 2;
 const TRANSFER_DEPTH = 4;
@@ -37,7 +37,7 @@ const LONGEST_TRANSFER_MS = 1_000;
 const TOLERATED_SHARE = 0.9;
 
 interface BucketRole {
-  /** The names of its rows begin with this. */
+  /** The prefix of the names of this bucket's rows. */
   readonly name: string;
   readonly setting: string;
   readonly slowPutMs: number;
@@ -54,14 +54,17 @@ const WAL_BUCKET: BucketRole = {
 
 type BucketWorld = Pick<World, "openSideStore" | "clock" | "random">;
 
-/** The bucket that acknowledgements wait for. For `peer:` and `express:` that is the cluster's, on which they fall back. */
+/** Checks the bucket that acknowledgements wait for. For `peer:` and `express:` that is the cluster's, on which they fall back. */
 export async function checkSideBucket({ walRemote, objectStore }: Config, world: World, clusterId: string): Promise<readonly Check[]> {
   if (walRemote === undefined) return [];
   const store = walRemote.kind === "bucket" ? walRemote.store : CLUSTER_STORE;
   return checkBucket(WAL_BUCKET, store, findSideStore(store, objectStore), world, clusterId);
 }
 
-/** All of them, because a broker may take over a WAL or read a parcel in any. One after the other, so that no PUT waits for another. */
+/**
+ * Checks all zone buckets, because a broker may take over a WAL or read a parcel in any of them. They are checked sequentially, so that no
+ * PUT waits for another.
+ */
 export async function checkZoneBuckets(
   { zoneBuckets, objectStore }: Pick<Config, "zoneBuckets" | "objectStore">,
   world: BucketWorld,
@@ -79,7 +82,7 @@ export async function checkZoneBuckets(
 }
 
 async function checkBucket(role: BucketRole, store: string, place: StorePlace, world: BucketWorld, clusterId: string): Promise<Check[]> {
-  // The troubles of every store name `object.store`.
+  // The errors of every store name `object.store`, so the remedy is corrected to this bucket's setting.
   const blame = (row: Check): Check => ({ ...row, remedy: row.remedy?.replaceAll("object.store", role.setting) ?? null });
   let bucket: ObjectStore | undefined;
   try {
@@ -158,7 +161,7 @@ export function judgePutLatency(tookMs: readonly number[], { name, slowPutMs, sl
   return warning(`${name} latency`, detail, slowRemedy);
 }
 
-/** With `peer:`, the device also stores replicas of other WALs. No rows for a device that `checkDevice` reports as missing. */
+/** With `peer:`, the device also stores replicas of other WALs. There are no rows for a device that `checkDevice` reports as missing. */
 export async function checkHolderDevice(config: Config, world: World, addon: Addon, isRunning: boolean): Promise<readonly Check[]> {
   const { path, createSizeBytes = 0 } = getWalKind(config.wal);
   if (!usesPeers(config) || path === undefined) return [];
@@ -191,7 +194,7 @@ async function checkThroughput(config: Config, world: World, addon: Addon, isRun
     return unknown("device throughput", "not measured beside a running broker; the device needs twice the producers' traffic", null);
   const { path = "", filePath } = getWalKind(config.wal);
   if (filePath === undefined) {
-    // Writing would destroy records. A volume has one limit for reads and writes.
+    // Only reads are measured, because writing would destroy records. A volume has one limit for reads and writes.
     const device = openNativeWalDevice(addon, { path, kind: "block", writeDepth: 1, readOnly: true });
     const span = Math.floor(device.capacityBytes / TRANSFER_BYTES);
     const rate = await measureRate((index) => device.read((index % span) * TRANSFER_BYTES, TRANSFER_BYTES), world);
@@ -208,7 +211,7 @@ async function checkThroughput(config: Config, world: World, addon: Addon, isRun
   return judgeThroughput(rate, `in ${nameWrites(filePath, "writes")}`);
 }
 
-/** Bytes a second. Each worker has one transfer in flight. */
+/** Returns bytes per second. Each worker has one transfer in flight. */
 async function measureRate(transfer: (index: number, worker: number) => Promise<unknown>, world: World): Promise<number> {
   const { clock } = world;
   const startedMs = clock.monotonicMs();

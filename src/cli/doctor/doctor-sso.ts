@@ -6,7 +6,7 @@ import { type Check, failedBy, ok, warning } from "./doctor-rows.ts";
 
 const ROW = "single sign-on";
 
-/** No row without `console.oidc.issuer`. */
+/** Returns no row without `console.oidc.issuer`. */
 export async function checkSingleSignOn(config: Config, { sendHttp }: Pick<World, "sendHttp">): Promise<readonly Check[]> {
   const settings = readOidcSettings(config);
   if (settings === undefined) return [];

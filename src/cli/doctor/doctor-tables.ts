@@ -25,7 +25,7 @@ export async function checkTables(config: Pick<Config, "table" | "getStatic">, w
 }
 
 async function checkTableStore(place: StorePlace, { openTableStore, random }: TableWorld): Promise<Check> {
-  // The troubles of every store name `object.store`.
+  // The errors of every store name `object.store`, so the remedy is corrected to `table.store`.
   const blame = (row: Check): Check => ({
     ...row,
     check: "table store",

@@ -9,7 +9,7 @@ import { type Check, failed, failedBy, ok, warning } from "./doctor-rows.ts";
 
 const REPLACE = "replace the certificate; the broker takes it without a restart";
 
-/** A row for each TLS listener and each HTTPS listener. */
+/** Returns a row for each TLS listener and each HTTPS listener. */
 export function checkTlsListeners(config: Config, nowMs: number): readonly Check[] {
   const rows: Check[] = [];
   for (const advertised of config.advertisedListeners) {
@@ -24,7 +24,7 @@ export function checkTlsListeners(config: Config, nowMs: number): readonly Check
 
 interface Advertised extends Partial<Omit<ListenerConfig, "host">> {
   readonly name: string;
-  /** What clients connect to, and so look for in the certificate. Undefined: it is not known. */
+  /** The host that clients connect to and expect in the certificate. Undefined if it is not known. */
   readonly host: string | undefined;
 }
 

@@ -7,7 +7,7 @@ import { type Check, failedBy, ok } from "./doctor-rows.ts";
 const REMEDY =
   "check sasl.oauthbearer.jwks.endpoint.url; for a private authority, set ssl.truststore.location in listener.name.NAME.oauthbearer.sasl.jaas.config";
 
-/** One row for each listener with OAUTHBEARER. */
+/** Returns one row for each listener with OAUTHBEARER. */
 export async function checkTokenKeys(config: Pick<Config, "listeners">, { askWeb }: Pick<World, "askWeb">): Promise<readonly Check[]> {
   const rows: Check[] = [];
   for (const { name: listener, security } of config.listeners) {

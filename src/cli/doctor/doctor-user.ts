@@ -16,7 +16,7 @@ import { parseEnvironmentFile, SERVICE } from "../service/packaged-service.ts";
 import { type ContextWorld, type ServiceContext, tryReadServiceContext } from "../service/service-context.ts";
 import { type Check, ok, warning } from "./doctor-rows.ts";
 
-/** It is set in the process that has the service's variables, and holds a `Handover` as JSON. */
+/** This variable is set in the process that has the service's variables, and holds a `Handover` as JSON. */
 const LOADED_VARIABLE = "_WEIR_SERVICE_VARIABLES";
 /** The offset of `pw_gid` in struct passwd, which begins with the name. */
 const PASSWD_GROUP_OFFSET = 20;
@@ -25,9 +25,9 @@ const PASSWD_GROUP_OFFSET = 20;
 const GROUP_ID_OFFSET = 16;
 const MOST_GROUPS = 65_536;
 const SYSTEMCTL_TIMEOUT_MS = 60_000;
-/** They shape only the output, so the caller's stay. */
+/** These variables affect only the output, so the caller's values are kept. */
 const OF_TERMINAL = /^(?:TERM|COLUMNS|NO_COLOR|FORCE_COLOR)$/;
-/** If one of these is dropped, the row names it. */
+/** If one of these variables is dropped, the row names it. */
 const NOTEWORTHY = /^(?:(?:AWS|AZURE|GOOGLE|GCE|CLOUDSDK|ALIBABA|OSS|WEIR|KAFKA|KRB5|SSL_CERT|NODE_EXTRA)|\w+_proxy$)/i;
 
 type Groups = Pick<ServiceContext, "group" | "supplementaryGroups">;
@@ -95,7 +95,7 @@ function describeVariables({ dropped }: Handover): readonly Check[] {
 export const pinPath = (configFile: string | undefined): string | undefined =>
   configFile !== undefined && isSameFile(configFile, SERVICE.configFile) ? SERVICE.configFile : configFile;
 
-/** For any other configuration. Its broker is taken to run as the owner of its data. */
+/** Switches to the owner of the data, for any configuration but the packaged service's. Its broker is assumed to run as that user. */
 export function becomeOwnerOfData({ objectStore, wal }: Config): readonly Check[] {
   const paths = [objectStore.keptIn === "directory" ? objectStore.logDir : undefined, getWalKind(wal).filePath];
   return isRoot() ? becomeOwnerOf(paths.filter((path) => path !== undefined)) : [];
@@ -120,7 +120,7 @@ function findExisting(path: string): string {
   return existsSync(path) || path === "/" ? path : findExisting(dirname(path));
 }
 
-/** No row: root owns all of `paths`, or the folders in which they would be created. */
+/** Returns no row if root owns all of `paths`, or the folders in which they would be created. */
 function becomeOwnerOf(paths: readonly string[], groups?: Groups): readonly Check[] {
   const path = paths.map((each) => findExisting(resolve(each))).find((each) => statSync(each).uid !== 0);
   if (path === undefined) return [];

@@ -14,7 +14,7 @@ import { WAL_BLOCK_BYTES } from "../../storage/wal/wal-device.ts";
 import { type Check, ok, unknown, warning } from "./doctor-rows.ts";
 
 const CHECK = "volume limits";
-/** Long enough for five periods of a throttle. */
+/** The maximum duration of the measurement. It is long enough for five periods of a throttle. */
 const LONGEST_MS = 600;
 const MOST_WRITES = 3_000;
 const TOLERATED_SHARE = 0.9;
@@ -54,7 +54,7 @@ export async function measureVolume({ write, depth, clock, statedIops }: VolumeP
   return warning(CHECK, detail, remedy);
 }
 
-/** By the metrics of the broker that has the volume. */
+/** Judges the volume by the metrics of the broker that uses it. */
 export async function askForVolume(listener: HttpListenerConfig | undefined, askWeb: AskWeb): Promise<Check> {
   const unchecked = (reason: string): Check =>
     unknown(CHECK, `not checked (${reason}); the broker logs wal.volume-limited if the volume limits it`, null);

@@ -32,7 +32,7 @@ const MAP_REMEDY = "correct zone.buckets or broker.rack; `aws ec2 describe-avail
 const STAND_IN = "the cluster's bucket holds the WAL, and acknowledgements are as slow as with bucket:";
 const AUTO_STAND_IN = "the WAL stays on a peer, also where a zone bucket would be cheaper";
 
-/** No rows without `zone.buckets` and without a WAL in a directory bucket. */
+/** Returns no rows without `zone.buckets` and without a WAL in a directory bucket. */
 export async function checkZones(config: ZoneConfig, world: Pick<World, "findCloud">): Promise<readonly Check[]> {
   const { walRemote, zoneBuckets, objectStore } = config;
   const rack = config.rack || undefined;
@@ -85,7 +85,7 @@ function judgeIds(rack: string | undefined, buckets: readonly PlacedBucket[], ma
   return [ok(IDS, `no two buckets are in one zone: ${known.map(({ zone, zoneId }) => `${zone}=${zoneId}`).join(", ")}`)];
 }
 
-/** The broker may change to any of `sides`, so each must be in another zone. */
+/** The broker may switch to any of `sides`, so each must be in another zone. */
 function judgeExpress(sides: readonly PlacedBucket[], rack: string | undefined, machine: Machine, { hasDevice, standIn }: OwnWal): Check {
   if (sides.length === 0 && rack === undefined)
     return warning(LOSS, `without broker.rack, any bucket may be in this zone, so ${standIn}`, "set broker.rack");

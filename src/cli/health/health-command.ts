@@ -9,7 +9,7 @@ import { warn, writeLine } from "../terminal.ts";
 
 export interface HealthFlags {
   readonly url?: string;
-  /** In milliseconds. */
+  /** How long to wait, in milliseconds. */
   readonly wait?: number;
 }
 

@@ -1,4 +1,4 @@
-/** What `weir start` answers on its status socket (`machine/status-socket.ts`). */
+/** The status that `weir start` reports on its status socket (`machine/status-socket.ts`). */
 import { readProcessEnvironment } from "../../base/system/process-environment.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { Broker } from "../../broker/broker.ts";

@@ -5,7 +5,7 @@ import { writeLine } from "../terminal.ts";
 import { describeRecoverable, describeTransactions, type RecoveryOptions, withRecoveryWorld } from "./recovery-session.ts";
 import { AFTER_LOST_WAL } from "./skipped-input.ts";
 
-/** Gives the exit code. Rejects with a Trouble. */
+/** Returns the exit code. Rejects with a Trouble. */
 export async function runAbandon(walId: string, { isLossAccepted, isForced, output, ...options }: RecoveryOptions): Promise<number> {
   let lostCount = 0;
   const accept = (loss: Loss): boolean => {

@@ -19,14 +19,14 @@ import { withBucket } from "./bucket-session.ts";
 export interface AuditCommandOptions extends StartOptions {
   readonly isScrubbed: boolean;
   readonly countsLiveBytes: boolean;
-  /** Bytes a second, as the user wrote them. */
+  /** The rate in bytes per second, as the user wrote it. */
   readonly rate: string;
-  /** undefined: `weir-scrub-CLUSTER.json` in the current folder. */
+  /** The default is `weir-scrub-CLUSTER.json` in the current folder. */
   readonly stateFile: string | undefined;
   readonly output: OutputForm;
 }
 
-/** Gives the exit code. Rejects with a Trouble. */
+/** Returns the exit code. Rejects with a Trouble. */
 export function runAudit({ isScrubbed, countsLiveBytes, rate, stateFile, output, ...options }: AuditCommandOptions): Promise<number> {
   const bytesPerSecond = parseSize(rate.replace(/\/s$/, "")) ?? 0;
   if (bytesPerSecond < 1) throw invalidValue("--rate", rate, "use bytes a second, 50MiB for example");
@@ -112,7 +112,7 @@ function showCount({ objects, bytes }: Readonly<ObjectCount>, what = ""): string
   return `${objects}${what} (${renderBytes(bytes)})`;
 }
 
-/** Where a scrub continues. The file is there only while a round is not complete. */
+/** Stores the position at which a scrub resumes. The file exists only while a round is incomplete. */
 class StateFile {
   readonly path: string;
   readonly #clusterId: string;
@@ -139,7 +139,7 @@ class StateFile {
         rmSync(this.path, { force: true });
         return;
       }
-      // Whole or not at all: the process may be ended at any time.
+      // The file is replaced atomically, because the process may be killed at any time.
       writeFileSync(`${this.path}.new`, renderJson({ clusterId: this.#clusterId, ...state }));
       renameSync(`${this.path}.new`, this.path);
     } catch (error) {

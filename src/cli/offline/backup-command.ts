@@ -1,4 +1,4 @@
-/** `weir backup create`, `list`, `prune` and `verify` (`backup/`). Each gives the exit code, and rejects with a Trouble. */
+/** `weir backup create`, `list`, `prune` and `verify` (`backup/`). Each returns the exit code, and rejects with a Trouble. */
 import { statSync } from "node:fs";
 import { openAuditedCluster } from "../../audit/audited-cluster.ts";
 import { Backup, REPAIR_REMEDY } from "../../backup/backup.ts";
@@ -24,16 +24,19 @@ import { refuseMemory } from "./bucket-session.ts";
 import { readChosenTime } from "./point-choice.ts";
 import { describeSkippedInput } from "./skipped-input.ts";
 
-/** A check of the age runs often, and a store that deletes nothing can have thousands of points that release 0.2.0 has given up. */
+/**
+ * The maximum number of points that the listing checks if a maximum age is given. A check of the age runs often, and a store that deletes
+ * nothing can have thousands of points that release 0.2.0 has abandoned.
+ */
 const CHECKS_WITH_MAX_AGE = 100;
 
 export interface Schedule {
   readonly keepMs: number | undefined;
-  /** Undefined: one point. */
+  /** Undefined creates a single point. */
   readonly everyMs: number | undefined;
-  /** Only for the first point that succeeds. */
+  /** Applies only to the first point that succeeds. */
   readonly repairs: boolean;
-  /** As `repairs`. */
+  /** Like `repairs`, it applies only to the first point that succeeds. */
   readonly movedAfter: number | undefined;
 }
 
@@ -82,7 +85,7 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
     for (let isFirst = true; ; isFirst = false) {
       const dueMs = world.clock.monotonicMs() + everyMs;
       const trouble = await addPoint().catch(keepTrouble);
-      // A mistake in the command does not heal.
+      // Retrying does not fix a usage error.
       if (trouble?.exitCode === 2 && isFirst) throw trouble;
       if (trouble !== undefined) writeLine(2, renderTrouble(blame(trouble)));
       await world.clock.sleep(Math.max(0, dueMs - world.clock.monotonicMs()));
@@ -90,15 +93,15 @@ export function runCreate(where: BackupPlace, start: StartOptions, { keepMs, eve
   });
 }
 
-/** A directory is also known by its inode, which a symbolic link, a mount or a new name leaves as it is. */
+/** A directory is also identified by its inode, which a symbolic link, a mount or a rename does not change. */
 function listNames({ keptIn, name, uri, logDir }: StorePlace): SourceBucket["names"] {
   if (keptIn !== "directory") return [name];
   const found = statSync(logDir, { bigint: true, throwIfNoEntry: false });
-  // Without the time of its creation, an inode's number may be that of another file system.
+  // Without a creation time, the same inode number may belong to another file system.
   return found === undefined || found.birthtimeNs === 0n ? [uri] : [uri, `inode ${found.ino} ${found.birthtimeNs}`];
 }
 
-/** Prunes a full store. False: nothing was deleted. */
+/** Prunes a full store. Returns false if nothing was deleted. */
 async function makeRoom(backup: Backup, keepMs: number, world: BackupWorld): Promise<boolean> {
   const pruned = await pruneBackup(
     backup,

@@ -31,11 +31,11 @@ export interface BackupSession {
   /** Opens the backup's store. */
   readonly openBackup: (isReadOnly: boolean) => Promise<ObjectStore>;
   readonly open: OpenStore;
-  /** The troubles of every store name `object.store`. This corrects those of the backup's store. */
+  /** The errors of every store name `object.store`. This corrects those of the backup's store. */
   readonly blame: (trouble: Trouble) => Trouble;
 }
 
-/** Gives what `body` gives. Rejects with a Trouble. */
+/** Returns the result of `body`. Rejects with a Trouble. */
 export function withBackup<T>({ url, profile, bufferBytes }: BackupPlace, body: (session: BackupSession) => Promise<T>): Promise<T> {
   const place = parseObjectStore(/^(?:\.{0,2}\/)/.test(url) ? `file:${url}` : url, "the command line", "URL");
   if (place.keptIn === "memory" || place.unfitForCluster !== undefined)
@@ -69,7 +69,7 @@ export function withBackup<T>({ url, profile, bufferBytes }: BackupPlace, body: 
   });
 }
 
-/** Objects of one would be foreign keys in the other, and one deletion would take both. */
+/** The two must not overlap. Objects of one would be unknown keys in the other, and one deletion would remove both. */
 export function refuseOverlap(backup: StorePlace, cluster: StorePlace): void {
   const isBelow = (inner: StorePlace, outer: StorePlace): boolean => `${inner.uri}/`.startsWith(`${outer.uri}/`);
   if (backup.server !== cluster.server || !(isBelow(backup, cluster) || isBelow(cluster, backup))) return;
@@ -105,7 +105,7 @@ export function showTime(timeMs: number): string {
   return new Date(timeMs).toISOString();
 }
 
-/** Empty if there are none. */
+/** Returns an empty string if there are no such transactions. */
 export function describePartial(transactions: readonly PartialTransactions[]): string {
   if (transactions.length === 0) return "";
   const rows = transactions.map(({ transactionalId, producerId, fromMs, toMs, partitions }) => [
@@ -119,7 +119,10 @@ export function describePartial(transactions: readonly PartialTransactions[]): s
   return `these committed transactions may be partial, because a broker had not uploaded them in time\n${table}`;
 }
 
-/** The runtime lets garbage grow with the image. The result collects it when the process is large, in a twentieth of the time at most. */
+/**
+ * The runtime lets garbage grow with the metadata image. The returned function collects it when the process is large, using at most a
+ * twentieth of the time.
+ */
 function makeCollector(clock: Clock): () => void {
   let nextMs = 0;
   return () => {

@@ -18,7 +18,7 @@ import { writeLine } from "../terminal.ts";
 export interface BucketSession {
   readonly cluster: AuditedCluster;
   readonly world: AuditWorld;
-  /** Another bucket that holds a side of a WAL. `store`: in the syntax of `object.store`. */
+  /** Opens another bucket that holds a WAL replica. `store` has the syntax of `object.store`. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
 }
 
@@ -26,11 +26,11 @@ export type OpenStore = (place: StorePlace, parts: Pick<BodyParts, "isReadOnly" 
 
 interface Stores {
   readonly world: AuditWorld & { readonly blockCodecs: BlockCodecs };
-  /** What it opens is closed at the end. */
+  /** The stores that it opens are closed at the end of the session. */
   readonly open: OpenStore;
 }
 
-/** Gives what `body` gives. Rejects with a Trouble. */
+/** Returns the result of `body`. Rejects with a Trouble. */
 export function withBucket<T>(options: StartOptions, body: (session: BucketSession) => Promise<T>): Promise<T> {
   const { config } = readConfig(options);
   const { objectStore } = config;
@@ -56,7 +56,7 @@ export function refuseMemory({ keptIn }: StorePlace): void {
 
 export async function withStores<T>(body: (stores: Stores) => Promise<T>): Promise<T> {
   const addon = loadAddon();
-  // A pause between two tries must not be taken for the end of the program.
+  // The clock's timers keep the process alive during the backoff between two attempts.
   const clock = new SystemClock({ holdsProcess: true });
   const logger = new StructuredLogger({ clock, level: "warn", format: "text", write: (line, level) => writeLine(2, line, level) });
   const world = { clock, random: new SystemRandom(), logger, crc32c: addon.crc32c, jobs: addon, blockCodecs: addon };

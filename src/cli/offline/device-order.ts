@@ -15,7 +15,7 @@ import { findCluster } from "../../recovery/existing-cluster.ts";
 import { readHeader } from "../../storage/wal/header-store.ts";
 import { hasRemoteSide } from "../../storage/wal/wal-format.ts";
 
-/** For `--node`. Rejects with a Trouble. */
+/** Builds the evacuation order for `--node`. Rejects with a Trouble. */
 export async function readNodeOrder(nodeId: number, config: Config, world: World): Promise<EvacuationOrder> {
   const undo = new Undo();
   try {
@@ -30,7 +30,9 @@ export async function readNodeOrder(nodeId: number, config: Config, world: World
   }
 }
 
-/** For `--device`. `text`: a path, or a value of `wal` such as `block:/dev/nvme1n1`. Rejects with a Trouble. */
+/**
+ * Builds the evacuation order for `--device`. `text` is a path, or a value of `wal` such as `block:/dev/nvme1n1`. Rejects with a Trouble.
+ */
 export async function readDeviceOrder(text: string, world: World): Promise<EvacuationOrder> {
   const path = resolve(text.replace(/^(?:block|file):([^?]*).*$/s, "$1"));
   const devicePlace = `${statSync(path, { throwIfNoEntry: false })?.isBlockDevice() === true ? "block" : "file"}:${path}`;

@@ -20,7 +20,7 @@ const WAL_PURPOSES = {
 
 const WORK = { upload: "uploading new records", merge: "merging others", page: "listing other objects in this page" } as const;
 
-/** Gives the exit code. Rejects with a Trouble. */
+/** Returns the exit code. Rejects with a Trouble. */
 export function inspectObject(keyText: string, options: StartOptions, output: OutputForm): Promise<number> {
   return withBucket(options, async ({ cluster, world, openSideStore }) => {
     const walKey = tryParseWalKey(keyText);

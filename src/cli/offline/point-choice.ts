@@ -20,7 +20,7 @@ export function parseAt(text: string | undefined, nowMs: number): PointChoice {
   return { timeMs: timeMs + restMs, warning: explainTime(text, new Date(timeMs).toISOString()) };
 }
 
-/** The time by which `Backup.find` gives the chosen point. Rejects with a Trouble. */
+/** Returns the time with which `Backup.find` finds the chosen point. Rejects with a Trouble. */
 export async function readChosenTime(choice: PointChoice, backup: Pick<Backup, "find" | "tryRead">): Promise<number | undefined> {
   if (!("number" in choice)) return choice.timeMs;
   const point = await backup.tryRead(choice.number);

@@ -20,7 +20,7 @@ export interface RecoveryOptions extends StartOptions {
 
 export async function withRecoveryWorld(options: StartOptions, body: (config: Config, world: World) => Promise<void>): Promise<void> {
   const { config } = readConfig(options);
-  // A wait must not be taken for the end of the program.
+  // The clock's timers keep the process alive during a wait.
   const clock = new SystemClock({ holdsProcess: true });
   const logger = new StructuredLogger({
     clock: new SystemClock(),
@@ -44,7 +44,7 @@ export function describeRecoverable({ walId, nodeId, side }: RecoverableWal): st
   return `WAL ${walId} of broker ${nodeId} is not lost: a running broker, or \`weir wal evacuate --node ${nodeId}\`, recovers it from ${side}`;
 }
 
-/** Empty if there are none. */
+/** Returns an empty string if there are no such transactions. */
 export function describeTransactions(transactions: readonly TransactionAtGap[]): string {
   if (transactions.length === 0) return "";
   const rows = transactions.map(({ transactionalId, producerId, producerEpoch, topic, partition, firstOffset, outcome }) => [

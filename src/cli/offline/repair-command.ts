@@ -14,7 +14,7 @@ import { withBucket } from "./bucket-session.ts";
 import { withRecoveryWorld } from "./recovery-session.ts";
 
 export interface RepairOptions extends StartOptions {
-  /** Offsets whose objects were not found are given up. */
+  /** Whether to give up the offsets whose objects were not found. */
   readonly isLossAccepted: boolean;
   readonly isDryRun: boolean;
   readonly output: OutputForm;

@@ -21,7 +21,7 @@ const OLD_MS = 3_600_000;
 const FORCED =
   "consumers skip those offsets; if the end of a transaction was among them, read_committed may show aborted records or hide committed ones";
 
-/** Gives the exit code. Rejects with a Trouble. */
+/** Returns the exit code. Rejects with a Trouble. */
 export function runRestoreFrom(where: BackupPlace, at: string | undefined, options: RecoveryOptions): Promise<number> {
   const { isLossAccepted, isForced, output } = options;
   const { objectStore, nodeId } = readConfig(options).config;
@@ -45,7 +45,7 @@ export function runRestoreFrom(where: BackupPlace, at: string | undefined, optio
       if (output === "table") writeLine(1, describePlan(backup.clusterId, plan, nowMs));
       return isLossAccepted;
     };
-    // A preview creates no folder, and takes a missing one for empty.
+    // A preview creates no folder, and treats a missing one as empty.
     const target = await open(objectStore, { isReadOnly: !isLossAccepted }).catch((error: unknown) => {
       if (isLossAccepted || codeOf(error) !== "store-no-bucket") throw error;
       return new MemoryStore(world.clock);

@@ -25,11 +25,11 @@ export interface SchemaTarget {
 
 export interface RestoredSchemas {
   readonly imported: readonly Pick<StoredVersion, "subject" | "version" | "id">[];
-  /** Why readers may not find the schemas. Undefined: they do. */
+  /** Why readers may not find the schemas. Undefined if they will find them. */
   readonly problem: string | undefined;
 }
 
-/** What the target's registry has, and where the topic belongs in it. */
+/** The contents of the target's registry, and where the topic belongs in it. */
 interface Destination {
   readonly versions: readonly StoredVersion[];
   readonly tenants: readonly string[];
@@ -60,7 +60,7 @@ async function importNeeded(schemas: TopicSchemas, target: SchemaTarget): Promis
   return { imported, problem: problem ?? describeWithheld(withheld, destination) };
 }
 
-/** Readers who are no members find such a schema outside the tenants, as they did before. */
+/** Readers who are not members of a tenant find such a schema outside the tenants, as they did before. */
 function describeWithheld(withheld: readonly NeededSchema[], { versions, tenants }: Destination): string | undefined {
   const isThere = ({ id, content }: Version): boolean =>
     versions.some((each) => each.id === id && each.schema === content.text && findTenant(each.subject, tenants) === undefined);
@@ -118,7 +118,7 @@ function listTwins(subject: string, id: number, { versions, tenants, tenant }: D
   return versions.filter((each) => each.id === id && isNear(each.subject));
 }
 
-/** What `planImport` does not check. */
+/** Finds the conflicts that `planImport` does not check. */
 function findConflict(added: StoredVersion, source: ImportSource, destination: Destination): string | undefined {
   const { subject, version, id, schema } = added;
   const { versions, tenants, tenant } = destination;
@@ -126,7 +126,7 @@ function findConflict(added: StoredVersion, source: ImportSource, destination: D
   if (owner !== tenant) return `the subject belongs to the tenant ${owner}`;
   if (tenants.length > 0 && id > MAX_SHARED_ID) return `an id above ${MAX_SHARED_ID} leaves too few for the tenants`;
   const twin = listTwins(subject, id, destination).find((each) => each.schema !== schema);
-  // `planImport` reports a twin in the same context.
+  // `planImport` itself reports a version with the same id in the same context.
   if (twin !== undefined && getContext(twin.subject) !== getContext(subject)) return `its id belongs to another schema in ${twin.subject}`;
   const adopted = tenant === undefined ? undefined : `${tenant}.${splitSubject(subject).name}`;
   if (versions.some((each) => each.subject === adopted)) return `the tenant has this subject already, as ${adopted}`;

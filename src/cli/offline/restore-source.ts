@@ -9,7 +9,7 @@ export function describeSource({ backup, point, topic }: TopicSource): string {
   return `topic ${topic.name} in point ${point.number} of cluster ${backup.clusterId} as of ${showTime(point.timeMs)}`;
 }
 
-/** 0, which no point has, if no restore is unfinished. */
+/** Returns 0, which is the number of no point, if there is no unfinished restore. */
 export function getSourcePoint(source: string | undefined): number {
   return Number(/ point (\d+) /.exec(source ?? "")?.[1] ?? 0);
 }

@@ -33,18 +33,18 @@ export interface RestoreTopicArguments {
   readonly topic: string;
   readonly name: string;
   readonly at: string | undefined;
-  /** "KEY=VALUE" each. */
+  /** Each entry is "KEY=VALUE". */
   readonly set: readonly string[];
-  /** Undefined: all. */
+  /** Undefined selects all groups. */
   readonly groups: readonly string[] | undefined;
   readonly isOffsetsOnly: boolean;
   readonly isSchemasOnly: boolean;
 }
 
-/** Records that would expire so soon after the restore are kept too. */
+/** A margin on the retention time. Records that would expire within it after the restore are kept too. */
 const RETENTION_MARGIN_MS = 3_600_000;
 
-/** Gives the exit code. Rejects with a Trouble. */
+/** Returns the exit code. Rejects with a Trouble. */
 export function runRestoreTopic(session: BrokerSession, where: BackupPlace, args: RestoreTopicArguments): Promise<number> {
   const { name } = args;
   const given = Object.fromEntries(args.set.map(parseSetting));
@@ -144,9 +144,9 @@ function findTopic(image: ClusterImage, { number, timeMs }: Point, name: string)
 interface RecordsStep {
   readonly partitions: readonly PlannedPartition[];
   readonly given: RestoredSettings;
-  /** It is told of each batch. */
+  /** It is notified of each batch. */
   readonly needs: TopicSchemas | undefined;
-  /** Clients cannot use the topic until it ends. */
+  /** Clients cannot use the topic until this call has finished. */
   readonly beforeFinish: () => Promise<void>;
 }
 
@@ -160,7 +160,7 @@ async function restoreRecords(
   const { name } = restore;
   const inherited = [...topic.configs].filter(([setting]) => !isTableSetting(setting) && setting !== REGISTRY_SETTING);
   const settings: Record<string, string> = { ...Object.fromEntries(inherited), ...given };
-  // A copy keeps the epoch below its own free, as for the gap of a link's failover.
+  // A copy leaves the leader epoch below its own unused, as for the gap of a link's failover.
   const leaderEpoch = topic.partitions.reduce((most, each) => Math.max(most, each.leaderEpoch), 0) + 2;
   const shape = { partitionCount: partitions.length, replicationFactor: topic.replicationFactor };
   const retention = await restore.begin({ source: describeSource(source), leaderEpoch, ...shape, settings });

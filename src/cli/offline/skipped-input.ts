@@ -4,10 +4,10 @@ import { renderTable } from "../output.ts";
 
 const REMEDY = "To process that input again, set the groups back before they start, with `weir group reset`";
 
-/** For `weir restore` without a backup, and for `weir wal abandon`. */
+/** The warning for `weir restore` without a backup, and for `weir wal abandon`. */
 export const AFTER_LOST_WAL = `committed offsets may be ahead of lost output, also those of Kafka Connect, so applications may skip the input that it was made from. ${REMEDY}`;
 
-/** Empty if the point is proven to have all output. */
+/** Returns an empty string if the point is proven to contain all output. */
 export function describeSkippedInput({ unconfirmedBrokers: brokers }: PointFacts): string {
   if (brokers === undefined)
     return `release 0.2.0 has made this point, so committed offsets may be ahead of the output of their applications by one upload interval. ${REMEDY}\n`;

@@ -1,10 +1,11 @@
 /**
- * `weir wal bench PATH`: how fast a device makes writes durable, measured through the same addon calls that a broker uses, before a broker has it.
+ * `weir wal bench PATH` measures how fast a device makes writes durable, before a broker uses it. It uses the same addon calls as a broker.
  *
- * What a device holds is safe unless --force is given: one that is mounted, or holds a WAL or anything else, is refused, as `weir wal format` refuses it, and
- * so is any file that exists. Nothing is written to the first MiB and the last one, so a blank device is still blank afterwards, also when this is cut
- * short. With --force that MiB is zeroed first: what is left can never be taken for a whole WAL. A file that this makes has no name any more once it is open.
- * Neighbours: `wal-command.ts` (what is there, refusals), `storage/wal/` (the device).
+ * The device's content is safe unless --force is given. A device that is mounted, or holds a WAL or anything else, is refused as `weir wal
+ * format` refuses it, and so is any existing file. Nothing is written to the first and the last MiB, so a blank device is still blank
+ * afterwards, even if the command is interrupted. With --force that MiB is zeroed first, so the rest can never be mistaken for a complete
+ * WAL. A file that the command creates is unlinked once it is open. See also `wal-command.ts` (content checks and refusals) and
+ * `storage/wal/` (the device).
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -23,9 +24,11 @@ const KIBIBYTE = 1024;
 const MEBIBYTE = 1024 * KIBIBYTE;
 const GIBIBYTE = 1024 * MEBIBYTE;
 
-/** Left alone at either end: where a header, a file system or a partition table lies, and where `weir wal format` looks. */
+/**
+ * The bytes that stay untouched at each end. A header, a file system or a partition table lies there, and `weir wal format` checks there.
+ */
 const KEPT_BYTES = MEBIBYTE;
-/** Room for the largest write at the largest depth, some times over. */
+/** The minimum size of the device or file. It has room for the largest write at the largest depth, some times over. */
 const LEAST_BYTES = 32 * MEBIBYTE;
 const LAYOUT_BYTES = MEBIBYTE;
 const MAX_DEPTH = 64;
@@ -34,27 +37,27 @@ const MAX_FILE_BYTES = 64 * GIBIBYTE;
 const BLOCK_BYTES = 4 * KIBIBYTE;
 
 export interface WalBenchArguments {
-  /** Path of a block device, or of a file to make. */
+  /** The path of a block device, or of a file to create. */
   readonly device: string;
-  /** "4KiB,1MiB": lengths of a write, each with each depth. */
+  /** The write sizes, such as "4KiB,1MiB". Each is measured with each depth. */
   readonly sizes: string;
-  /** "1,4": writes in flight. */
+  /** The numbers of writes in flight, such as "1,4". */
   readonly depths: string;
   /** Length of each measurement. */
   readonly seconds: string;
-  /** Size of a file that is made. */
+  /** The size of a file that is created. */
   readonly fileSize: string;
-  /** Also over what is there. */
+  /** Whether existing content may be overwritten. */
   readonly force: boolean;
-  /** Reads instead of writes; harms nothing and works beside a running broker. */
+  /** Measures reads instead of writes. That is harmless, and works beside a running broker. */
   readonly readOnly: boolean;
-  /** As the broker's setting wal.write.method. */
+  /** The same as the broker's setting wal.write.method. */
   readonly writeMethod: string;
   readonly output: OutputForm;
 }
 
 export interface WalBenchWorld extends Omit<WalCommandWorld, "openDevice" | "logger"> {
-  /** Exclusive unless read-only; makes a missing file of `createSizeBytes`. Throws a Trouble. */
+  /** Opens the device exclusively unless it is read-only. Creates a missing file with `createSizeBytes`. Throws a Trouble. */
   openDevice(
     path: string,
     options: {
@@ -64,15 +67,15 @@ export interface WalBenchWorld extends Omit<WalCommandWorld, "openDevice" | "log
       readonly createSizeBytes?: number;
     },
   ): WalDevice;
-  /** Undefined for a file, and where the kernel does not tell. */
+  /** Returns undefined for a file, and if the kernel does not report the queue. */
   readQueue(path: string): DeviceQueue | undefined;
-  /** As `findMemoryAt`. */
+  /** The same as `findMemoryAt`. */
   findMemory(path: string): string | undefined;
-  /** Page-aligned memory, as the broker's ring is. */
+  /** Allocates page-aligned memory, like the broker's ring buffer. */
   allocateRing(bytes: number): Uint8Array;
-  /** Takes a file's name away; what is open stays. */
+  /** Removes a file's name. An open file stays usable. */
   unlink(path: string): void;
-  /** The folder that a path lies in exists. */
+  /** Returns whether the parent folder of a path exists. */
   hasFolder(path: string): boolean;
 }
 
@@ -87,7 +90,9 @@ export interface WalBenchRow {
   readonly maxMs: number;
   readonly operationsPerSecond: number;
   readonly megabytesPerSecond: number;
-  /** How often the kernel flushed the device's cache for one write. Null for a file, for reads, and where it does not count. */
+  /**
+   * How often the kernel flushed the device's cache for one write. Null for a file, for reads, and where the kernel does not count flushes.
+   */
   readonly flushesPerWrite: number | null;
 }
 
@@ -156,7 +161,7 @@ function showBytes(bytes: number): string {
   return `${bytes} B`;
 }
 
-/** The device, ready to be measured: what was refused is untouched, what is given up is zeroed, a new file is laid out. */
+/** Opens the device for measuring. A refused device stays untouched, content that is given up is zeroed, and a new file is written once. */
 async function open(args: WalBenchArguments, plan: Plan, world: WalBenchWorld, say: (line: string) => void): Promise<WalDevice> {
   const { device: path, readOnly, force } = args;
   await world.awaitDevice(path);
@@ -201,7 +206,7 @@ function missing(message: string, remedy: string): Trouble {
   return mistake("wal-device-missing", message, remedy);
 }
 
-/** Writes a new file once: a file system is slower at the first write into a block than at all later ones, of which a WAL is made. */
+/** Writes a new file once. A file system is slower at the first write to a block than at later ones, and a WAL's writes are later ones. */
 async function layOut(device: WalDevice, world: WalBenchWorld, say: (line: string) => void): Promise<void> {
   say(`laying out a file of ${showBytes(device.capacityBytes)}`);
   const bytes = world.random.fillBytes(world.allocateRing(LAYOUT_BYTES));
@@ -217,7 +222,7 @@ async function measureAll(
   world: WalBenchWorld,
   say: (line: string) => void,
 ): Promise<WalBenchRow[]> {
-  // Random, so that no device saves itself the work; one buffer a lane would only cost memory, since nobody reads it back.
+  // The bytes are random, so that no device can skip the work. All writers share one buffer, because nobody reads the data back.
   const bytes = world.random.fillBytes(world.allocateRing(Math.max(...plan.sizes)));
   const rows: WalBenchRow[] = [];
   const cases = plan.sizes.flatMap((sizeBytes) => plan.depths.map((depth) => ({ sizeBytes, depth })));
@@ -235,7 +240,7 @@ async function measureAll(
   return rows;
 }
 
-/** Goes through the device in order and round again, as a WAL does. */
+/** Goes through the device sequentially and wraps around, as a WAL does. */
 async function measure(
   operate: (offset: number) => Promise<void>,
   sizeBytes: number,

@@ -1,6 +1,7 @@
 /**
- * `weir wal format|inspect|verify DEVICE`: what an operator does with a WAL device before a broker has it, and when something is wrong with it. Only `format`
- * writes. Takes parsed arguments and gives text and exit code; the caller prints. Neighbours: `storage/wal/` (header, scan, verify), `native` through the functions given.
+ * `weir wal format|inspect|verify DEVICE`: the commands for a WAL device before a broker uses it, and when something is wrong with it. Only
+ * `format` writes. It takes parsed arguments and returns text and an exit code, which the caller prints. See also `storage/wal/` (header,
+ * scan, verify). It reaches `native` through the functions that are passed in.
  */
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
@@ -28,18 +29,21 @@ export interface WalCommandArguments {
   readonly subcommand: "format" | "inspect" | "verify";
   /** Path of the device or file. */
   readonly device: string;
-  /** `format` only: over whatever is there. */
+  /** For `format` only: overwrites any existing content. */
   readonly force?: boolean;
-  /** `format` only: a WAL that is there is kept. `force` then reaches only a block device with data of no known kind, as a new encrypted volume has. */
+  /**
+   * For `format` only: keeps an existing WAL. `force` then applies only to a block device with data of no known kind, such as a new
+   * encrypted volume.
+   */
   readonly ifBlank?: boolean;
   readonly output?: "table" | "json";
 }
 
 export interface WalCommandWorld {
-  /** Resolves when the device can be read, or its opening will say what is wrong. Says on stderr that it hangs. */
+  /** Resolves when the device can be read, or when opening it will report the error. Warns on stderr if it hangs. */
   awaitDevice(path: string): Promise<void>;
   inspectDevice(path: string): DeviceInspection;
-  /** Exclusive unless read-only. Throws a Trouble. */
+  /** Opens the device exclusively unless it is read-only. Throws a Trouble. */
   openDevice(path: string, options: { readonly readOnly: boolean }): WalDevice;
   readonly crc32c: Crc32c;
   readonly clock: Clock;
@@ -102,12 +106,12 @@ async function format(args: WalCommandArguments, inspection: DeviceInspection, w
   }
 }
 
-/** As `weir wal format --if-blank`, without output. Rejects with a Trouble. */
+/** Works like `weir wal format --if-blank`, without output. Rejects with a Trouble. */
 export async function formatIfBlank(device: string, force: boolean, world: WalCommandWorld): Promise<void> {
   await format({ subcommand: "format", device, force, ifBlank: true }, inspectPresent(device, world), world);
 }
 
-/** A device that cannot be read may still take a format. */
+/** A device that cannot be read may still be formatted. */
 async function holdsForeignData(device: WalDevice, { crc32c }: WalCommandWorld): Promise<boolean> {
   return (await readDeviceContent(device, "block", crc32c).catch(ignoreTrouble))?.kind === "foreign";
 }
@@ -243,7 +247,7 @@ function done(args: WalCommandArguments, fields: Fields, exitCode: 0 | 1): Comma
   return { exitCode, stdout: args.output === "json" ? `${JSON.stringify(fields)}\n` : renderTable(fields), stderr: "" };
 }
 
-/** One "name  value" line a field; a list gets a line an item. */
+/** Prints one "name value" line for each field, and one line for each item of a list. */
 function renderTable(fields: Fields): string {
   const rows: [string, string][] = [];
   for (const [name, value] of Object.entries(fields)) {

@@ -8,7 +8,9 @@ import type { WalHeader } from "../../storage/wal/wal-format.ts";
 
 type Row = Readonly<Record<string, string | number | null>>;
 
-/** Nothing for a device without regions. The state of a copy is "open" also after a crash of its holder, which could not close it. */
+/**
+ * Returns nothing for a device without regions. The state of a copy is "open" also after a crash of its holder, which could not close it.
+ */
 export async function describeRegions(
   device: WalDevice,
   { regionBlocks }: WalHeader,
@@ -28,7 +30,7 @@ export async function describeRegions(
   return { regionBytes: regionBlocks * WAL_BLOCK_BYTES, regions };
 }
 
-/** A row for each region that is not free. */
+/** Returns a row for each region that is not free. */
 export async function verifyCopies(
   device: WalDevice,
   { regionBlocks }: WalHeader,

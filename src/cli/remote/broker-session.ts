@@ -50,17 +50,19 @@ export type RegistryUse = "needed" | "by-option" | "optional";
 
 export interface BrokerSession {
   readonly client: KafkaClient;
-  /** Undefined: the brokers' own. */
+  /** Undefined selects the brokers' own registry. */
   readonly registry: HttpRegistry | undefined;
   /** Absent: the subcommand reads no client properties itself. */
   readonly properties?: OwnProperties | undefined;
   readonly output: OutputForm;
-  /** Resolves when stdout has taken it; false when it takes nothing any more. Only bytes are not escaped. */
+  /**
+   * Resolves when stdout has accepted the data, or with false if stdout accepts nothing any more. Strings are escaped, and bytes are not.
+   */
   print(data: string | Uint8Array): Promise<boolean>;
   warn(text: string): void;
 }
 
-/** `option` has named the file. Throws a Trouble. */
+/** `option` is the option that named the file. Throws a Trouble. */
 export function readSettingsOf(
   flags: Omit<BrokerFlags, "output">,
   option: string,
@@ -96,7 +98,7 @@ function readSubcommandSettings(flags: BrokerFlags, use: RegistryUse | undefined
 /** A subcommand. It resolves with its exit code, or with nothing for 0. */
 export type Subcommand = (session: BrokerSession) => Promise<number> | Promise<void>;
 
-/** Runs a subcommand and gives its exit code. Rejects with a Trouble. */
+/** Runs a subcommand and returns its exit code. Rejects with a Trouble. */
 export async function withBroker(
   flags: BrokerFlags,
   subcommand: Subcommand,
@@ -130,7 +132,7 @@ export function makeClient({
   properties: _properties,
   ...settings
 }: ClientSettings & Pick<KafkaClientOptions, "namePrefix" | "usesShortNames">): KafkaClient {
-  // A pause between two tries must not be taken for the end of the program.
+  // The clock's timers keep the process alive during the backoff between two attempts.
   const clock = new SystemClock({ holdsProcess: true });
   const transport = new BunTransport(endWithBug);
   const statusPath = findStatusPath(readProcessEnvironment());
@@ -141,7 +143,7 @@ export function makeClient({
     random: new SystemRandom(),
     softwareVersion: VERSION,
   };
-  // Responses come in order, so the question needs connections of its own.
+  // Responses arrive in request order, so this request needs its own connections.
   const readReports: ReadReports = async () => {
     const stop = new AbortController();
     const asking = askBrokersById(new KafkaClient({ ...options, signal: stop.signal }), {});

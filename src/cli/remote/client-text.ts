@@ -1,4 +1,6 @@
-/** Texts that clients have chosen, for a terminal. They cannot command it, reorder a line, begin another or flood the screen. */
+/**
+ * Escapes texts that clients have chosen, so that they cannot control the terminal, reorder a line, start a new line or flood the screen.
+ */
 
 import { listSome } from "../../base/text/list-some.ts";
 import { escapeControls } from "../../base/trouble.ts";
@@ -11,7 +13,7 @@ export const NAME_CHARACTERS = 256;
 export const SENTENCE_CHARACTERS = 1000;
 const NAMED_APPLICATIONS = 5;
 
-/** JSON keeps its value. */
+/** Escapes invisible characters without changing the value of JSON. */
 export function escapeInvisible(text: string): string {
   return text.replace(INVISIBLE, (mark) => `\\u${mark.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
@@ -30,19 +32,19 @@ export const showFirst = ([first = "", ...others]: readonly string[]): string =>
 
 type ApplicationName = Omit<NamedApplication, "id"> & { readonly addresses?: readonly string[] };
 
-/** "checkout (user alice)", or "a client at 10.0.0.7 (not authenticated)". */
+/** Returns for example "checkout (user alice)", or "a client at 10.0.0.7 (not authenticated)". */
 export function nameApplication({ principal, clientId, addresses }: ApplicationName): string {
   const unnamed = addresses === undefined ? "a client without an id" : `a client at ${showFirst(addresses)}`;
   const name = clientId === null ? unnamed : showClientId(clientId, NAME_CHARACTERS);
   return `${name} ${principal === null ? showUser(null, 0) : `(user ${showUser(principal, NAME_CHARACTERS)})`}`;
 }
 
-/** The first few, and how many others there are. */
+/** Names the first few applications, and counts the others. */
 export function nameApplications(applications: readonly ApplicationName[]): string {
   return listSome(applications, NAMED_APPLICATIONS, { show: nameApplication, and: ", and" });
 }
 
-/** "Application: checkout (user alice)". No line if there is none. */
+/** Returns a line such as "Application: checkout (user alice)", or no line if there is no application. */
 export function listApplicationLines(applications: readonly ApplicationName[]): string[] {
   return applications.length === 0
     ? []

@@ -64,7 +64,7 @@ export async function describeCluster(session: BrokerSession): Promise<void> {
   connection.expectNotCutOff();
 }
 
-/** Undefined: the server is no Weir with a console, or the brokers cannot be asked now. The command succeeds all the same. */
+/** Returns undefined if the server is not a Weir with a console, or the brokers cannot be asked now. The command still succeeds. */
 async function tryJudge({ client, warn }: BrokerSession): Promise<Judgement | undefined> {
   try {
     return (await readAttention(client, await askBrokersById(client, { isSurveyed: true }))).judgement;
@@ -81,7 +81,7 @@ function renderJudgement({ health, attention }: Judgement): string {
   return `${verdict}${isCalm ? " Nothing needs your attention." : ""}\n${renderAttention(attention)}`;
 }
 
-/** Servers that say nothing of WALs, like Apache Kafka, have dashes there. */
+/** For servers that report no WALs, such as Apache Kafka, the WAL columns show dashes. */
 export async function listBrokers({ client, output, print }: BrokerSession, isWide: boolean): Promise<void> {
   const { cluster, topics, failures, connection } = await client.retrying(async () => {
     const connection = await client.any();
@@ -145,7 +145,7 @@ export async function listBrokers({ client, output, print }: BrokerSession, isWi
         ...(isWide ? [busy] : []),
       ];
     });
-    // NOTE has blanks, so scripts count VERSION and COMMIT from the end of the line. A new column needs --wide.
+    // NOTE contains spaces, so scripts count VERSION and COMMIT from the end of the line. A new column needs --wide.
     const columns = ["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS, "version", "commit"];
     await print(renderTable(isWide ? [...columns, "busy"] : columns, cells));
     const recent = judgeFailures(failures, reports);

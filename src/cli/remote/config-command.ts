@@ -24,7 +24,7 @@ const RESOURCE_TYPES: Readonly<Record<string, number>> = {
   broker: ConfigResourceType.BROKER,
   group: ConfigResourceType.GROUP,
 };
-/** What all brokers are called here; Kafka's protocol names them with nothing. */
+/** The name for all brokers on the command line. Kafka's protocol uses the empty name. */
 const ALL_BROKERS = "all";
 
 interface Resource extends ConfigResource {
@@ -43,7 +43,7 @@ function findResource(kind: string, name: string): Resource {
   return { kind, name, title: `${kind} ${name}`, resourceType, resourceName: kind === "broker" && name === ALL_BROKERS ? "" : name };
 }
 
-/** Without `showAll` only what is not Kafka's default. */
+/** Without `showAll`, it shows only the settings that differ from Kafka's defaults. */
 export async function describeConfig(session: BrokerSession, kind: string, name: string, showAll: boolean): Promise<void> {
   const { client, output, print } = session;
   const resource = findResource(kind, name);
@@ -66,7 +66,7 @@ export async function setConfigs(session: BrokerSession, request: ChangeRequest,
   return alter(session, request, changes);
 }
 
-/** Back to the default. */
+/** Resets the settings to their defaults. */
 export function unsetConfigs(session: BrokerSession, request: ChangeRequest, keys: readonly string[]): Promise<void> {
   return alter(
     session,

@@ -1,6 +1,6 @@
 /**
- * Leads a command that runs in a broker's container to that broker. An advertised address is often valid only outside. With
- * `-p 19092:9092`, for example, the broker advertises 127.0.0.1:19092, and nothing listens there in the container.
+ * Routes a command that runs in a broker's container to that broker. An advertised address is often valid only outside. With `-p
+ * 19092:9092`, for example, the broker advertises 127.0.0.1:19092, and nothing listens there in the container.
  */
 import type { Transport } from "../../base/transport.ts";
 import type { Place } from "../../client/client-connection.ts";
@@ -19,7 +19,10 @@ function toInside({ opened: { host, port } }: LocalListener): Place {
   return { host: host === "" || host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host, port };
 }
 
-/** The listener through which the client enters. Undefined: it connects to something else, such as another cluster. */
+/**
+ * Finds the listener that the client bootstraps through. Returns undefined if the client connects to something else, such as another
+ * cluster.
+ */
 function findEntry(statuses: readonly LocalStatus[], { bootstrap, tls, login }: Client): LocalListener | undefined {
   const all = statuses.flatMap(({ listeners = [] }) => listeners);
   const findAt = (toPlace: (listener: LocalListener) => Place, listeners = all) =>
@@ -32,7 +35,7 @@ function findEntry(statuses: readonly LocalStatus[], { bootstrap, tls, login }: 
   return findAt(toInside, between) ?? between[0] ?? findAt(toInside, usable) ?? usable[0] ?? findAt(toInside) ?? all[0];
 }
 
-/** Where a connection to `place` goes. */
+/** Returns the address that a connection to `place` really goes to. */
 export function routeInContainer(statuses: readonly LocalStatus[], client: Client, place: Place): Place {
   const entry = findEntry(statuses, client);
   if (entry === undefined) return place;

@@ -13,7 +13,7 @@ export interface RemainingReplica {
 
 const POLL_MS = 200;
 const WAIT_MS = 60_000;
-/** A place that has just failed is tried again within 3 s. */
+/** How long to wait while a replica has no place to move to. A place that has just failed is retried within 3 s. */
 const NO_PLACE_WAIT_MS = 4_000;
 
 /** Waits until the replicas have left a broker that is kept empty, unless they cannot. Returns those that are still there. */

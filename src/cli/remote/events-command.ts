@@ -9,7 +9,7 @@ import { renderTime } from "./render-attention.ts";
 export async function listEvents({ client, output, print, warn }: BrokerSession, question: EventRequest): Promise<void> {
   const report = await client.retrying(() => readClusterEvents(client, question));
   if (report === undefined) throw unsupported("report its events");
-  // The newest is the last line, which stays on the screen.
+  // The newest event is printed last, so that it stays on the screen.
   const events = report.events.toReversed();
   if (output === "json") await print(renderJson(events.map(({ atMs, ...event }) => ({ time: new Date(atMs).toISOString(), ...event }))));
   else {

@@ -12,24 +12,24 @@ import { newFeatureUpdateKey, newUpdateFeaturesRequest, updateFeaturesApi } from
 import { renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
-/** By what a user asks for. */
+/** Maps the user's request to Kafka's upgrade type. */
 const UPGRADE_TYPES = {
   upgrade: UpgradeType.UPGRADE,
   downgrade: UpgradeType.SAFE_DOWNGRADE,
   "unsafe downgrade": UpgradeType.UNSAFE_DOWNGRADE,
 } as const;
-/** The first version with the kind of a downgrade, and with asking without changing. */
+/** The first UpdateFeatures version that has the upgrade type and a validate-only mode. */
 const FIRST_WITH_UPGRADE_TYPE = 1;
 
 export interface FeatureLevel {
   readonly name: string;
-  /** Finalised; 0: not in force. */
+  /** The finalized level. 0 means that the feature is disabled. */
   readonly level: number;
   readonly minVersion: number;
   readonly maxVersion: number;
 }
 
-/** What the broker supports, with the cluster's levels; in the broker's order. */
+/** Lists the features that the broker supports, in its order, with the cluster's levels. */
 export function readFeatureLevels({ supportedFeatures, finalizedFeatures }: ApiVersionsResponse): readonly FeatureLevel[] {
   const levels = new Map(finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
   return supportedFeatures.map(({ name, minVersion, maxVersion }) => ({ name, level: levels.get(name) ?? 0, minVersion, maxVersion }));
@@ -40,7 +40,7 @@ export function renderFeatureLevels(features: readonly FeatureLevel[]): string {
   return renderTable(["feature", "level", "min", "max"], rows);
 }
 
-/** In order of name. */
+/** Returns the features, sorted by name. */
 function listFeatures({ versions }: ClientConnection): readonly FeatureLevel[] {
   return [...readFeatureLevels(versions)].sort((left, right) => (left.name < right.name ? -1 : 1));
 }
@@ -57,7 +57,7 @@ export async function describeFeatures({ client, output, print }: BrokerSession)
   );
 }
 
-/** "latest": the highest level that the broker supports, of every feature. All change or none. */
+/** "latest" selects the highest level that the broker supports for every feature. Either all features change, or none. */
 export async function changeFeatures(
   session: BrokerSession,
   named: readonly string[] | "latest",
@@ -91,7 +91,7 @@ export async function changeFeatures(
   await print(output === "json" ? renderJson({ features: changed, dryRun: isDryRun, note, effects }) : lines.join(""));
 }
 
-/** "group.version=1". Throws a Trouble with exit code 2. */
+/** Parses a text such as "group.version=1". Throws a Trouble with exit code 2. */
 export function parseLevel(text: string): { readonly name: string; readonly level: number } {
   const [, name = "", level = ""] = /^([^=\s]+)=(\d{1,5})$/.exec(text) ?? [];
   if (name !== "" && Number(level) < 2 ** 15) return { name, level: Number(level) };

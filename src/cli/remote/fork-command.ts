@@ -25,9 +25,9 @@ export interface ForkArguments {
   readonly name: string;
   readonly at: string;
   readonly withGroup: readonly string[];
-  /** "KEY=VALUE" each. */
+  /** Each entry is "KEY=VALUE". */
   readonly config: readonly string[];
-  /** With what log compaction has removed. */
+  /** Whether the fork includes the records that log compaction has removed. */
   readonly isUncleaned: boolean;
 }
 
@@ -43,7 +43,7 @@ export async function forkTopic({ client, output, print, warn }: BrokerSession, 
   }
   if (fork.tableWarning !== undefined) warn(fork.tableWarning);
   for (const warning of await findCopyWarnings(client, { source, name })) warn(warning);
-  // Whoever may not see settings sees the fork's end.
+  // A user who may not describe settings gets the fork's end offsets instead.
   const forkedAt = fork.forkedAt ?? (await client.retrying(async () => readOffsets(client, (await client.topics([name]))[0]!, LATEST)));
   const { completeFrom } = fork;
   for (const group of groups) await client.retrying(() => copyOffsets(client, group, source, name, forkedAt));
@@ -71,7 +71,7 @@ async function forkAsAsked(client: KafkaClient, { source, name, at, config, isUn
   return createFork(client, topic, { name, settings, at: point, isUncleaned });
 }
 
-/** An offset behind the fork's beginning becomes that one: what the group has read there is not in the fork. */
+/** An offset after the fork point is lowered to that point, because the records that the group has read beyond it are not in the fork. */
 async function copyOffsets(client: KafkaClient, groupId: string, source: string, name: string, forkedAt: Offsets): Promise<void> {
   const committed = (await readCommitted(client, groupId)).find((topic) => topic.name === source)?.partitions ?? [];
   const partitions = committed.flatMap(({ partitionIndex, committedOffset, metadata }) => {
@@ -99,7 +99,10 @@ async function copyOffsets(client: KafkaClient, groupId: string, source: string,
   }
 }
 
-/** Only the start offsets: records above them that are finished in the source are delivered again from the fork. False: the group has none. */
+/**
+ * Copies only the start offsets, so records above them that are finished in the source are delivered again from the fork. Returns false if
+ * the group has none.
+ */
 async function copyShareStarts(client: KafkaClient, groupId: string, source: string, name: string, forkedAt: Offsets): Promise<boolean> {
   const starts = (await readShareStarts(client, groupId)).flatMap(({ topic, partition, start }) => {
     const end = forkedAt.get(partition);

@@ -4,8 +4,8 @@ import type { OnMissing } from "../../client/admin/groups/partition-bounds.ts";
 import type { BrokerSession } from "./broker-session.ts";
 
 /**
- * Asks for everything, with retries. If that fails, asks once more for what can be had, warns of the rest, and gives exit code 1.
- * Rejects with a Trouble when there is nothing.
+ * Reads everything, with retries. If that fails, it reads once more whatever is available, warns of the rest, and returns exit code 1.
+ * Rejects with a Trouble if nothing is available.
  */
 export async function readKnown<Found>(
   { client, warn }: Pick<BrokerSession, "client" | "warn">,

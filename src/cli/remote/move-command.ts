@@ -20,9 +20,9 @@ import type { BrokerSession } from "./broker-session.ts";
 import { awaitReplicas, renderReplicas } from "./drain-replicas.ts";
 
 const POLL_MS = 200;
-/** The broker that is asked may learn of a new owner a moment after the move has ended. */
+/** The maximum number of polls after a move has ended. The broker that is asked may learn of the new leader a moment later. */
 const MAX_GONE_POLLS = 25;
-/** Topics may be created, and get partitions on the broker, while it is drained. */
+/** The maximum number of drain rounds. Topics may be created, and get partitions on the broker, while it is drained. */
 const MAX_DRAIN_ROUNDS = 10;
 
 export async function movePartitions(session: BrokerSession, names: readonly string[], to: number): Promise<void> {
@@ -49,7 +49,7 @@ export async function drainBroker(session: BrokerSession, nodeId: number, isKept
     const { topics, moves } = plan;
     if (isKeptEmpty && round === 0) await orderMark(client, { nodeId, isKeptEmpty });
     const hidden = moves.length === 0 ? await client.retrying(() => countRemaining(client, nodeId, topics)) : 0;
-    // They may be of a topic that was created a moment ago, which the next round sees.
+    // The hidden partitions may belong to a topic that was created a moment ago, which the next round sees.
     if (hidden > 0 && hiddenBefore > 0) throw hiddenTrouble(nodeId, hidden, moved);
     hiddenBefore = hidden;
     if (hidden > 0) continue;
@@ -93,7 +93,7 @@ function hiddenTrouble(nodeId: number, hidden: number, moved: number): Trouble {
   );
 }
 
-/** "orders" or "orders:0,3". Throws Trouble "usage". */
+/** Parses "orders" or "orders:0,3". Throws Trouble "usage". */
 function parseName(text: string): { readonly topic: string; readonly partitions: readonly number[] | undefined } {
   const [topic = "", list, ...rest] = text.split(":");
   if (topic === "" || rest.length > 0 || (list !== undefined && !/^\d{1,9}(?:,\d{1,9})*$/.test(list)))
@@ -128,7 +128,7 @@ async function awaitMoves(session: BrokerSession, moves: readonly Move[]): Promi
   }
 }
 
-/** "TOPIC:PARTITION" of each move that has not ended, whoever asked for it. */
+/** Returns "TOPIC:PARTITION" for each ongoing move, regardless of who requested it. */
 async function listUnderWay({ client }: BrokerSession): Promise<ReadonlySet<string>> {
   const connection = await client.any();
   const answer = await connection.request(listPartitionReassignmentsApi, newListPartitionReassignmentsRequest({ topics: null }));

@@ -4,7 +4,7 @@ import { lossNotAccepted, renderJson, renderLines } from "../output.ts";
 import { renderTrouble, writeLine } from "../terminal.ts";
 import { adviseMember, type BrokerSession } from "./broker-session.ts";
 
-/** Prints what was deleted, and a line on stderr for each failure. Gives the exit code. */
+/** Prints what was deleted, and a line on stderr for each failure. Returns the exit code. */
 export async function reportDeletions(
   { client, output, print }: BrokerSession,
   noun: string,

@@ -7,7 +7,7 @@ import type { StatsReport } from "../../protocol/stats-report.ts";
 
 type Reports = readonly (readonly [broker: number, report: Pick<StatsReport, "vitals">])[];
 
-/** Gives what the brokers report. It does not reject. */
+/** Returns what the brokers report. It does not reject. */
 export type ReadReports = () => Promise<Reports>;
 
 const ASK_EVERY_MS = 1_500;

@@ -18,7 +18,7 @@ export interface DataLossFlags {
   readonly acceptDataLoss: boolean;
 }
 
-/** A time so far ahead is still exact in a number. */
+/** The maximum duration. A time this far ahead is still exact in a JavaScript number. */
 const LONGEST_MS = 10 ** 15;
 
 export const collect = (value: string, previous: readonly string[]): readonly string[] => [...previous, value];
@@ -63,7 +63,7 @@ export function parseOneOf<const Word extends string>(name: string, words: reado
   };
 }
 
-/** Milliseconds of "1500" or "10min". */
+/** Parses a duration such as "1500" or "10min" into milliseconds. */
 export function parseDuration(name: string, leastMs: number): (text: string) => number {
   return (text) => {
     const amount = parseAmount(text, "ms");

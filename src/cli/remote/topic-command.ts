@@ -30,7 +30,7 @@ import { readKnown } from "./known-answers.ts";
 import { checkRowLosses, reportDeletions } from "./outcomes.ts";
 import { renderAttention } from "./render-attention.ts";
 
-/** A server that reports no summaries, such as Apache Kafka, has dashes there. */
+/** For a server that reports no summaries, such as Apache Kafka, those columns show dashes. */
 export async function listTopics({ client, output, print }: BrokerSession, showInternal: boolean): Promise<void> {
   const all = await client.retrying(() => client.topics(null));
   const topics = all.filter((topic) => showInternal || !topic.isInternal).sort((left, right) => (left.name < right.name ? -1 : 1));
@@ -54,13 +54,13 @@ export async function listTopics({ client, output, print }: BrokerSession, showI
 
 export interface CreateTopicArguments {
   readonly name: string;
-  /** undefined: the broker's default. */
+  /** Undefined selects the broker's default. */
   readonly partitions: number | undefined;
   readonly replicationFactor: number | undefined;
-  /** "KEY=VALUE" each. */
+  /** Each entry is "KEY=VALUE". */
   readonly configs: readonly string[];
   readonly ifNotExists: boolean;
-  /** For a broker that is still starting, in milliseconds. */
+  /** How long to wait for a broker that is still starting, in milliseconds. */
   readonly wait?: number;
 }
 
@@ -95,7 +95,7 @@ async function awaitBroker(client: KafkaClient, waitMs: number): Promise<void> {
   while (clock.monotonicMs() < endMs) {
     const outcome = await withDeadline(clock, endMs - clock.monotonicMs(), client.controller().catch(keepTrouble));
     if (!(outcome instanceof Trouble)) return;
-    // A wrong password stays wrong.
+    // Retrying does not fix an error such as a wrong password.
     if (!outcome.retryable) throw outcome;
     await clock.sleep(ASK_EVERY_MS);
   }
@@ -116,7 +116,7 @@ export async function describeTopics(session: BrokerSession, names: readonly str
     const whole = topics.filter(({ name }) => !restoring.includes(name));
     const reading = Promise.all([EARLIEST, LATEST].map((place) => readPlaces(client, whole, place, onMissing)));
     const [starts, ends] = await reading.catch(async (error: unknown) => {
-      // Such a topic has no offsets to show, so the next try leaves it out.
+      // A topic that is being restored has no offsets to show, so the next attempt leaves it out.
       if (codeOf(error) === "not-leader-or-follower") restoring = await listRestoring(client, topics);
       throw error;
     });
@@ -166,7 +166,7 @@ export async function describeTopics(session: BrokerSession, names: readonly str
 }
 
 export interface DeleteOptions {
-  /** A topic that does not exist is left out instead of a failure. */
+  /** If true, a topic that does not exist is skipped instead of causing a failure. */
   readonly ifExists: boolean;
   readonly purge: boolean;
   readonly acceptDataLoss?: boolean;
@@ -191,7 +191,7 @@ export async function deleteTopics(
     if (open[0] !== undefined) throw troubles.get(open[0]);
   };
   await client.retrying(tryOpen).catch((error: unknown) => {
-    // After the first answer, each topic that is still open has a failure of its own.
+    // After the first response, each remaining topic has a failure of its own.
     if (!(error instanceof Trouble) || failures.size === 0) throw error;
   });
   const getUndo = purge || deleted.length === 0 ? () => PURGED : await findUndo(client);
@@ -205,7 +205,7 @@ export async function deleteTopics(
 
 const PURGED: Undo = { undeleteMs: 0, obstacle: "A purge keeps nothing, and removes earlier deleted topics of that name too." };
 
-/** On stderr, because scripts read stdout. */
+/** Writes to stderr, because scripts read stdout. */
 function reportUndo({ warn, output }: BrokerSession, name: string, undo: Undo | undefined): void {
   if (undo === undefined) warn(`it is not known whether topic ${name} can be undeleted; see \`weir topic list --deleted\``);
   else if (undo.undeleteMs === 0) warn(`the deletion of topic ${name} and its records cannot be undone. ${undo.obstacle}`);

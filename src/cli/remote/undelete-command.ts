@@ -12,9 +12,9 @@ import { parseTopicConfig } from "./topic-command.ts";
 
 export interface UndeleteFlags {
   readonly as?: string;
-  /** Absent: the newest of that name. */
+  /** If absent, the newest deleted topic of that name is chosen. */
   readonly id?: string;
-  /** "KEY=VALUE" each. */
+  /** Each entry is "KEY=VALUE". */
   readonly config: readonly string[];
 }
 

@@ -7,11 +7,11 @@ export const SERVICE = {
   unsetVariables: ["BUN_BE_BUN", "BUN_OPTIONS", "NODE_OPTIONS"],
 } as const;
 
-/** A comment, or a name with its quoted parts and its unquoted rest. A quote is special only before that rest. */
+/** Matches a comment, or a name with its quoted parts and its unquoted rest. A quote is special only before that rest. */
 const ENTRY = /^[ \t]*(?:[#;].*|([^=\n]+)=((?:[ \t]*(?:'[^']*'|"(?:\\[\s\S]|[^"\\])*"))*)[ \t]*((?:\\[\s\S]|[^\\\n])*))/gm;
 const QUOTED = /'([^']*)'|"((?:\\[\s\S]|[^"\\])*)"/g;
 
-/** As systemd.exec(5) describes it. This is no shell: it expands nothing, and ignores a line that begins with `export`. */
+/** Parses the file as systemd.exec(5) describes. Unlike a shell, it expands nothing, and ignores a line that begins with `export`. */
 export function parseEnvironmentFile(text: string): Record<string, string> {
   const resolveEscape = (_: string, character: string): string => (character === "\n" ? "" : character);
   const variables: Record<string, string> = {};

@@ -8,7 +8,7 @@ import { writeLine } from "../terminal.ts";
 import type { SetupWorld } from "./volume-setup.ts";
 
 const COMMAND_TIMEOUT_MS = 180_000;
-/** As a shell reports it. */
+/** The exit code for a missing program, as a shell reports it. */
 const NOT_FOUND = 127;
 
 export function makeSetupWorld(isConfirmed: boolean): SetupWorld {

@@ -10,7 +10,7 @@ import { toText } from "../../protocol/causes/conditions.ts";
 import type { EventName } from "../../telemetry/events.ts";
 import { warn, writeLine } from "../terminal.ts";
 
-/** Their messages say what a start does or waits for. */
+/** The log events whose messages say what a start is doing or waiting for. */
 const START_EVENTS: ReadonlySet<string> = new Set<EventName>([
   "broker.held",
   "broker.waiting",
@@ -23,7 +23,7 @@ const START_EVENTS: ReadonlySet<string> = new Set<EventName>([
 ]);
 
 export class StartStatus {
-  /** Undefined: nobody watches this process. */
+  /** Undefined if no watchdog monitors this process. */
   readonly watchdogMs: number | undefined;
   /** The longest time that a stop takes. */
   drainMs = 0;

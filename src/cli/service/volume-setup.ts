@@ -23,17 +23,17 @@ export interface SetupWorld extends WalCommandWorld {
   /** Replaces the file atomically, and creates its folder. */
   writeFile(path: string, text: string): void;
   print(line: string): void;
-  /** Resolves with true if nobody is to be asked. */
+  /** Resolves with true if there is nobody to ask. */
   confirm(question: string): Promise<boolean>;
 }
 
 interface Step {
   readonly text: string;
-  /** Absent: it is done already, or by another step. */
+  /** Absent if the step is already done, or another step does it. */
   readonly act?: () => unknown;
 }
 
-/** It comes after all rules that create the device's names. */
+/** The name sorts after all rules that create the device's names. */
 export const RULE_PATH = "/etc/udev/rules.d/99-weir.rules";
 export const DROP_IN_PATH = `/etc/systemd/system/${SERVICE.unit}.d/device.conf`;
 const HEADER = "# Written by `weir wal setup`, which replaces this file.\n";

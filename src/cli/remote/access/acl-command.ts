@@ -14,7 +14,7 @@ import { GROUPS_IGNORED, isGroup } from "../../../security/sasl/token-groups.ts"
 import { renderJson, renderLines, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 
-/** As the command line has them. */
+/** The options as given on the command line. */
 export interface AclWords {
   readonly topic: readonly string[];
   readonly group: readonly string[];
@@ -63,7 +63,7 @@ export async function addAndReport(session: BrokerSession, acls: readonly Acl[])
 
 async function warnOfGroups({ client, warn }: BrokerSession, acls: readonly Acl[]): Promise<void> {
   if (!acls.some(({ principal }) => isGroup(principal))) return;
-  // Kafka has no format. The ACLs are stored, so a question that fails does not fail the command.
+  // Kafka has no cluster format. The ACLs are already stored, so a failure of this request does not fail the command.
   const format = await client.retrying(async () => askBroker(await client.any(), FORMAT_CALL, null)).catch(ignoreTrouble);
   if (format && !allows({ formatLevel: format.level }, "groupAcls")) warn(GROUPS_IGNORED);
 }
@@ -121,7 +121,10 @@ function listResources(words: AclWords): readonly Resource[] {
   ];
 }
 
-/** As kafka-acls.sh: a role stands for what such a client needs, without one each resource gets the operations that are named, or all. */
+/**
+ * As in kafka-acls.sh, a role stands for the ACLs that such a client needs. Without a role, each resource gets the named operations, or
+ * all.
+ */
 function listPermissions(words: AclWords): readonly (Resource & { readonly operation: number })[] {
   const resources = listResources(words);
   if (resources.length === 0) throw usage("no resource is named", NAME_A_RESOURCE);
@@ -156,7 +159,7 @@ function listAcls(words: AclWords): readonly Acl[] {
     ...rulesFor(Permission.DENY, words.denyPrincipal, words.denyHost),
   ];
   return listPermissions(words).flatMap((right) => {
-    // The cluster has one name: a prefix means nothing there.
+    // The cluster resource has a single name, so a prefix has no meaning for it.
     const pattern = right.resourceType === CLUSTER ? PatternType.LITERAL : patternType;
     return rules.map((rule) => ({ ...right, ...rule, patternType: pattern }));
   });
@@ -176,7 +179,7 @@ function listFilters(words: AclWords, principals: readonly (string | null)[]): r
   );
 }
 
-/** "Read", "DescribeConfigs" and "DESCRIBE_CONFIGS". */
+/** Accepts spellings such as "Read", "DescribeConfigs" and "DESCRIBE_CONFIGS". */
 function parseOperation(text: string): number {
   const plain = (word: string): string => word.replaceAll(/[_-]/g, "").toLowerCase();
   const found = Object.entries(Operation).find(([name, operation]) => operation !== Operation.ANY && plain(name) === plain(text));

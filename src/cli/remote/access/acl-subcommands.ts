@@ -21,7 +21,7 @@ Examples:
 
 The brokers need authorizer.class.name. The flags of kafka-acls.sh work too.`;
 
-/** Those of kafka-acls.sh. */
+/** Adds the resource options of kafka-acls.sh. */
 function withResourceOptions(command: Command): Command {
   return withBrokerOptions(command)
     .option("--topic <name>", "a topic; every resource option can be repeated", collect, [])

@@ -13,7 +13,7 @@ import { addAndReport, renderAcls } from "./acl-command.ts";
 
 const { TOPIC, GROUP, TRANSACTIONAL_ID } = AclResource;
 
-/** As the command line has them. */
+/** The options as given on the command line. */
 export interface RoleWords {
   readonly user: readonly string[];
   readonly topic: readonly string[];

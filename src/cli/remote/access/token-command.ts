@@ -19,7 +19,7 @@ import { newRenewDelegationTokenRequest, renewDelegationTokenApi } from "../../.
 import { renderJson, renderTable } from "../../output.ts";
 import type { BrokerSession } from "../broker-session.ts";
 
-/** The broker's longest. */
+/** Selects the broker's maximum period. */
 const DEFAULT_PERIOD = -1n;
 const AT_ONCE = -1n;
 
@@ -40,7 +40,7 @@ export async function createToken(
     renewers: renewerPrincipal.map((renewer) => newCreatableRenewers(parsePrincipal(renewer))),
     maxLifetimeMs: maxLifeTimePeriod === undefined ? DEFAULT_PERIOD : BigInt(maxLifeTimePeriod),
   });
-  // Not tried again: a second token would be there that nobody knows of.
+  // The request is not retried, because that could create a second token that nobody knows of.
   const answer = await (await session.client.any()).request(createDelegationTokenApi, request, { min: owner === undefined ? 1 : 3 });
   expectNone(answer.errorCode, "no token was created");
   const [token] = (await describeTokens(session, null)).filter(({ tokenId }) => tokenId === answer.tokenId);
@@ -65,7 +65,7 @@ export async function removeToken(session: BrokerSession, id: string): Promise<v
   await session.client.retrying(async () => {
     const request = newExpireDelegationTokenRequest({ hmac, expiryTimePeriodMs: AT_ONCE });
     const { errorCode } = await (await session.client.any()).request(expireDelegationTokenApi, request);
-    // An earlier try has removed it.
+    // A token that is not found was removed by an earlier attempt.
     if (errorCode !== ErrorCodes.DELEGATION_TOKEN_NOT_FOUND) expectNone(errorCode, `token ${id}`);
   });
   await session.print(session.output === "json" ? renderJson({ removed: id }) : `removed: ${id}\n`);

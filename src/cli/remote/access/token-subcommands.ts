@@ -13,7 +13,7 @@ Examples:
 
 A client authenticates with the id as its user name and the HMAC as its password. The brokers need delegation.token.secret.key.`;
 
-/** A duration, or Kafka's -1 for the broker's own. */
+/** Parses a duration, or Kafka's -1 for the broker's default. */
 const parsePeriod = (name: string) => (text: string) => (text === "-1" ? -1 : parseDuration(name, 1)(text));
 
 export function addTokenSubcommands(program: Command, run: Run): void {

@@ -27,7 +27,7 @@ export interface Removal {
   readonly force: boolean;
 }
 
-/** Undefined: the cluster has no authorizer, or does not show its ACLs. */
+/** Returns undefined if the cluster has no authorizer, or does not show its ACLs. */
 const tryReadAcls = (client: KafkaClient, principal: string | null) => findAcls(client, [everythingOf(principal)]).catch(ignoreTrouble);
 
 export async function listUsers({ client, output, print }: BrokerSession): Promise<void> {
@@ -78,7 +78,7 @@ export async function changePassword(session: BrokerSession, given: string, requ
 export async function deleteUsers(session: BrokerSession, given: readonly string[], { ifExists, force }: Removal): Promise<number> {
   const { client, warn } = session;
   const own = client.options.login?.user;
-  // The command's own login must last until the end.
+  // The command's own user is deleted last, because its login must work until the end.
   const names = [...new Set(given.map(parseName))].sort((left, right) => Number(left === own) - Number(right === own));
   if (own !== undefined && names.includes(own) && !force)
     throw usage(

@@ -84,7 +84,7 @@ function stopOnSignals(bench: Bench, clock: Clock): void {
   };
   onStopSignal(clock, stop);
   if (isHangUpIgnored()) return;
-  // A terminal that closes can send SIGHUP several times. None of them skips the check or the removal.
+  // A terminal that closes can send SIGHUP several times. A repeated signal must not skip the check or the removal of the topic.
   process.on("SIGHUP", () => {
     if (stopCount === 0) stop();
   });

@@ -28,7 +28,7 @@ const MAX_RECORD_BYTES = 8 * 1024 * 1024;
 const MAX_RATE = 100_000_000;
 const LEAST_DURATION_MS = 1_000;
 const STALL_MS = 500;
-/** A record waits for the commit before it, for its own, and for the markers. */
+/** The stall threshold with transactions. A record waits for the previous commit, for its own commit, and for the markers. */
 const TRANSACTION_STALL_MS = 1_500;
 
 export interface BenchFlags extends BrokerFlags, Partial<Pick<BenchLoad, "rate" | "partitions" | "producers" | "groups" | "keys">> {

@@ -22,7 +22,7 @@ function showTime(ms: number): string {
   return `${ms / size}${unit}`;
 }
 
-/** It names the defaults too, so that another release repeats the same load. */
+/** The command includes the defaults, so that another release repeats the same load. */
 function renderCommand(load: BenchLoad, { bootstrapServer, commandConfig, commandProperty }: BrokerFlags): string {
   const options: (readonly [string, string | number | undefined])[] = [
     ["bootstrap-server", bootstrapServer && hideSecrets(bootstrapServer)],

@@ -26,14 +26,14 @@ export async function readWriters(client: KafkaClient, names: readonly string[])
   return (topic) => ({ writers: byTopic.get(topic)?.map(({ writer }) => writer) ?? [], writersMissingFrom });
 }
 
-/** One field for `renderFields`, or none if there is nothing to say. */
+/** Returns one field for `renderFields`, or none if there is nothing to say. */
 export function renderWriters({ writers, writersMissingFrom }: TopicWriters): (readonly [string, string])[] {
   if (writers === null) return [];
   const parts = [...(writers.length > 0 ? [nameApplications(writers)] : []), ...writersMissingFrom.map((id) => `unknown at broker ${id}`)];
   return parts.length === 0 ? [] : [["writers", parts.join(", ")]];
 }
 
-/** One note if applications have problems. It does not change the cluster's health. */
+/** Returns one note if applications have problems. It does not change the cluster's health. */
 export async function readFailingNote(client: KafkaClient): Promise<Attention[]> {
   const found = await readApplications(client, { isFailing: true }).catch(ignoreTrouble);
   const count = found?.applications.filter((application) => !isTool(application) && listProblems(application).length > 0).length ?? 0;

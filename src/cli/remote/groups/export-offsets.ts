@@ -5,7 +5,7 @@ import { readStored } from "../../../client/admin/groups/offset-plan.ts";
 import type { BrokerSession } from "../broker-session.ts";
 import { renderOffsetsFile } from "./offsets-file.ts";
 
-/** A part of the offsets would be taken for all of them, so the command writes all or fails. */
+/** A partial export would be mistaken for a complete one, so the command writes all offsets or fails. */
 export async function exportOffsets({ client, print, warn }: BrokerSession, groupId: string): Promise<void> {
   const stored = await client.retrying(async () => readStored(client, await readGroup(client, groupId)));
   const rows = [...stored.values()].flatMap(({ topic, partition, offset }) => (offset === null ? [] : { topic, partition, offset }));

@@ -43,7 +43,7 @@ export async function listGroups(session: BrokerSession): Promise<number> {
   });
   for (const reason of offline) session.warn(`not everything can be shown: ${reason}`);
   const [listed, exitCode] = [known.found, offline.size > 0 ? 1 : known.exitCode];
-  // The list is whole without the lag, so an offline partition neither delays it nor changes the exit code.
+  // The list is complete without the lag, so an offline partition neither delays it nor changes the exit code.
   const reasons: string[] = [];
   const onMissing = ({ message }: Trouble): void => void reasons.push(message);
   const lags = await readLags(client, listed, onMissing).catch((error: unknown) => onMissing(keepTrouble(error)));
@@ -68,7 +68,7 @@ function showTimes({ lagMs, committedAtMs }: Pick<LagCause, "lagMs" | "committed
   return [lagMs === null ? null : showElapsed(lagMs), committedAtMs === null ? null : `${showElapsed(nowMs - committedAtMs)} ago`];
 }
 
-/** What the table has a line for. JSON has all three. */
+/** What each row of the table stands for. The JSON output has all three. */
 export type GroupTable = "partitions" | "members" | "history";
 
 export async function describeGroup(session: BrokerSession, groupId: string, wanted: GroupTable = "partitions"): Promise<number> {
@@ -150,7 +150,7 @@ function showRows(rows: readonly (GroupRow & LagCause)[], nowMs: number): string
   return renderTable(header, cells);
 }
 
-/** A paragraph for each transaction that holds the group, and one for deleted records. */
+/** Returns a paragraph for each transaction that blocks the group, and one for deleted records. */
 function showCauses(rows: readonly LagCause[], getApplications: GetApplications): string {
   const byProducer = groupTransactions(listHolders(rows));
   const paragraphs = byProducer.slice(0, TRANSACTIONS_SHOWN).map(([open]) => {

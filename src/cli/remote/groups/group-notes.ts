@@ -46,7 +46,7 @@ function listRebalanceCells(event: GroupEventFields): Cell[] {
   return [duration, memberCount, ...[member.clientId, member.host, memberId].map((text) => showText(text, CELL_CHARACTERS))];
 }
 
-/** The latest `most` events, the latest first. Nothing if there is none. */
+/** Renders the latest `most` events, the latest first. Returns an empty string if there are none. */
 export function renderHistory(history: GroupHistoryFields | null, most = Number.POSITIVE_INFINITY): string {
   if (history === null || history.events.length === 0) return "";
   const [events, since] = [history.events, renderTime(history.sinceMs)];

@@ -1,6 +1,6 @@
 /**
- * The offsets of `weir consume --group`. The command does not join the group, so the coordinator takes its commits only while the group has no
- * members. A record is committed after stdout has taken it. So after a failure records can be printed again, and none is skipped.
+ * The offsets of `weir consume --group`. The command does not join the group, so the coordinator accepts its commits only while the group
+ * has no members. A record is committed after stdout has taken it. So after a failure records can be printed again, and none is skipped.
  */
 
 import { usage } from "../../../base/trouble.ts";
@@ -64,7 +64,7 @@ export class GroupProgress {
     return resumed;
   }
 
-  /** `next`: by partition, the offset after what was printed. */
+  /** `next` maps each partition to the offset after the last printed record. */
   async commit(
     next: ReadonlyMap<number, bigint>,
     failure = `the last records were printed and not committed for group ${this.#group.group}`,

@@ -7,7 +7,7 @@ import type { BrokerSession } from "../broker-session.ts";
 import { type Place, parsePlace, refuseTimeAsOffset, showTimeOf } from "../records/positions.ts";
 
 export interface OffsetFlags {
-  /** TOPIC or TOPIC:PARTITION,... Empty: the group's topics. */
+  /** Each entry is TOPIC or TOPIC:PARTITION,... An empty list selects the group's topics. */
   readonly topic: readonly string[];
   readonly dryRun: boolean;
 }

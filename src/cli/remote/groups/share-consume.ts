@@ -15,7 +15,7 @@ export interface ShareConsumeArguments extends Rendering, ConsumeLimits {
 }
 
 const MAX_RECORDS_OF_A_ROUND = 500;
-/** `--timeout-ms` counts from the assignment, or from this time after the start if none comes. */
+/** The maximum wait for an assignment. `--timeout-ms` counts from the assignment, or from the end of this wait. */
 const ASSIGNMENT_WAIT_MS = 15_000;
 
 export async function consumeShared(session: BrokerSession, args: ShareConsumeArguments): Promise<void> {
@@ -27,7 +27,7 @@ export async function consumeShared(session: BrokerSession, args: ShareConsumeAr
   const isStopping = watchForStop(clock);
   let left = args.maxMessages ?? Number.POSITIVE_INFINITY;
   let quietFromMs = clock.monotonicMs() + ASSIGNMENT_WAIT_MS;
-  // Each delivery counts against the limit of a record, so one record finds out whether stdout takes any.
+  // Each delivery counts against a record's delivery limit, so the first poll takes one record to test whether stdout accepts any.
   let roundRecords = 1;
   try {
     while (left > 0 && !isStopping()) {

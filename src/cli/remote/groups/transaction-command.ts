@@ -30,7 +30,7 @@ export function toTransactionJson(open: OpenTransaction, getApplications: GetApp
   return { topic, partition, firstOffset, waiting, state, transactionalId, producerId, ageMs, timesOutInMs, applications };
 }
 
-/** A line for each transactional id whose application is known. */
+/** Returns a line for each transactional id whose application is known. */
 export function renderOwners(transactions: readonly Pick<OpenTransaction, "transactionalId">[], getApplications: GetApplications): string {
   const ids = new Set(transactions.flatMap(({ transactionalId }) => transactionalId ?? []));
   const lines = [...ids].flatMap((transactionalId) => {

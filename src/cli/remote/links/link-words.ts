@@ -8,7 +8,7 @@ import { renderTrouble, writeLine } from "../../terminal.ts";
 /** The most lines for one kind of finding. JSON has all. */
 const MAX_LINES = 50;
 
-/** "0.4 s", "42 s", "5 min", "2 h 10 min". */
+/** Returns for example "0.4 s", "42 s", "5 min" or "2 h 10 min". */
 export function renderSeconds(seconds: number): string {
   if (seconds < 10) return `${Math.ceil(seconds * 10) / 10} s`;
   if (seconds < 120) return `${Math.ceil(seconds)} s`;
@@ -16,12 +16,12 @@ export function renderSeconds(seconds: number): string {
   return minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
 
-/** Rounded down, so that only a whole is 100 %. */
+/** Rounds down, so that only a complete share shows as 100 %. */
 export function renderShare(share: number): string {
   return `${Math.floor(share * 100)} %`;
 }
 
-/** "LABEL: MESSAGE; REMEDY (CODE)", one line. */
+/** Returns one line of the form "LABEL: MESSAGE; REMEDY (CODE)". */
 export function renderProblem(label: string, { code, message, remedy }: LinkProblem): string {
   const advice = remedy === undefined ? "" : `; ${remedy.replace(/\.$/, "")}`;
   return `${escapeControls(`${label}: ${message.replace(/\.$/, "")}${advice} (${code})`)}\n`;
@@ -32,7 +32,7 @@ export function withTopic(message: string, topic: string | undefined): string {
   return topic === undefined || message.includes(`topic ${topic}`) ? message : `topic ${topic}: ${message}`;
 }
 
-/** The line of a failure on stderr, for a command that goes on. */
+/** Writes a failure to stderr, for a command that continues. */
 export function reportFailure(problem: LinkProblem, topic?: string): void {
   const message = withTopic(problem.message, topic);
   writeLine(2, escapeControls(renderTrouble(new Trouble({ ...problem, message, retryable: false }))));

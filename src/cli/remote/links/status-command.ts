@@ -13,7 +13,7 @@ import type { BrokerSession } from "../broker-session.ts";
 import { renderLinkJson, renderNext, renderProblem, renderSeconds, renderShare, reportFailure } from "./link-words.ts";
 
 const POLL_MS = 500;
-/** The least time between two lines of progress. */
+/** The minimum interval between two progress lines. */
 const PROGRESS_MS = 5000;
 
 const isStuck = ({ state }: LinkedTopicStatus): boolean => state === "stopped" || state === "conflict";

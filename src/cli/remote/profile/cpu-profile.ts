@@ -4,7 +4,7 @@ interface CallFrame {
   readonly functionName: string;
   readonly scriptId: string;
   readonly url: string;
-  /** It counts from 0. A native function has -1. */
+  /** The line number counts from 0. A native function has -1. */
   readonly lineNumber: number;
   readonly columnNumber: number;
 }

@@ -1,7 +1,7 @@
 /**
  * `weir consume TOPIC`: records of assigned partitions to stdout. It ends at --max-messages, after --timeout-ms without a record, at the
- * ends that it has found at its start, or when nobody reads its output. Records of a partition come in order. Those of several are interleaved.
- * With --group it continues at the offsets of a group, and commits each round after it has printed it.
+ * ends that it has found at its start, or when nobody reads its output. Records of a partition come in order. Those of several are
+ * interleaved. With --group it continues at the offsets of a group, and commits the records of each poll after it has printed them.
  */
 
 import { countBigRecords } from "../../../base/collections/offset-gaps.ts";
@@ -27,24 +27,24 @@ export interface ConsumeLimits {
 }
 
 export interface ConsumeArguments extends Rendering, ConsumeLimits {
-  /** Empty: all. */
+  /** An empty list selects all partitions. */
   readonly partitions: readonly number[];
   readonly from: string;
-  /** Otherwise `from` is a default. */
+  /** Whether `--from` was given. Otherwise `from` is a default. */
   readonly hasFrom: boolean;
-  /** Its offsets precede `from`, and what is printed is committed. */
+  /** The group's offsets take precedence over `from`, and printed records are committed. */
   readonly group: string | undefined;
   readonly to: string | undefined;
   readonly last: number | undefined;
-  /** Otherwise it waits for new records. */
+  /** If false, the command waits for new records. */
   readonly untilEnd: boolean;
-  /** read_committed */
+  /** Whether the isolation level is read_committed. */
   readonly isCommitted: boolean;
 }
 
-/** The longest that a round waits for records. */
+/** The maximum time that a poll waits for records. */
 export const POLL_MS = 500;
-/** Most transactions end sooner, and are not worth a warning. */
+/** How long an open transaction blocks the read before a warning. Most transactions end sooner, and are not worth one. */
 const HELD_WARNING_MS = 3000;
 const ENDLESS = 2n ** 63n - 1n;
 
@@ -83,7 +83,7 @@ export async function findTopic(client: KafkaClient, name: string): Promise<Topi
   return topic;
 }
 
-/** A time that no record reaches is at the end. */
+/** A time that is later than all records resolves to the end offset. */
 async function findRanges({ client, warn }: BrokerSession, args: ConsumeArguments): Promise<{ topic: TopicInfo; ranges: Ranges }> {
   const nowMs = client.options.clock.wallMs();
   const [from, to] = [parsePlace("--from", args.from, nowMs), args.to === undefined ? undefined : parsePlace("--to", args.to, nowMs)];
@@ -97,7 +97,7 @@ async function findRanges({ client, warn }: BrokerSession, args: ConsumeArgument
       place.kind === "place"
         ? readOffsets(client, topic, place.timestamp, args.isCommitted)
         : new Map(topic.partitions.map(({ partition }) => [partition, place.offset]));
-    // The log's end is read first, so that a stable end below it proves an open transaction.
+    // The log end offset is read first, so that a last stable offset below it proves an open transaction.
     const logEnds = await readOffsets(client, topic, LATEST);
     const [starts, stops, ends] = await Promise.all([
       locate(from),
@@ -139,7 +139,7 @@ function isAfter(from: Place, to: Place): boolean {
 const listPlaces = (places: readonly string[]): string => listSome(places, 3, { and: ", and" });
 
 class RangeReader {
-  /** By partition: the offset after the last round, and after the transaction markers in it. */
+  /** Maps each partition to the offset after the last poll, including the transaction markers in it. */
   readonly reached = new Map<number, bigint>();
   /** By partition: the offset that was next when the timeout ended the read. */
   timedOutAt: ReadonlyMap<number, bigint> = new Map();
@@ -149,7 +149,7 @@ class RangeReader {
   readonly #printer: RecordPrinter;
   readonly #gaps: TopicGaps;
   readonly #showProgress: ShowProgress;
-  /** By partition: the stable end that it waits at. */
+  /** Maps each blocked partition to the last stable offset at which it waits. */
   readonly #waits = new Map<number, { readonly offset: bigint; warnAtMs: number }>();
   #readRecords = 0;
 
@@ -162,7 +162,7 @@ class RangeReader {
     this.#showProgress = makeProgress(session.client.options.clock);
   }
 
-  /** The matches of each round. */
+  /** Yields the matching records of each poll. */
   async *read(ranges: Ranges, timeoutMs = Number.POSITIVE_INFINITY): AsyncGenerator<readonly ConsumedRecord[]> {
     const { client } = this.#session;
     const { clock } = client.options;

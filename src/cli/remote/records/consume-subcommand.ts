@@ -209,7 +209,7 @@ function checkFlags(flags: ConsumeFlags, format: Format, searches: readonly Reco
   if (flags.nullMarker !== undefined && (format === "json" || format === "csv"))
     throw usage(`${format} marks null itself, so --null-marker has no effect`, "leave it out");
   if (flags.output === "json" && flags.format === "csv") throw usage("--format csv and --output json differ", "use one of them");
-  // Scripts rely on these two, as Kafka's console consumer ignores a separator too.
+  // Scripts rely on these two combinations, so they are only warnings. Kafka's console consumer ignores a separator too.
   if (flags.output === "json" && (flags.format ?? "json") !== "json") warn("--format has no effect with --output json");
   else if (flags.keySeparator !== undefined && format !== "key-value") warn("--key-separator has no effect without --format key-value");
 }

@@ -25,7 +25,7 @@ import { openCodec } from "../schemas/open-registry.ts";
 import type { DataLossFlags } from "../subcommand-options.ts";
 
 const POLL_MS = 500;
-/** The search fails if a partition that has a record to send sends none for this long. */
+/** The stall timeout. The search fails if a partition with unread records returns none within it. */
 const STALL_MS = 60_000;
 
 export async function emptyTopic(session: BrokerSession, name: string, { dryRun, acceptDataLoss }: DataLossFlags): Promise<number> {
@@ -51,7 +51,7 @@ export async function emptyTopic(session: BrokerSession, name: string, { dryRun,
 export interface DeleteKeyOptions {
   readonly keyDecoder: PlainDecoder | "schema";
   readonly dryRun: boolean;
-  /** Also if the topic is not compacted. */
+  /** Whether to proceed even if the topic is not compacted. */
   readonly force: boolean;
 }
 
@@ -146,7 +146,7 @@ async function readSetting(client: KafkaClient, topic: string, setting: string):
   return configs?.find(({ name }) => name === setting)?.value ?? null;
 }
 
-/** The committed records of all partitions, and then all records from an open transaction on. */
+/** Yields the committed records of all partitions, and then all records from an open transaction on. */
 async function* readAll(client: KafkaClient, topic: TopicInfo): AsyncGenerator<{ records: readonly ConsumedRecord[]; isStable: boolean }> {
   const { clock } = client.options;
   const locate = (place: bigint, isCommitted = false) =>

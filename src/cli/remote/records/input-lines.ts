@@ -11,7 +11,7 @@ type Encoding = "bytes" | "utf-16le" | "utf-16be";
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const UTF8_MARK = Buffer.from("\uFEFF");
-/** What a request of Kafka's default size can hold. */
+/** The maximum size of a line. It is what a request of Kafka's default maximum size can hold. */
 const MAX_LINE_BYTES = 100 * 1024 * 1024;
 /** The most bytes at the start of the input that are examined to detect its encoding. */
 const HEAD_BYTES = 64 * 1024;
@@ -25,9 +25,12 @@ export async function* readInput(open: () => Chunks): AsyncGenerator<Uint8Array>
   }
 }
 
-/** Lines without their end. A last line without one counts, and an empty rest does not. `isRaw`: a carriage return is no part of the end. */
+/**
+ * Yields lines without their line endings. A last line without an ending counts, unless it is empty. With `isRaw`, a carriage return is not
+ * part of the ending.
+ */
 export async function* readLines(chunks: Chunks, isRaw = false): AsyncGenerator<readonly Uint8Array[]> {
-  /** Pieces of a line that goes on in the next chunk: joined once, at its end. */
+  /** The pieces of a line that continues in the next chunk. They are joined once, at the end of the line. */
   let pieces: Uint8Array[] = [];
   let pieceBytes = 0;
   for await (const chunk of chunks) {
@@ -49,7 +52,10 @@ export async function* readLines(chunks: Chunks, isRaw = false): AsyncGenerator<
   if (pieceBytes > 0) yield [Buffer.concat(pieces)];
 }
 
-/** In place of lines: all of the input, or the items of its JSON array as they are written. Throws Trouble "usage" before it yields any. */
+/**
+ * Instead of lines, yields all of the input, or the items of its JSON array as they are written. Throws Trouble "usage" before it yields
+ * any.
+ */
 export async function* readWhole(chunks: Chunks, isArray: boolean): AsyncGenerator<readonly Uint8Array[]> {
   const pieces: Uint8Array[] = [];
   let bytes = 0;
@@ -70,7 +76,7 @@ export async function* readWhole(chunks: Chunks, isArray: boolean): AsyncGenerat
   if (items.length > 0) yield items;
 }
 
-/** Without a byte order mark, and UTF-16 as UTF-8. Throws Trouble "usage" after the last valid character of UTF-16. */
+/** Removes a byte order mark, and converts UTF-16 to UTF-8. Throws Trouble "usage" after the last valid character of UTF-16. */
 export async function* toUtf8(chunks: Chunks): AsyncGenerator<Uint8Array> {
   let pending: Buffer = Buffer.alloc(0);
   let encoding: Encoding | undefined;
@@ -121,7 +127,7 @@ function chooseEncoding(all: Buffer, isEnd: boolean): Encoding | undefined {
   for (const encoding of ["utf-16le", "utf-16be"] as const) {
     const text = fromUnits(head, encoding);
     const isMarked = text.startsWith("\uFEFF");
-    // Without a mark, only a first line of the letters below U+0100 is certain.
+    // Without a byte order mark, UTF-16 is certain only if the first line has only characters below U+0100.
     if (!isMarked && !/^[\t\r -~\xa0-\xff]+(?:\n|$)/.test(text)) continue;
     if (text.includes("\n")) return encoding;
     if (!isFinal) return undefined;

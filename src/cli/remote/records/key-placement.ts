@@ -12,13 +12,13 @@ import { loadAddon } from "../../../native/load-addon.ts";
 
 const SAMPLED_PARTITIONS = 16;
 const SAMPLE_BYTES = 16 * 1024;
-/** At each end of a partition. */
+/** The number of records that are sampled at each end of a partition. */
 const SAMPLE_RECORDS = 50;
 const FETCH_WAIT_MS = 500;
-/** A slow bucket must not hold up a write. */
+/** The timeout of the sampling. A slow bucket must not delay a write. */
 const SAMPLE_WITHIN_MS = 3000;
 
-/** Undefined: it has failed, or taken too long. */
+/** Returns undefined if the sampling has failed or timed out. */
 export function sampleKeys({ options }: KafkaClient, topic: string): Promise<readonly SampledKey[] | undefined> {
   // A fetch that waits would delay the records behind it on the same connection.
   const ended = new AbortController();
@@ -40,7 +40,7 @@ async function readSample(client: KafkaClient, name: string): Promise<readonly S
   const sample: SampledKey[] = [];
   for (const places of [oldest, newest]) {
     const consumer = new Consumer(client, topic, new Map(places), loadAddon());
-    // A fetch returns only one batch that is above its size, so other partitions can need another round.
+    // A fetch returns only one batch above its size limit, so other partitions can need another poll.
     while (consumer.positions.size > 0 && !client.options.signal?.aborted) {
       const before = new Map(consumer.positions);
       for (const records of Map.groupBy(await consumer.poll(FETCH_WAIT_MS, SAMPLE_BYTES), ({ partition }) => partition).values())

@@ -9,7 +9,7 @@ import type { TopicGaps } from "../../../client/admin/topics/read-gaps.ts";
 import type { ConsumedRecord } from "../../../client/consumer.ts";
 import { estimateBytes } from "../../../client/producer.ts";
 
-/** By partition. The end is not included. */
+/** An offset range for each partition. The end is exclusive. */
 export type Ranges = ReadonlyMap<number, { readonly start: bigint; readonly end: bigint }>;
 export type RecordPlace = Pick<ConsumedRecord, "partition" | "offset" | "timestamp">;
 
@@ -20,7 +20,7 @@ const MAX_SORTED = { records: 10_000, bytes: 128 * 1024 * 1024 };
 interface Tail {
   readonly partition: number;
   readonly start: bigint;
-  /** All from here on has been read. */
+  /** All records from this offset on have been read. */
   readFrom: bigint;
   windowOffsets: bigint;
   /** The newest first. */
@@ -81,7 +81,7 @@ function copyRecord(record: ConsumedRecord): ConsumedRecord {
   return { ...record, key: copy(record.key), value: copy(record.value), headers };
 }
 
-/** In the order of `places`. If they are too many or too large, only each partition is in order. */
+/** Yields the records in the order of `places`. If they are too many or too large, they are ordered only within each partition. */
 export async function* putInOrder(
   places: readonly RecordPlace[],
   rounds: AsyncIterable<readonly ConsumedRecord[]>,

@@ -6,7 +6,7 @@ import type { GivenRecord } from "../../../client/records/record-lines.ts";
 import type { RecordInput } from "../../../protocol/records.ts";
 
 export interface LineRecord extends GivenRecord {
-  /** From 1. */
+  /** The line number, counted from 1. */
   readonly line: number;
   readonly key: Uint8Array | null;
 }
@@ -42,7 +42,7 @@ export class LineSender {
     return [...this.counts.values()].reduce((sum, count) => sum + count, 0);
   }
 
-  /** Each partition goes on until its own first failure. Rejects with a Trouble about the earliest line that has failed. */
+  /** Each partition continues until its own first failure. Rejects with a Trouble about the earliest line that has failed. */
   async send(byPartition: ReadonlyMap<number, Batch>): Promise<void> {
     const stored: Batch[] = [];
     const failures: { readonly batch: Batch; readonly trouble: Trouble }[] = [];
@@ -70,7 +70,7 @@ export class LineSender {
     if (first === undefined) return;
     const [from, to] = [first.batch[0]!.line, first.batch.at(-1)!.line];
     const later = stored.flat().filter(({ line }) => line > from).length;
-    // A request without an answer may have been written.
+    // A request without a response may have been written.
     const doubtful = failures.reduce((sum, { batch, trouble }) => sum + (trouble.retryable ? batch.length : 0), 0);
     const doubt = doubtful === 0 ? "" : `, and ${doubtful} more may have been`;
     throw this.#explain(

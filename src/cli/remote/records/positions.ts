@@ -14,7 +14,7 @@ const TIME =
   /^(\d{4}-\d\d-\d\d)(?:[T ]\d\d?:\d\d(?::\d\d(?:\.\d+)?)?(?: ?[AP]M)? ?(Z|UTC|GMT|[ECMP][SD]T|(?:UTC|GMT)?[+-]\d\d(?::?\d\d)?)?)?$/i;
 const LAST_TIME_MS = 8_640_000_000_000_000n;
 
-/** "beginning", "latest", an offset ("17"), a time, or a duration before `nowMs` ("-1h"). */
+/** Parses "beginning", "latest", an offset ("17"), a time, or a duration before `nowMs` ("-1h"). */
 export function parsePlace(option: string, text: string, nowMs: number): Place {
   if (text === "beginning" || text === "earliest") return { kind: "place", timestamp: EARLIEST };
   if (text === "latest" || text === "end") return { kind: "place", timestamp: LATEST };
@@ -24,7 +24,7 @@ export function parsePlace(option: string, text: string, nowMs: number): Place {
 }
 
 function parseAgo(option: string, text: string, nowMs: number): bigint {
-  // Other tools take it for a number of records.
+  // Other tools read a negative number as a number of records.
   if (/^-\d+$/.test(text))
     throw invalidValue(option, text, `add a unit, as in ${text}min; \`weir consume --last ${text.slice(1)}\` prints the newest records`);
   const amount = parseAmount(text.slice(1), "ms");
@@ -34,11 +34,11 @@ function parseAgo(option: string, text: string, nowMs: number): bigint {
 
 interface TimeOptions {
   readonly remedy?: string;
-  /** True: a time of day is the next such moment, and not the last one. A time ago is rejected. */
+  /** If true, a time of day means its next occurrence instead of its last one, and a relative time in the past is rejected. */
   readonly isFuture?: boolean;
 }
 
-/** "2026-05-01T12:00:00Z", "@1767225600000", "03:00", "-1h" or the output of `date`, as milliseconds. */
+/** Parses "2026-05-01T12:00:00Z", "@1767225600000", "03:00", "-1h" or the output of `date` into milliseconds. */
 export function parseTime(
   option: string,
   text: string,
@@ -90,7 +90,7 @@ export function explainZone(text: string): string | undefined {
   return `"${text}" names no time zone, and is read as ${showTime(BigInt(Date.parse(text.trim())))}`;
 }
 
-/** As `explainZone`, and also for a time of day. `understood` is the time that was parsed from `text`. */
+/** Works like `explainZone`, and also for a time of day. `understood` is the time that was parsed from `text`. */
 export function explainTime(text: string, understood: string | undefined): string | undefined {
   return isTimeOfDay(text) ? `"${text}" is read as ${understood}` : explainZone(text);
 }

@@ -22,7 +22,7 @@ import { fillTemplate, hasLineFeed, type RecordTemplate } from "./record-templat
 export interface Decoders {
   readonly key: DecoderChoice | undefined;
   readonly value: DecoderChoice | undefined;
-  /** By name. The name undefined stands for all others. */
+  /** The decoders by header name. The key undefined stands for all other headers. */
   readonly headers: ReadonlyMap<string | undefined, DecoderChoice>;
 }
 
@@ -46,7 +46,7 @@ export interface Rendering {
 
 type Shown = readonly (ShownPart | undefined)[];
 
-/** JSON can be many times larger than its record. */
+/** The number of records that are decoded at once. JSON can be many times larger than its record. */
 const RECORDS_AT_ONCE = 2_000;
 const NEWLINE = Buffer.from("\n");
 
@@ -105,7 +105,7 @@ export class RecordPrinter {
     return matches;
   }
 
-  /** What a chosen decoder prints is found too. */
+  /** A search also matches the text that a chosen decoder prints. */
   #judge(filter: RecordFilter, record: ShownRecord, decoded: DecodedJson): Verdict {
     const verdict = judgeRecord(filter, record, decoded);
     const { decoders } = this.#args;
@@ -114,7 +114,7 @@ export class RecordPrinter {
     return judgeRecord(filter, record, { key: show("key"), value: show("value") }) === "match" ? "match" : verdict;
   }
 
-  /** Its answer is that of `session.print`. Rejects with a Trouble. */
+  /** Returns the result of `session.print`. Rejects with a Trouble. */
   async print(records: readonly ShownRecord[]): Promise<boolean> {
     const { print } = this.#session;
     const { format, decoding } = this.#args;

@@ -11,9 +11,9 @@ import type { LineRecord } from "./line-sender.ts";
 
 export interface Placement {
   readonly topic: string;
-  /** Undefined: by key, or any. */
+  /** If undefined, a record goes to the partition of its key, or to any partition. */
   readonly partition: number | undefined;
-  /** Undefined: the one that has placed the topic's keys. */
+  /** If undefined, the partitioner that placed the topic's existing keys is used. */
   readonly partitioner: PartitionerName | undefined;
 }
 
@@ -66,7 +66,7 @@ export class ProduceChecks {
     this.#warn(await listTimeWarnings(topic, timestamps, client.options.clock.wallMs(), () => (this.#settings ??= this.#readSettings())));
   }
 
-  /** After the last record. A part of an export often has only the first partitions. */
+  /** Call it after the last record. A partial export often has only the first partitions. */
   finish(): void {
     if (this.#split !== undefined && !this.#namesLastPartition) this.#warn([this.#split]);
   }
@@ -76,7 +76,7 @@ export class ProduceChecks {
     return readConfigs(this.#session.client, topicResource(this.#placement.topic)).catch(ignoreTrouble);
   }
 
-  /** To try it would put a denial into the audit log at each write. */
+  /** Checks the permission through Metadata. Trying the operation would put a denial into the audit log at each write. */
   async #may(operation: Operation): Promise<boolean> {
     const { client } = this.#session;
     const topics = [newMetadataRequestTopic({ name: this.#placement.topic })];

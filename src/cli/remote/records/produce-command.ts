@@ -1,7 +1,8 @@
 /**
- * `weir produce TOPIC`: a record for each line of stdin. Lines are sent as they come: what one read brings goes out in batches by partition, and the next
- * read waits for the acknowledgements, so memory is bounded by one read and a line. Exit code 0 means that every line was acknowledged.
- * An export in a file is checked first, so that a bad line or a missing partition stores nothing, and warnings come before the writes.
+ * `weir produce TOPIC`: a record for each line of stdin. Lines are sent as they arrive. The lines of one read are sent in batches by
+ * partition, and the next read waits for the acknowledgements, so memory is bounded by one read and a line. Exit code 0 means that every
+ * line was acknowledged. An export in a file is checked first, so that a bad line or a missing partition stores nothing, and warnings come
+ * before the writes.
  */
 import { invalidValue, usage } from "../../../base/trouble.ts";
 import { Producer } from "../../../client/producer.ts";
@@ -20,7 +21,7 @@ import { type InputArguments, ProduceInput } from "./produce-input.ts";
 import { StdinFile } from "./stdin-file.ts";
 
 export interface ProduceArguments extends InputArguments {
-  /** undefined: by key, or any. */
+  /** If undefined, a record goes to the partition of its key, or to any partition. */
   readonly partition: number | undefined;
   readonly partitioner: string | undefined;
   readonly acks: string;
@@ -131,7 +132,7 @@ export async function produce(session: BrokerSession, args: ProduceArguments, op
     await print(renderJson({ topic: args.topic, records: sender.total, partitions: Object.fromEntries(sender.counts) }));
 }
 
-/** Partitions of the topic, which the broker makes where it creates topics by itself. */
+/** Returns the topic's partition count. A broker with automatic topic creation creates a missing topic. */
 async function openTopic({ client }: BrokerSession, { topic, partition }: ProduceArguments): Promise<number> {
   const count = await client.retrying(async () => {
     const [info] = await client.topics([topic], true);

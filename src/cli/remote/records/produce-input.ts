@@ -18,7 +18,7 @@ export interface InputArguments {
   readonly layout: LineLayout | "json";
   /** What one record is made of: a line, an item of a JSON array, or all of the input. Undefined: a line, and no option has said so. */
   readonly split: "lines" | "array" | "none" | undefined;
-  /** For each record, before its own. */
+  /** These headers are added to each record, before its own. */
   readonly headers: readonly RecordHeader[];
   readonly keepsPartitions: boolean;
   readonly keepsTimestamps: boolean;
@@ -66,7 +66,7 @@ export class ProduceInput {
     if (isTyped) session.warn(`type JSON, which is encoded by the schema of ${subjects}; --no-schema writes lines as they are`);
   }
 
-  /** Those of each read. The last one can end at a bad line. */
+  /** Yields the records of each read. The last result can end at a bad line. */
   async *read(open: () => Chunks): AsyncGenerator<ReadRecords> {
     const { isRaw, split = "lines" } = this.#args;
     const chunks = isRaw ? readInput(open) : toUtf8(readInput(open));
@@ -124,7 +124,7 @@ export class ProduceInput {
   }
 }
 
-/** `{`, `[`, `[{`, or a line such as `[{"id": 1},` whose value goes on. */
+/** Matches `{`, `[`, `[{`, or a line such as `[{"id": 1},` whose value continues on the next line. */
 function beginsIndentedJson(line: Uint8Array): boolean {
   const text = asBuffer(line).toString("latin1").trim();
   return /^(?:\[\s*)?(?:[[{]$|\{\s*")/.test(text) && /[,[{]/.test(text.at(-1)!);

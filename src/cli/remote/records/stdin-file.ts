@@ -5,10 +5,12 @@ const STDIN = 0;
 const READ_BYTES = 1024 * 1024;
 
 export class StdinFile {
-  /** From 0 to 1, of the present reading. */
+  /** The progress of the current read, from 0 to 1. */
   share = 0;
   readonly #size: number;
-  /** A shell may have read the first lines. Undefined until the first reading has ended. */
+  /**
+   * The file position at which the input starts, because a shell may have read the first lines. Undefined until the first read has ended.
+   */
   #start: number | undefined;
 
   private constructor(size: number) {

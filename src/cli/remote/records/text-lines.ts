@@ -7,7 +7,7 @@ import { readSchemaId } from "../../../schema/wire-format.ts";
 import type { LineRecord, ReadRecords } from "./line-sender.ts";
 
 export interface HeaderLayout {
-  /** After the last header. */
+  /** The delimiter after the last header. */
   readonly delimiter: string;
   readonly separator: string;
   readonly keySeparator: string;
@@ -41,7 +41,7 @@ function findAfterJson(line: Buffer, separator: Uint8Array): number {
   return -1;
 }
 
-/** `parse` answers undefined for a line without a record. Its first Trouble ends the lines. */
+/** `parse` returns undefined for a line without a record. Its first Trouble stops the parsing. */
 export function parseEachLine(
   lines: readonly Uint8Array[],
   firstLine: number,

@@ -13,7 +13,7 @@ const DATE_OUTPUTS = [
 
 export const isTimeOfDay = (text: string): boolean => TIME_OF_DAY.test(text);
 
-/** The last moment with this time of day, or the next one. Without a zone it is local. */
+/** Returns the last or, with `isFuture`, the next moment with this time of day. A time without a zone is local. */
 export function tryParseTimeOfDay(text: string, nowMs: number, isFuture: boolean): number | undefined {
   const [, hours, minutes, seconds = "0", zone] = TIME_OF_DAY.exec(text) ?? [];
   if (hours === undefined) return undefined;
@@ -26,7 +26,7 @@ export function tryParseTimeOfDay(text: string, nowMs: number, isFuture: boolean
   return zone === undefined ? date.setDate(date.getDate() + days) : todayMs + days * DAY_MS;
 }
 
-/** Gives the time in the form "2027-01-05 14:00:00 UTC". Throws Trouble "usage". */
+/** Returns the time in the form "2027-01-05 14:00:00 UTC". Throws Trouble "usage". */
 export function tryRewriteDateOutput(option: string, text: string): string | undefined {
   const parts = DATE_OUTPUTS.map((form) => form.exec(text.trim())?.groups).find((groups) => groups !== undefined);
   const { year = "", month = "", day = "", clock = "", zone = "" } = parts ?? {};

@@ -7,7 +7,7 @@ import { escapeHighControls } from "../../output.ts";
 
 export type DecodedPart = Extract<Decoded, { kind: "decoded" }>;
 
-/** Undefined for a record that is shown raw. `use` words the warning. */
+/** Returns undefined for a record that is shown raw. `use` selects the wording of the warning. */
 export type DecodeRecords = (
   part: RecordPart,
   records: readonly ConsumedRecord[],

@@ -9,7 +9,7 @@ import { type Header, type RecordPart, splitSchemaId } from "../../../schema/wir
 import type { LineRecord, ReadRecords } from "../records/line-sender.ts";
 
 type Encoders = Readonly<Record<RecordPart, RecordEncoder | undefined>>;
-/** Text waits for its encoder. */
+/** A string is text that still has to be encoded. */
 type Field = Uint8Array | string | null;
 /** Whether the part is encoded already. */
 export type KeepsPart = (record: LineRecord, part: RecordPart) => boolean;
@@ -64,7 +64,7 @@ export class LineEncoder {
     return bad === undefined ? { records } : { records, bad };
   }
 
-  /** Undefined: it is not UTF-8. */
+  /** Returns undefined if the part is not UTF-8. */
   #toField(record: LineRecord, part: RecordPart): Field | undefined {
     const bytes = record[part];
     if (bytes === null || this.#encoders[part] === undefined || this.#isKept(record, part)) return bytes;

@@ -13,20 +13,20 @@ export interface SchemaFile {
   /** "-" is stdin. */
   readonly path: string;
   readonly type: string | undefined;
-  /** "NAME=SUBJECT[:VERSION]" each. */
+  /** Each entry is "NAME=SUBJECT[:VERSION]". */
   readonly references: readonly string[];
-  /** The options that give those two. */
+  /** The names of the options that set `type` and `references`. */
   readonly options: { readonly type: string; readonly reference: string };
 }
 
-/** The largest schema in UTF-16, with carriage returns. */
+/** The maximum size of a schema file. It fits the largest schema in UTF-16, with carriage returns. */
 const MAX_FILE_BYTES = 4 * MAX_SCHEMA_BYTES;
 const EXTENSIONS: ReadonlyMap<string, SchemaType> = new Map([
   [".avsc", "AVRO"],
   [".proto", "PROTOBUF"],
 ]);
 
-/** "SUBJECT", "SUBJECT:3" or "SUBJECT:latest". Throws Trouble "usage". */
+/** Parses "SUBJECT", "SUBJECT:3" or "SUBJECT:latest". Throws Trouble "usage". */
 export function parseVersionName(option: string, text: string): { readonly subject: string; readonly version: VersionName | undefined } {
   const named = trySplitVersion(text);
   if (named !== undefined) return named;
@@ -42,7 +42,7 @@ export function decodeSchemaText(name: string, bytes: Uint8Array, warn: (text: s
   return text;
 }
 
-/** Undefined: it can be either Avro or JSON Schema, as {"type":"string"} can, or it is none of the three. */
+/** Returns undefined if the text can be either Avro or JSON Schema, as {"type":"string"} can, or is none of the three types. */
 export function inferType(path: string, text: string): SchemaType | undefined {
   const byName = EXTENSIONS.get(extname(path).toLowerCase());
   if (byName !== undefined) return byName;
@@ -51,7 +51,7 @@ export function inferType(path: string, text: string): SchemaType | undefined {
   if (/^["[]/.test(start)) return "AVRO";
   const value = tryParseJson(start);
   if (typeof value === "boolean") return "JSON";
-  // The registry names the place of a mistake in the syntax.
+  // The type is guessed even for invalid JSON, because the registry reports where the syntax error is.
   if (typeof value !== "object" || value === null) {
     if (/"\$schema"/.test(start)) return "JSON";
     if (/"(?:fields|symbols)"\s*:/.test(start)) return "AVRO";

@@ -122,7 +122,7 @@ async function readSides(
   const { references, metadata, ruleSet } = named.schema;
   const keepsReferences = read.references.length === 0 && read.schemaType === named.schema.schemaType;
   const [cache, decoder] = [new SchemaCache(registry), openCommandDecoder()];
-  // The registry prints schemas in its own way, and that is no difference.
+  // The registry formats schemas in its own way, which must not show as a difference.
   const print = async (schema: Schema): Promise<Schema> => ({
     ...schema,
     schema: await decoder.print(await cache.resolve(subject, schema), "canonical"),
@@ -143,7 +143,7 @@ function toLines(schema: Schema): string[] {
   ];
 }
 
-/** In the unified form of diff(1). */
+/** Renders the lines in the unified format of diff(1). */
 export function renderHunks(lines: readonly DiffLine[]): string {
   const isShown = (index: number): boolean =>
     lines.slice(Math.max(0, index - CONTEXT_LINES), index + CONTEXT_LINES + 1).some(({ kind }) => kind !== "same");

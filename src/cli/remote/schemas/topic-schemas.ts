@@ -13,13 +13,13 @@ import type { BrokerSession } from "../broker-session.ts";
 import { openRegistry } from "./open-registry.ts";
 import type { RecordSchemas } from "./schema-options.ts";
 
-/** A slow registry must not hold up records that do not need it. */
+/** The timeout of the schema lookup. A slow registry must not delay records that do not need it. */
 const LOOK_WITHIN_MS = 2000;
 
 export interface TopicSchemas {
   /** The parts that have a subject. */
   readonly registered: readonly RecordPart[];
-  /** Those of them that the topic refuses without a schema. */
+  /** The registered parts that the topic rejects without a schema. */
   readonly demanded: readonly RecordPart[];
 }
 

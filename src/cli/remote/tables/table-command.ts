@@ -107,7 +107,7 @@ export async function removeTable({ client, output, print }: BrokerSession, topi
   const planned = await client.retrying(() => dropTable(client, topic, { isDryRun: true }));
   const isRefused = losesRows(planned) && !options.acceptDataLoss;
   const isDropped = !options.dryRun && !isRefused;
-  // A second try could drop the table that is being built.
+  // The request is not retried, because a second attempt could drop the table that is being rebuilt.
   const result = isDropped ? await dropTable(client, topic) : planned;
   const done = isDropped ? `${result.isOutside ? "forgot" : "dropped"} table ${result.table}\n` : "";
   const text = `${done}${describeDrop(result)}\n${options.dryRun ? "nothing was changed\n" : ""}`;
