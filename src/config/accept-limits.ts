@@ -1,7 +1,7 @@
 /**
- * How many connections a broker takes, from whom and how fast: `max.connections`, `max.connections.per.ip` with its overrides,
- * `max.connection.creation.rate`, and the first and the last of them for one listener (`listener.name.NAME.`). Read again whenever one of
- * them changes.
+ * The limits on the number, source and rate of a broker's connections: `max.connections`, `max.connections.per.ip` with its overrides, and
+ * `max.connection.creation.rate`. The first and the last can also be set for one listener (`listener.name.NAME.`). They are read again
+ * whenever one of them changes.
  */
 import { canonicalAddressOrLocalhost } from "../base/ip-address.ts";
 import type { Config } from "./config.ts";
@@ -12,13 +12,13 @@ import { LISTENER_ZONE } from "./zones/zone-settings.ts";
 /** The limits of one listener, or of all listeners together. */
 export interface ListenerAcceptLimits {
   readonly maxConnections: number;
-  /** New connections a second. */
+  /** The maximum number of new connections per second. */
   readonly creationRate: number;
 }
 
 export interface AcceptLimits extends ListenerAcceptLimits {
   readonly maxPerAddress: number;
-  /** By address as `canonicalAddress` writes it. */
+  /** The connection limits by address, in the form that `canonicalAddress` writes. */
   readonly addressOverrides: ReadonlyMap<string, number>;
   /**
    * The number of seconds over which the rates are averaged. After a quiet time, this many seconds' worth of connections may arrive at
@@ -28,7 +28,7 @@ export interface AcceptLimits extends ListenerAcceptLimits {
   getListener(name: string): ListenerAcceptLimits;
 }
 
-/** The settings that a listener may have for itself, and acts on. */
+/** The limits that can be set for a single listener, and have an effect there. */
 export const LISTENER_LIMITS = ["max.connections", "max.connection.creation.rate"] as const;
 type ListenerLimit = (typeof LISTENER_LIMITS)[number];
 
@@ -47,13 +47,16 @@ export function readAcceptLimits(config: Config): AcceptLimits {
     maxPerAddress: config.getNumber("max.connections.per.ip"),
     addressOverrides: "overrides" in parsed ? parsed.overrides : new Map(),
     creationRate: config.getNumber("max.connection.creation.rate"),
-    // As Kafka's Rate: the samples that are over, not the one that has begun.
+    // As in Kafka's Rate, the window has the completed samples, and not the current one.
     rateWindowS: Math.max(1, config.getNumber("quota.window.num") - 1) * config.getNumber("quota.window.size.seconds"),
     getListener: read,
   };
 }
 
-/** `max.connections.per.ip.overrides`: "ADDRESS:COUNT,...". The error is in the words of Kafka, which also takes names; here those would have to be resolved. */
+/**
+ * Parses `max.connections.per.ip.overrides`, which is "ADDRESS:COUNT,...". The error has Kafka's wording. Kafka also accepts host names,
+ * which would have to be resolved here.
+ */
 export function parseAddressOverrides(text: string): { readonly overrides: ReadonlyMap<string, number> } | { readonly error: string } {
   const name = "max.connections.per.ip.overrides";
   const overrides = new Map<string, number>();
@@ -72,12 +75,12 @@ export function parseAddressOverrides(text: string): { readonly overrides: Reado
   return invalid.length === 0 ? { overrides } : { error: `${name} contains invalid addresses : ${invalid.join(",")}` };
 }
 
-/** KEY of `listener.name.NAME.KEY`, a setting of one listener alone; undefined for any other name. */
+/** Returns KEY of a listener-specific name `listener.name.NAME.KEY`, and undefined for any other name. */
 export function listenerKeyOf(name: string): string | undefined {
   return /^listener\.name\.[^.]*\.(.*)$/.exec(name)?.[1];
 }
 
-/** The limit that `listener.name.NAME.LIMIT` sets; undefined for anything else. */
+/** Returns the limit that `listener.name.NAME.LIMIT` sets, and undefined for any other name. */
 export function listenerLimitOf(name: string): ListenerLimit | undefined {
   const key = listenerKeyOf(name);
   return LISTENER_LIMITS.find((limit) => limit === key);
@@ -85,14 +88,16 @@ export function listenerLimitOf(name: string): ListenerLimit | undefined {
 
 const SECURITY_KEY = /^(ssl|sasl)\.|^(principal\.builder\.class|connections\.max\.reauth\.ms)$/;
 
-/** As a setting of its own, with the limits of the one behind it; undefined for what no listener has for itself. */
+/**
+ * Returns a listener-specific key as a setting with the limits of its general setting. Returns undefined if it cannot be set per listener.
+ */
 export function findListenerSetting(name: string): Setting | undefined {
   const setting = getListenerSetting(name);
   const isOwn = listenerLimitOf(name) !== undefined || setting === LISTENER_ZONE || SECURITY_KEY.test(setting?.name ?? "");
   return setting === undefined || !isOwn ? undefined : { ...setting, name };
 }
 
-/** The setting behind `listener.name.NAME.KEY` or `listener.name.NAME.MECHANISM.KEY`; undefined where there is none. */
+/** Returns the general setting of `listener.name.NAME.KEY` or `listener.name.NAME.MECHANISM.KEY`, or undefined if there is none. */
 export function getListenerSetting(name: string): Setting | undefined {
   const key = listenerKeyOf(name);
   if (key === LISTENER_ZONE.name) return LISTENER_ZONE;

@@ -8,7 +8,7 @@ const HOST_NAME = /^(?=.{1,253}$)(?![\d.]+$)\w[\w-]*(\.\w[\w-]*)*\.?$/;
 const KEYWORDS = ["hostname", "route"] as const;
 
 export interface AdvertisedHostInput {
-  /** null or empty: the default. */
+  /** Null or empty selects the default. */
   readonly text: string | null;
   readonly source: string;
   readonly hostName: string;

@@ -46,7 +46,7 @@ export class BrokerConfig implements Config {
   readonly listeners: readonly ListenerConfig[];
   readonly advertisedListeners: readonly ListenerConfig[];
   readonly advertisedHost: AdvertisedHost;
-  /** Listeners of Kafka's quorum, which are not opened. */
+  /** The KRaft controller listeners, which are not opened. */
   readonly skippedListeners: readonly string[];
   readonly httpListener: HttpListenerConfig | undefined;
   readonly registryListener: HttpListenerConfig | undefined;
@@ -66,7 +66,7 @@ export class BrokerConfig implements Config {
   readonly segmentZstdLevel: number;
   readonly sizeLimits: SizeLimits;
 
-  /** What file, environment and overrides have set. It holds secrets. */
+  /** The values from the file, the environment and the overrides. They include secrets. */
   readonly values: ReadonlyMap<string, SetValue>;
   private readonly sources: ReadonlyMap<string, string>;
   private readonly derived: Readonly<Record<string, number>>;
@@ -181,7 +181,7 @@ export class BrokerConfig implements Config {
     );
   }
 
-  /** The finest unit that is set counts; 0 would keep nothing, and Kafka does not start with it either. */
+  /** The finest unit that is set applies. A retention of 0 would keep nothing, and Kafka does not start with it either. */
   private checkRetention(): void {
     const finest = (["log.retention.ms", "log.retention.minutes", "log.retention.hours"] as const).find((name) => this.isSet(name));
     if (finest === undefined || this.getNumber(finest) !== 0) return;
@@ -205,7 +205,7 @@ export class BrokerConfig implements Config {
     return brokerId;
   }
 
-  /** `https://`: the settings of listeners hold for this one too, under `name`. */
+  /** With `https://`, the TLS settings of listeners apply to this one too, under the listener name `name`. */
   private readHttpListener(name: HttpListenerName): HttpListenerConfig | undefined {
     const key = HTTP_LISTENER_SETTINGS[name];
     const text = this.get(key);
@@ -215,7 +215,7 @@ export class BrokerConfig implements Config {
     return { ...place, tls: readTls(settings, false), principalRules: settings.find("ssl.principal.mapping.rules") ?? "DEFAULT" };
   }
 
-  /** The settings of one listener: its own before the general ones. */
+  /** Returns the settings of one listener. Its own settings override the general ones. */
   private ofListener(name: string): SettingReader {
     const own = (key: string): string => `listener.name.${name.toLowerCase()}.${key}`;
     const isOwn = (key: string): boolean => this.values.has(own(key));
@@ -229,7 +229,7 @@ export class BrokerConfig implements Config {
     };
   }
 
-  /** The value after defaults; null when there is none. Asserts that the setting is known, or set for one listener. */
+  /** Returns the value with defaults applied, or null if there is none. Asserts that the setting is known, or is set for one listener. */
   find(name: string): string | null {
     const set = this.values.get(name);
     if (name === "table.store" && !set?.value) return deriveTableStore(this.get("object.store"));
@@ -292,7 +292,7 @@ export class BrokerConfig implements Config {
     return this.sources;
   }
 
-  /** "default", or the file's line, the environment variable or the option that set it. */
+  /** Returns "default", or the line of the file, the environment variable or the option that set the value. */
   sourceOf(name: string): string {
     return this.values.get(name)?.source ?? "default";
   }

@@ -20,7 +20,7 @@ export const CLIENT_METRICS_SETTINGS: readonly ClientMetricsSetting[] = [
   { name: "metrics", type: "list", default: "", doc: "Telemetry metric name prefix list" },
 ];
 
-/** `kind`: Kafka has a code for each. */
+/** Kafka has an error code for each `kind`. */
 export interface ClientMetricsError {
   readonly kind: "request" | "config";
   readonly message: string;
@@ -61,7 +61,7 @@ export function readClientMetricsSubscription(configs: ReadonlyMap<string, strin
   };
 }
 
-/** "client_id=shop-.*" */
+/** Parses a match such as "client_id=shop-.*". */
 function parseMatch(text: string): readonly [ClientAttribute, LinearPattern] | undefined {
   const [name = "", expression = "", ...rest] = text.split("=").map((part) => part.trim());
   const attribute = CLIENT_ATTRIBUTES.find((known) => known === name);

@@ -13,11 +13,11 @@ import { isLoopbackHost } from "./values.ts";
 
 export interface ConfigWarning {
   readonly message: string;
-  /** What it is about: settings or variables. */
+  /** The settings or variables that the warning is about. */
   readonly names: readonly string[];
 }
 
-/** Also those without names, which the caller drops. */
+/** The result includes warnings without names, which the caller drops. */
 export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarning[] {
   const namesWhere = (isMeant: (security: ListenerSecurity) => boolean): readonly string[] =>
     config.listeners.filter(({ security }) => security !== undefined && isMeant(security)).map(({ name }) => name);
@@ -62,7 +62,7 @@ export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarni
   ];
 }
 
-/** For the given settings without effect: what serves their purpose in Weir, if anything does. */
+/** For each given setting that has no effect, names its replacement in Weir, if there is one. */
 export function listReplacedSettings(names: readonly string[]): readonly ConfigWarning[] {
   return names.flatMap((name) => {
     const setting = SETTINGS.get(name);

@@ -10,31 +10,31 @@ export interface ListenerConfig {
   /** "PLAINTEXT", "EXTERNAL", ... */
   readonly name: string;
   readonly securityProtocol: SecurityProtocol;
-  /** As written; "" means all interfaces. */
+  /** The host as written. "" means all interfaces. */
   readonly host: string;
   readonly port: number;
-  /** Undefined for PLAINTEXT, and where clients are only told of the listener. */
+  /** Undefined for PLAINTEXT, and for an advertised listener. */
   readonly security?: ListenerSecurity | undefined;
 }
 
 export interface HostAndPort {
-  /** "" is every interface. */
+  /** "" means all interfaces. */
   readonly host: string;
-  /** 0: any free port. */
+  /** 0 means any free port. */
   readonly port: number;
 }
 
-/** What stands for an empty host in the advertised listeners and in `peer.listener`. */
+/** The host that replaces an empty host in the advertised listeners and in `peer.listener`. */
 export interface AdvertisedHost {
   readonly method: "hostname" | "route" | "literal";
   /** With `route` this is the host name until the start has found the route. */
   readonly host: string;
-  /** False: `advertised.host` has its default. */
+  /** False if `advertised.host` has its default. */
   readonly isSet: boolean;
 }
 
 export interface HttpListenerConfig extends HostAndPort {
-  /** Undefined: http. */
+  /** Undefined for plain HTTP. */
   readonly tls?: TlsConfig | undefined;
   /** `ssl.principal.mapping.rules` */
   readonly principalRules?: string;
@@ -49,41 +49,44 @@ export type WalConfig =
 export interface SideBucket {
   /** In the syntax of `object.store`, without the option `sdkOnly`. The metadata log records this text. */
   readonly store: string;
-  /** That option as written. */
+  /** The option `sdkOnly`, as it was written. */
   readonly sdkOnly?: boolean;
 }
 
 /** An entry of `zone.buckets`. */
 export interface ZoneBucket extends SideBucket {
-  /** As in `broker.rack`. */
+  /** The zone's name, as in `broker.rack`. */
   readonly zone: string;
 }
 
-/** The remote side of `wal=s3:`, `wal=express:` and of a mirror. `store`: "" for the cluster's bucket, or a value in the syntax of `object.store`. */
+/**
+ * The remote WAL replica of `wal=s3:`, `wal=express:` and of a mirror. `store`: "" for the cluster's bucket, or a value in the syntax of
+ * `object.store`.
+ */
 export type WalRemoteConfig =
   | { readonly kind: "peer" }
   | { readonly kind: "express" }
   | { readonly kind: "auto" }
   | ({ readonly kind: "bucket" } & SideBucket);
 
-/** Linux AIO or threads; `auto` takes what works. */
+/** Linux AIO or threads. `auto` chooses the one that works. */
 export type WalWriteMethod = "auto" | "aio" | "threads";
 
 export interface Config {
-  /** Any Kafka setting by its name, after defaults: what DescribeConfigs answers. */
+  /** Returns any setting by its name, with defaults applied, as DescribeConfigs reports it. */
   get(name: SettingName): string;
   getNumber(name: SettingName): number;
   getBoolean(name: SettingName): boolean;
   getList(name: SettingName): readonly string[];
   /** True when file, environment, override or a client set it. */
   isSet(name: SettingName): boolean;
-  /** Rises with every change at run time: what was parsed from an older one is stale. */
+  /** Increases with every dynamic change. Values that were parsed from an older revision are stale. */
   readonly revision: number;
   /** What clients have set at run time, for this broker and for all. This and the next two also take keys such as `listener.name.*`. */
   getDynamic(name: string): { readonly own: string | undefined; readonly forAll: string | undefined };
   /** The default that this cluster has kept from an earlier release. Undefined: the usual default applies. */
   getClusterDefault(name: string): string | undefined;
-  /** What file, environment or override set. */
+  /** Returns the value that the file, the environment or an override has set. */
   getStatic(name: string): string | undefined;
   /** Whether that value was read from a provider or from a file of secrets. */
   isIndirect(name: string): boolean;
@@ -103,20 +106,20 @@ export interface Config {
   readonly peerListener: HostAndPort;
   /** The local part of `wal`. It is memory for `wal=s3:`. */
   readonly wal: WalConfig;
-  /** Undefined: the WAL has only its device. */
+  /** Undefined if the WAL has no remote replica. */
   readonly walRemote: WalRemoteConfig | undefined;
   readonly walWriteMethod: WalWriteMethod;
   readonly objectStore: StorePlace;
   readonly zoneBuckets: readonly ZoneBucket[];
   readonly table: TableConfig;
-  /** Memory ring; default from the cgroup's limit. */
+  /** The size of the ring buffer in memory. The default derives from the cgroup's memory limit. */
   readonly ringCapacityBytes: number;
-  /** Request bytes admitted before sockets are no longer read. */
+  /** The memory for requests. When it is used up, sockets are no longer read. */
   readonly requestMemoryBytes: number;
-  /** Private memory of catch-up reads and the block cache. */
+  /** The sizes of the block cache and of the private memory for catch-up reads. */
   readonly blockCacheBytes: number;
   readonly catchUpMemoryBytes: number;
-  /** Uploader: an object is cut at this payload or age. */
+  /** The uploader closes an object when it reaches this payload size or this age. */
   readonly uploadSizeBytes: number;
   readonly uploadIntervalMs: number;
   readonly segmentZstdLevel: number;

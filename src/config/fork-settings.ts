@@ -4,28 +4,32 @@
 export const FORK_SOURCE = "weir.fork.source";
 
 /**
- * Where each partition is cut, in order, as "120,98+": at an offset, or with "+" behind everything that is committed, once that reaches the offset. The answer names the
- * offsets that were taken.
+ * The fork point of each partition, in order, such as "120,98+". It is an offset. With "+" it is after all committed records, once those
+ * reach the offset. The response names the offsets that were used.
  */
 export const FORK_AT = "weir.fork.at";
 
 /** "true": the fork also has the records that log compaction has removed from the source, as far as they are kept. */
 export const FORK_UNCLEANED = "weir.fork.uncleaned";
 
-/** In the answer to such a request: for each partition, the offset from which no record is missing. */
+/** In the response to such a request: for each partition, the offset from which no record is missing. */
 export const FORK_COMPLETE_FROM = "weir.fork.complete.from";
 
-/** In the answer, with the value "false": the fork has not taken over the settings of its source, because the client may not describe them. */
+/**
+ * In the response, with the value "false": the fork has not inherited the settings of its source, because the client may not describe them.
+ */
 export const FORK_INHERITED = "weir.fork.inherited";
 
-/** In the answer: the source's `weir.table`, if that was on and the new topic has no table. */
+/** In the response: the source's `weir.table`, if that was on and the new topic has no table. */
 export const FORK_LEFT_TABLE = "weir.fork.left.table";
 
 /** The deleted topic that the new one is made of, or a topic whose retention was shortened. */
 export const UNDELETE_SOURCE = "weir.undelete.source";
 
-/** Chooses among several of that name. Default: the newest. */
+/** The topic id, which chooses among several deleted topics of that name. The default is the newest. */
 export const UNDELETE_ID = "weir.undelete.id";
 
-/** In the answer, with the value "true": `retention.ms` of the new topic is about to delete records, so the deleted topic is still kept. */
+/**
+ * In the response, with the value "true": `retention.ms` of the new topic is about to delete records, so the deleted topic is still kept.
+ */
 export const UNDELETE_PAST_RETENTION = "weir.undelete.past.retention";

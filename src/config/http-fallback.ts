@@ -2,10 +2,13 @@
 import type { Config } from "./config.ts";
 import { isMemoryMode } from "./memory-mode.ts";
 
-/** Tried in this order. The first gives the same address at each start, and is far from the ports that applications count up to. */
+/**
+ * The fallback ports, tried in this order. The first gives the same address at each start, and is far from the ports that applications
+ * count up to.
+ */
 export const FALLBACK_HTTP_PORTS = [18080, 0] as const;
 
-/** These say nothing of how the broker is deployed. */
+/** These settings say nothing about how the broker is deployed. */
 const INCIDENTAL: ReadonlySet<string> = new Set(["cloud", "logger.level", "logger.format"]);
 
 /** True for a broker without settings, and for one with `--memory` whose settings do not name its HTTP address. */

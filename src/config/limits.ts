@@ -19,13 +19,16 @@ export const DEFAULT_DECODER_TIMEOUT_MS = 2_000;
 export const DEFAULT_DECODER_MEMORY_BYTES = 512 * MEBIBYTE;
 
 export const LARGE_BATCH_BYTES = 4 * MEBIBYTE;
-/** Where a batch does not fit behind the last one, up to its own size is lost before the ring's end, and small batches need room beside it. */
+/**
+ * The ring is this multiple of the largest commit. A batch that does not fit before the ring's end wastes up to its own size there, and
+ * small batches need room beside it.
+ */
 const RING_PARTS = 3;
-/** Given by the WAL's format: a scan takes no longer commit for one. */
+/** The WAL is this multiple of the largest commit. The WAL's format requires it, because a scan accepts no longer commit. */
 const WAL_PARTS = 4;
 
 export interface SizeLimits {
-  /** With its header, as `max.message.bytes` counts. */
+  /** Includes the batch header, as `max.message.bytes` does. */
   readonly largestBatchBytes: number;
   readonly largestCommitBytes: number;
   /** The setting that bounds them, for messages. */
@@ -57,21 +60,27 @@ export function deriveSizeLimits({ ringCapacityBytes, walCapacityBytes = Number.
   return { largestBatchBytes: least.bytes, largestCommitBytes, boundBy: least.boundBy };
 }
 
-/** Size of `wal=memory:`: it takes the batches that the ring takes. */
+/** Returns the size of `wal=memory:`, so that it accepts the same batches as the ring. */
 export function deriveMemoryWalBytes(ringCapacityBytes: number): number {
   return clampToPages((ringCapacityBytes * WAL_PARTS) / RING_PARTS + MEBIBYTE, 64 * MEBIBYTE, 512 * MEBIBYTE);
 }
 
-/** It takes a batch of 100 MiB, the default of `socket.request.max.bytes`, so the file is still enough when the machine gets more memory. */
+/**
+ * The minimum size of the default WAL. It fits a batch of 100 MiB, the default of `socket.request.max.bytes`, so the file is still enough
+ * when the machine gets more memory.
+ */
 const LEAST_QUICK_START_WAL_BYTES = 416 * MEBIBYTE;
 
-/** Size of the default WAL beside the default store. A folder has no outage to bridge, so the WAL only has to take the largest batch. */
+/**
+ * Returns the size of the default WAL beside the default store. A folder has no outages to bridge, so the WAL only has to fit the largest
+ * batch.
+ */
 export function deriveQuickStartWalBytes(sizes: SizesInUse): number {
   const neededBytes = deriveSizeLimits(sizes).largestCommitBytes * WAL_PARTS + MEBIBYTE;
   return Math.min(4 * GIBIBYTE, Math.max(LEAST_QUICK_START_WAL_BYTES, Math.ceil(neededBytes / MEBIBYTE) * MEBIBYTE));
 }
 
-/** Size of the address space of `wal=s3:`. It costs no memory, and takes the batches that the ring takes. */
+/** Returns the size of the address space of `wal=s3:`. It costs no memory, and accepts the same batches as the ring. */
 export function deriveRingOnlyWalBytes(ringCapacityBytes: number): number {
   return clampToPages((ringCapacityBytes * WAL_PARTS) / RING_PARTS + MEBIBYTE, MEBIBYTE, Number.POSITIVE_INFINITY);
 }
@@ -86,14 +95,14 @@ export function describeLargestBatch({ largestBatchBytes, boundBy }: SizeLimits)
   return `${largestBatchBytes}, the largest record batch that this broker can store (${bounds[boundBy]})`;
 }
 
-/** From here on the default ring takes batches of 64 MiB. A machine that is sold with 1 GiB has a little less. */
+/** The memory limit from which the default ring accepts batches of 64 MiB. A machine that is sold with 1 GiB has a little less. */
 const ROOMY_LIMIT_BYTES = 0.9 * GIBIBYTE;
 const ROOMY_RING_BYTES = RING_PARTS * 66 * MEBIBYTE;
 
 /** Defaults of the memory settings, for a process that may use `limitBytes`. Their sum stays well below it. */
 export function deriveMemoryDefaults(limitBytes: number): Readonly<Record<string, number>> {
   const leastRingBytes = limitBytes < ROOMY_LIMIT_BYTES ? 32 * MEBIBYTE : ROOMY_RING_BYTES;
-  // A larger ring costs page faults and resident memory; what it no longer holds, the device and the block cache serve.
+  // A larger ring costs page faults and resident memory. The device and the block cache serve the records that have left the ring.
   const ringBytes = clampToPages(limitBytes / 8, leastRingBytes, 512 * MEBIBYTE);
   return {
     "ring.capacity.bytes": ringBytes,
@@ -105,7 +114,7 @@ export function deriveMemoryDefaults(limitBytes: number): Readonly<Record<string
 }
 
 /**
- * How long a change waits for the controller when the client names no sensible time. Such a client wants the change to be begun, and may take a timeout for success.
- * So the change is not withdrawn at this deadline.
+ * How long a change waits for the controller when the client names no sensible time. Such a client wants the change to be started, and may
+ * treat a timeout as success. So the change is not withdrawn at this deadline.
  */
 export const MIN_DEADLINE_MS = 1_000;

@@ -13,7 +13,7 @@ const LISTENER_FORM = "a list of NAME://HOST:PORT, such as PLAINTEXT://127.0.0.1
 
 export interface ListenerInput {
   readonly listeners: string;
-  /** null: as `listeners`. */
+  /** Null means the same as `listeners`. */
   readonly advertised: string | null;
   readonly protocolMap: string;
   readonly controllerNames: readonly string[];
@@ -25,7 +25,7 @@ export interface ParsedListeners {
   readonly listeners: readonly ListenerConfig[];
   /** A host may be empty: see `advertised-host.ts`. */
   readonly advertisedListeners: readonly ListenerConfig[];
-  /** Listeners of Kafka's quorum, which are not opened. */
+  /** The KRaft controller listeners, which are not opened. */
   readonly skipped: readonly string[];
 }
 
@@ -137,7 +137,7 @@ function checkAdvertised(
   }
 }
 
-/** "" is undefined: no HTTP listener. Throws Trouble "config-bad-value". */
+/** Returns undefined for "", which means no HTTP listener. Throws Trouble "config-bad-value". */
 export function parseHttpListener(key: string, text: string, source: string): HostAndPort | undefined {
   if (text.trim() === "") return undefined;
   const place = parseHostAndPort(text);
@@ -145,7 +145,7 @@ export function parseHttpListener(key: string, text: string, source: string): Ho
   return place;
 }
 
-/** Unless set, the host of the first listener and any free port. Throws Trouble "config-bad-value". */
+/** The default is the host of the first listener and any free port. Throws Trouble "config-bad-value". */
 export function parsePeerListener(text: string | null, source: string, listeners: readonly ListenerConfig[]): HostAndPort {
   if (text === null) return { host: listeners[0]?.host ?? "", port: 0 };
   const place = parseHostAndPort(text);

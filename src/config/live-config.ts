@@ -70,19 +70,19 @@ export class LiveConfig implements Config {
     this.#advertisedListeners = fixed.advertisedListeners;
   }
 
-  /** For a broker that was started without one. */
+  /** Sets the node id of a broker that was started without one. */
   assignNodeId(nodeId: number): void {
     this.#nodeId = nodeId;
     this.#revision++;
   }
 
-  /** For `advertised.host=route`. */
+  /** Sets the host that was found for `advertised.host=route`. */
   assignAdvertisedHost(host: string): void {
     this.#advertisedHost = { ...this.#fixed.advertisedHost, host };
     this.#advertisedListeners = fillEmptyHosts(this.#fixed.advertisedListeners, host);
   }
 
-  /** The WAL that was opened bounds batches too. */
+  /** Applies the size limits again once the WAL is open, because the WAL limits batches too. */
   limitSizes(limits: SizeLimits): void {
     this.#sizeLimits = limits;
     this.#revision++;
@@ -92,7 +92,7 @@ export class LiveConfig implements Config {
     return this.#sizeLimits;
   }
 
-  /** What the metadata log stores now, for all brokers and for this one. The same maps again change nothing. */
+  /** Applies the dynamic settings from the metadata log, for all brokers and for this one. Passing the same maps again changes nothing. */
   follow(forAll: ReadonlyMap<string, string>, own: ReadonlyMap<string, string>): void {
     if (forAll === this.#stored.forAll && own === this.#stored.own) return;
     this.#stored = { forAll, own };
@@ -101,7 +101,7 @@ export class LiveConfig implements Config {
     this.#revision++;
   }
 
-  /** Only `get` applies them, so they are for settings of the type string. The same map again changes nothing. */
+  /** Only `get` applies the cluster's defaults, so they are for settings of the type string. The same map again changes nothing. */
   followDefaults(clusterDefaults: ReadonlyMap<string, string>): void {
     if (clusterDefaults === this.#clusterDefaults) return;
     this.#clusterDefaults = clusterDefaults;

@@ -31,26 +31,26 @@ import { badValue, normaliseValue, resolveUnit, type SetValue } from "./values.t
 export interface ConfigInput {
   readonly file?: PropertiesFile;
   readonly environment: Environment;
-  /** "KEY=VALUE" each, in order. */
+  /** Each entry is "KEY=VALUE". They apply in order. */
   readonly overrides: readonly string[];
-  /** `--memory`: WAL and object store in memory, above every other source. The defaults of `memory-mode.ts` apply. */
+  /** `--memory`: WAL and object store in memory, overriding every other source. The defaults of `memory-mode.ts` apply. */
   readonly inMemory: boolean;
   /** `weir local --all-interfaces`: the defaults of `local-mode.ts` apply. */
   readonly isPublished?: boolean | undefined;
   readonly memoryLimitBytes: number;
-  /** That this process may use. Default: 1. */
+  /** The number of cores that this process may use. The default is 1. */
   readonly cores?: number;
   readonly hostName: string;
   /** The files that settings point to. Default: there are none. */
   readonly files?: ConfigFiles;
-  /** For a command that serves no clients. A takeover or a restore must not fail because a secret of a listener is out of its reach. */
+  /** Set for a command that serves no clients. A takeover or a restore must not fail because a secret of a listener is out of its reach. */
   readonly opensNoListener?: boolean;
 }
 
 export interface LoadedConfig {
   readonly config: BrokerConfig;
   readonly warnings: readonly ConfigWarning[];
-  /** From the variables of Bitnami's image. They hold passwords. */
+  /** The users from the variables of Bitnami's image, with their passwords. */
   readonly users: readonly ImageUser[];
 }
 
@@ -96,7 +96,7 @@ export function readCommandLine({ overrides, inMemory }: Pick<ConfigInput, "over
 }
 
 interface Sources {
-  /** The strongest last. */
+  /** In order of precedence, the highest last. */
   readonly settings: readonly GivenValue[];
   readonly environment: SortedVariables;
   readonly providers: ConfigProviders;
@@ -205,7 +205,7 @@ function normaliseAll(given: Given, plan: ListenerPlan): { values: ReadonlyMap<s
   return { values, withoutEffect };
 }
 
-/** A variable is not taken for another program's where it may be meant to guard a listener. */
+/** A variable that may be meant to secure a listener is not ignored as another program's. */
 function refuseSecurityVariables(ignored: readonly EnvironmentSetting[], plan: ListenerPlan): void {
   const isGuarded = plan.hasTls || plan.hasSasl;
   for (const { key, value, variable } of ignored) {
@@ -220,7 +220,7 @@ function refuseSecurityVariables(ignored: readonly EnvironmentSetting[], plan: L
   }
 }
 
-/** A mistyped name comes with what was meant. */
+/** A mistyped name is shown with the probable correct name. */
 function describeIgnored({ key, variable }: EnvironmentSetting): string {
   const meant = SETTINGS.has(key) ? undefined : findMistypedKey(key, SETTINGS.keys());
   return meant === undefined ? variable : `${variable} (did you mean ${meant}?)`;

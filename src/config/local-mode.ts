@@ -6,8 +6,8 @@ const SOURCE = "weir local";
 const USUAL_NAME = /^PLAINTEXT:/i;
 
 /**
- * `given`: the user's variables and overrides, the strongest last. They win. A properties file does not.
- * `resolve` replaces the placeholders in a value.
+ * `given` holds the user's variables and overrides, the highest precedence last. They override these defaults, and a properties file does
+ * not. `resolve` replaces the placeholders in a value.
  */
 export function listLocalDefaults(given: readonly GivenValue[], resolve: (set: GivenValue) => string): readonly GivenValue[] {
   const readList = (key: string): readonly string[] | undefined => {

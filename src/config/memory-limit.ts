@@ -1,12 +1,12 @@
 /**
- * How much memory and how many cores this process may use: the least of the cgroup's limit (any level above us) and what the machine has.
- * Defaults of every buffer derive from it, so that a small container survives every load.
+ * Finds how much memory and how many cores this process may use. That is the lowest of the cgroup's limits at any level and the machine's
+ * capacity. The default of every buffer derives from it, so that a small container survives every load.
  */
 const CGROUP_ROOT = "/sys/fs/cgroup";
-/** Used when nothing can be read: a small machine. */
+/** The memory that is assumed if no limit can be read. It is that of a small machine. */
 const FALLBACK_BYTES = 1024 ** 3;
 
-/** Content of a small file; undefined when it cannot be read. */
+/** Returns the content of a small file, or undefined if it cannot be read. */
 export type ReadTextFile = (path: string) => string | undefined;
 
 export function readMemoryLimitBytes(readTextFile: ReadTextFile): number {
@@ -38,7 +38,10 @@ function readMachineBytes(readTextFile: ReadTextFile): number {
   return kilobytes === undefined ? Number.POSITIVE_INFINITY : Number(kilobytes) * 1024;
 }
 
-/** The least limit from our own group up to the root; inside a container our path may not be visible, then the root is what is ours. */
+/**
+ * Returns the lowest limit from this process's cgroup up to the root. Inside a container the path may not be visible, and then the root is
+ * this process's cgroup.
+ */
 function leastAlong(readTextFile: ReadTextFile, root: string, path: string, file: string, parse = parseBytes): number {
   let least = Number.POSITIVE_INFINITY;
   const parts = path.split("/").filter((part) => part !== "" && part !== "..");

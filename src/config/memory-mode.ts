@@ -30,7 +30,7 @@ export const MEMORY_DEFAULTS: readonly MemoryDefault[] = [
   { key: "merge.interval.ms", value: "15000" },
 ];
 
-/** The defaults for the settings that `given` leaves open. */
+/** Returns the defaults for the settings that `given` does not set. */
 export function listMemoryDefaults(given: readonly GivenValue[]): readonly GivenValue[] {
   const keys = new Set<string | undefined>(given.map(({ key }) => key));
   const open = MEMORY_DEFAULTS.filter(({ key, least }) => !keys.has(key) && !keys.has(least));
@@ -50,7 +50,7 @@ export const MEMORY_UNDELETE_LIMITS = { topics: 1_000, partitions: 10_000, bytes
 
 const { topics, partitions, bytes } = MEMORY_UNDELETE_LIMITS;
 
-/** For the log and for errors. */
+/** The rule as a sentence, for the log and for errors. */
 export const MEMORY_UNDELETE_RULE = `With --memory, the oldest deleted topics are purged above ${topics} topics, ${partitions} partitions or ${bytes / 1024 ** 2} MiB.`;
 
 /** How long an unreferenced object stays for readers that have just looked it up. A read from memory does not wait for a network. */

@@ -7,9 +7,9 @@ export type SettingType = "boolean" | "string" | "int" | "short" | "long" | "dou
 export interface SettingLimits {
   readonly min?: number;
   readonly max?: number;
-  /** Single values that are right although they lie outside [min, max]. */
+  /** Single values that are valid although they lie outside [min, max]. */
   readonly except?: readonly number[];
-  /** The only right values (of each element, for a list). */
+  /** The only valid values. For a list, they apply to each element. */
   readonly values?: readonly string[];
   readonly ignoreCase?: boolean;
 }
@@ -18,12 +18,12 @@ export interface SettingLimits {
 interface KafkaDefinition<Name extends string = string> {
   readonly name: Name;
   readonly type: SettingType;
-  /** As one would write it in a properties file; null: none. */
+  /** The default as it would be written in a properties file, or null if there is none. */
   readonly default: string | null;
   readonly importance: "high" | "medium" | "low";
   readonly isInternal: boolean;
   readonly limits: SettingLimits;
-  /** Kafka's own text, may hold HTML. */
+  /** Kafka's documentation text, which may contain HTML. */
   readonly doc: string;
 }
 
@@ -49,7 +49,7 @@ export type SettingMeaning = "used" | "reported" | "none" | "kraft";
 export interface Setting<Name extends string = string> extends KafkaSetting<Name> {
   readonly origin: "kafka" | "weir";
   readonly meaning: SettingMeaning;
-  /** Ours: what it does here, and, where the default is not Kafka's, why. */
+  /** Weir's note on what the setting does here, and on why its default differs from Kafka's, if it does. */
   readonly note: string;
   /** Kafka's default where ours differs; undefined where it is the same or the setting is ours. */
   readonly kafkaDefault?: string | null;

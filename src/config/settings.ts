@@ -11,7 +11,7 @@ import { WEIR_SETTINGS } from "./weir-settings.ts";
 interface Meaning {
   readonly meaning: SettingMeaning;
   readonly note: string;
-  /** Only where ours differs from Kafka's; `note` says why. */
+  /** Set only if Weir's default differs from Kafka's. `note` says why. */
   readonly default?: string;
 }
 
@@ -309,7 +309,7 @@ function joinKafka(setting: KafkaSetting<KafkaSettingName>): Setting<SettingName
   return ourDefault === undefined ? joined : { ...joined, default: ourDefault, kafkaDefault: setting.default };
 }
 
-/** By name; Kafka's in Kafka's order, then ours. */
+/** All settings by name. Kafka's come first, in Kafka's order, and then Weir's. */
 export const SETTINGS: ReadonlyMap<string, Setting<SettingName>> = new Map(
   [...KAFKA_SETTINGS.map(joinKafka), ...WEIR_SETTINGS].map((setting) => [setting.name, setting]),
 );

@@ -14,29 +14,29 @@ import { badValue, MOST_BROKERS, parseBrokerCount } from "./values.ts";
 import { getWalKind } from "./wal-kinds.ts";
 
 export interface Machine {
-  /** That this process may use. */
+  /** The number of cores that this process may use. */
   readonly cores: number;
   readonly memoryLimitBytes: number;
 }
 
 export interface BrokerShare {
   readonly nodeId: number;
-  /** "KEY=VALUE" each; they win over the configuration that they were derived from. */
+  /** Each entry is "KEY=VALUE". They override the configuration that they were derived from. */
   readonly overrides: readonly string[];
 }
 
-/** By listed device: the node id in its header. */
+/** Maps each listed device to the node id in its header. */
 export type DeviceOwners = ReadonlyMap<string, number>;
 
-/** `auto`: one broker uses about four cores when it is busy: event loop, compression, WAL and TLS. */
+/** The cores for each broker with `auto`. A busy broker uses about four cores: event loop, compression, WAL and TLS. */
 const CORES_PER_BROKER = 4;
-/** `auto`: with less, a broker takes only small batches (`limits.ts`). */
+/** The memory for each broker with `auto`. With less, a broker accepts only small batches (`limits.ts`). */
 const BYTES_PER_BROKER = 1024 ** 3;
 const LARGEST_PORT = 65535;
 
 /**
- * One share for each broker; empty for a single broker, which takes the configuration as it is. `auto` has a share even for one: the cluster can have had more on
- * a larger machine. Throws Trouble "config-bad-value".
+ * Returns one share for each broker. The list is empty for a single broker, which uses the configuration unchanged. `auto` has a share even
+ * for one broker, because the cluster may have had more on a larger machine. Throws Trouble "config-bad-value".
  */
 export function shareAmongBrokers(config: BrokerConfig, machine: Machine, owners: DeviceOwners = new Map()): readonly BrokerShare[] {
   const asked = parseBrokerCount(config.get("brokers"), config.sourceOf("brokers"));
@@ -82,12 +82,12 @@ export function shareAmongBrokers(config: BrokerConfig, machine: Machine, owners
   });
 }
 
-/** The machines of one cluster share a configuration, so each broker with a remote side chooses its id. */
+/** The machines of one cluster share a configuration, so each broker with a remote WAL replica chooses its id. */
 export function isNodeIdChosen(config: Config): boolean {
   return config.walRemote !== undefined && !config.isSet("node.id") && !config.isSet("broker.id");
 }
 
-/** What `auto` means here: never more than there are devices. */
+/** Chooses the number of brokers for `auto`. It is never more than the number of devices. */
 function chooseCount(config: BrokerConfig, { cores, memoryLimitBytes }: Machine): number {
   const devices = getWalKind(config.wal).deriveForBroker(0) === undefined ? listDevices(config).length : MOST_BROKERS;
   return Math.max(
@@ -117,7 +117,7 @@ function assignDevices(devices: readonly string[], firstId: number, count: numbe
   return used.map((device) => device ?? free.shift()!);
 }
 
-/** Ports of one configuration that are close together would meet when they count up. */
+/** Ports that are close together would collide when they are incremented for each broker. */
 function checkPorts(config: BrokerConfig, count: number): void {
   const places = [
     ...config.listeners.map(({ host, port }) => ({ key: "listeners" as const, host, port })),
@@ -142,7 +142,7 @@ const renderListeners = (listeners: readonly ListenerConfig[], index: number): s
 const renderHttpListener = (http: HttpListenerConfig | undefined, index: number): string =>
   http === undefined ? "" : `${http.tls === undefined ? "" : "https://"}${renderPlace(http, index)}`;
 
-/** Port 0 stays: any free port. */
+/** Port 0, which means any free port, is not incremented. */
 function renderPlace({ host, port }: { readonly host: string; readonly port: number }, index: number): string {
   return formatHostAndPort(host, port === 0 ? 0 : port + index);
 }

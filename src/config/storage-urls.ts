@@ -9,9 +9,9 @@ import { renderSideBucket, toSideBucket } from "./sdk-only.ts";
 import { badValue, parseSize, splitList } from "./values.ts";
 import { DEFAULT_WAL_FILE_BYTES } from "./wal-kinds.ts";
 
-/** Below it not even the largest default batch fits a quarter of the log. */
+/** The minimum WAL size. Below it, not even the largest default batch fits into a quarter of the WAL. */
 const SMALLEST_WAL_BYTES = 16 * 1024 ** 2;
-/** A file has whole blocks, and "10GB" has not. */
+/** A WAL file's size is a multiple of this block size, which a value such as "10GB" is not. */
 const WAL_FILE_STEP_BYTES = 4096;
 const WAL_FORM =
   "block:DEVICE, file:PATH?size=4GiB, bucket:, express:, mirror:DEVICE,auto:, mirror:DEVICE,peer:, mirror:DEVICE,express:, mirror:DEVICE,bucket: or memory:";
@@ -26,7 +26,7 @@ const MIRROR = new RegExp(`^mirror:(.*),\\s*((?:auto|peer|express|bucket|${BUCKE
 const FURTHER_SIDE = new RegExp(`,\\s*(?:(?:auto|peer|express|bucket|s3):\\s*$|(?:${BUCKET_SCHEMES})://)`);
 
 export interface WalSides {
-  /** For `splitWal` and `parseWal`. */
+  /** The local part, as input for `splitWal` and `parseWal`. */
   readonly local: string;
   readonly remote: WalRemoteConfig | undefined;
 }
@@ -66,7 +66,9 @@ export function renderWalSides({ local, remote }: WalSides, written = "s3:"): st
   return local === "memory:" ? text : `mirror:${local},${text}`;
 }
 
-/** `block:` can name a device for each of several brokers: the local part of `wal` for each. Any other value is one for all. */
+/**
+ * `block:` can name a device for each of several brokers. Returns the local part of `wal` for each. Any other value applies to all brokers.
+ */
 export function splitWal(text: string): readonly string[] {
   const value = text.trim();
   const devices = value.startsWith("block:") ? splitList(value.slice("block:".length)) : [];
@@ -112,14 +114,14 @@ export function parseObjectStore(text: string, source: string, key = "object.sto
   return place;
 }
 
-/** A store that can hold the side of a WAL. Throws what `fail` makes of the text that says what was expected. */
+/** Parses a store that can hold a WAL replica. For an invalid value it throws the result of `fail`, which gets the expected form. */
 export function parseBucket(value: string, fail: (expected: string) => Error): StorePlace {
   const place = tryParseBucket(value, fail);
   if (place === undefined) throw fail(listForms(BUCKET_KINDS));
   return place;
 }
 
-/** The store of a bucket side. `store` is as in `WalRemoteConfig`. */
+/** Returns the store of a WAL replica in a bucket. `store` is as in `WalRemoteConfig`. */
 export function findSideStore(store: string, ofCluster: StorePlace): StorePlace {
   return store === "" ? ofCluster : parseObjectStore(store, "wal");
 }
@@ -131,7 +133,7 @@ function tryParseBucket(value: string, fail: (expected: string) => Error): Store
   return place;
 }
 
-/** Undefined: `value` is of none of these kinds. */
+/** Returns undefined if `value` is of none of these kinds. */
 function tryParseStore(value: string, kinds: readonly StoreKind[], fail: (expected: string) => Error): StorePlace | undefined {
   const kind = kinds.find(({ scheme }) => value.startsWith(scheme));
   const rewritten = kind === undefined ? kinds.map((other) => other.rewrite?.(value)).find(Boolean) : undefined;

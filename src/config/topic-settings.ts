@@ -51,7 +51,10 @@ export function getSynonymName(synonym: TopicSynonym): SettingName {
   return typeof synonym === "string" ? synonym : synonym.name;
 }
 
-/** A broker setting's value in the unit of the topic setting that it is a synonym of. Whatever is below zero stands for no limit (KafkaConfig.logRetentionTimeMillis). */
+/**
+ * Converts a broker setting's value to the unit of the topic setting that it is a synonym of. Whatever is below zero stands for no limit
+ * (KafkaConfig.logRetentionTimeMillis).
+ */
 export function convertSynonymValue(synonym: TopicSynonym, value: string): string {
   if (typeof synonym === "string") return value;
   const amount = Number(value);

@@ -28,13 +28,18 @@ export function parseSize(text: string): number | undefined {
   return "value" in amount && amount.value <= Number.MAX_SAFE_INTEGER ? Number(amount.value) : undefined;
 }
 
-/** Elements of a list value, as Kafka splits it: at commas, trimmed, empty ones dropped at an empty value only. */
+/**
+ * Splits a list value as Kafka does, at commas, and trims the elements. Empty elements are kept, but an empty value gives an empty list.
+ */
 export function splitList(value: string): readonly string[] {
   const trimmed = value.trim();
   return trimmed === "" ? [] : trimmed.split(/\s*,\s*/);
 }
 
-/** "3d" as the number that Kafka's setting takes. Only for what a person has written: the protocol has no units. Throws as `normaliseValue`. */
+/**
+ * Converts a value such as "3d" to the number that Kafka's setting takes. It is only for text that a person has written, because the
+ * protocol has no units. Throws as `normaliseValue`.
+ */
 export function resolveUnit(setting: Setting, raw: string, source: string): string {
   if (setting.type !== "int" && setting.type !== "long") return raw;
   const parsed = parseSettingValue(setting.name, raw);
@@ -43,7 +48,9 @@ export function resolveUnit(setting: Setting, raw: string, source: string): stri
   throw mistake(code, message, `${remedy}; ${parsed.problem}`);
 }
 
-/** The value as DescribeConfigs answers it (trimmed; a size in bytes; booleans in lower case). Throws Trouble "config-bad-value". */
+/**
+ * Returns the value as DescribeConfigs reports it (trimmed; a size in bytes; booleans in lower case). Throws Trouble "config-bad-value".
+ */
 export function normaliseValue(setting: Setting, raw: string, source: string): string {
   const value = setting.type === "password" ? raw : raw.trim();
   const fail = (): Trouble => badValue(setting.name, setting.type === "password" ? "[hidden]" : raw, describeExpected(setting), source);
@@ -93,7 +100,7 @@ function isListed(setting: Setting, value: string): boolean {
   return values.some((allowed) => allowed === value || (ignoreCase === true && allowed.toLowerCase() === value.toLowerCase()));
 }
 
-/** "an integer from 0 to 7", for error lines and the documentation. */
+/** Returns a text such as "an integer from 0 to 7", for error messages and the documentation. */
 export function describeExpected(setting: Setting): string {
   const { min, max, values, except } = setting.limits;
   if (values !== undefined) return `${setting.type === "list" ? "a list of" : "one of"} ${values.join(", ")}`;

@@ -5,7 +5,7 @@ import type { Config } from "./config.ts";
 import type { SettingName } from "./settings.ts";
 import { getWalKind } from "./wal-kinds.ts";
 
-/** Undefined for a WAL in memory without stated limits: nothing is paced there. */
+/** Returns undefined for a WAL in memory without stated limits, which has no rate limiter. */
 export function readVolumeLimits(config: Config): StatedVolumeLimits | undefined {
   const read = (name: SettingName): number | undefined => (config.isSet(name) ? config.getNumber(name) : undefined);
   const [iops, bytesPerSecond] = [read("wal.volume.iops"), read("wal.volume.bytes.per.second")];

@@ -4,7 +4,7 @@
  */
 import type { Config, WalConfig } from "./config.ts";
 
-/** How a world opens the devices that WALs are made of. */
+/** Opens the devices that WALs are stored on. */
 export interface WalOpener<Device> {
   openMemory(): Device;
   /** `createSizeBytes`: a file that does not exist may be created with this size. */
@@ -16,17 +16,20 @@ export interface WalKind {
   readonly path: string | undefined;
   /** Set for a WAL on a file system, which allocates blocks at the first write and may be a network file system. */
   readonly filePath: string | undefined;
-  /** With which it is created if it does not exist. Undefined: it is never created, or it has no size of its own. */
+  /** The size with which a missing WAL is created. Undefined if it is never created, or has no size of its own. */
   readonly createSizeBytes?: number;
-  /** A start formats it if it is blank. Otherwise it needs `weir wal format`, because a wrong path may name somebody's data. */
+  /**
+   * Whether a broker formats a blank WAL when it starts. Otherwise it needs `weir wal format`, because a wrong path may name somebody's
+   * data.
+   */
   readonly formatsItself: boolean;
   /** The volume can be attached to another machine while this process runs. Its lock does not hold there. */
   readonly canMove: boolean;
   /** KIND:PATH, for messages and for `MemberInfo.walPlace`. */
   describe(resolvePath?: (path: string) => string): string;
-  /** As a value of the setting `wal`. */
+  /** Returns the WAL as a value of the setting `wal`. */
   renderSetting(): string;
-  /** False: opening it would create it. */
+  /** Returns false if opening the WAL would create it. */
   exists(hasFile: (path: string) => boolean): boolean;
   open<Device>(opener: WalOpener<Device>): Device;
   /** Whether another process on `machineId` can open the WAL of a broker that ran on `ownerMachineId`. */
@@ -93,22 +96,22 @@ export function getWalKind(wal: WalConfig): WalKind {
   }
 }
 
-/** Whether the WAL has both a device and a remote side. */
+/** Whether the WAL has both a device and a remote replica. */
 export function isMirror({ wal, walRemote }: Pick<Config, "wal" | "walRemote">): boolean {
   return walRemote !== undefined && getWalKind(wal).path !== undefined;
 }
 
-/** Whether the remote side may be on another broker. The device then has regions for the replicas of others. */
+/** Whether the remote WAL replica may be on another broker. The device then has regions for the replicas of others. */
 export function usesPeers({ walRemote }: Pick<Config, "walRemote">): boolean {
   return walRemote?.kind === "peer" || walRemote?.kind === "auto";
 }
 
-/** Whether the remote side may be in a bucket of `zone.buckets`. */
+/** Whether the remote WAL replica may be in a bucket of `zone.buckets`. */
 export function usesZoneBuckets({ walRemote, zoneBuckets }: Pick<Config, "walRemote" | "zoneBuckets">): boolean {
   return walRemote?.kind === "express" || (walRemote?.kind === "auto" && zoneBuckets.length > 0);
 }
 
-/** Whether the broker replaces a remote side that fails. */
+/** Whether the broker replaces a remote WAL replica that fails. */
 export function changesSides(config: Pick<Config, "wal" | "walRemote">): boolean {
   return isMirror(config) || config.walRemote?.kind === "express";
 }

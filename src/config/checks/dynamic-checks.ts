@@ -19,19 +19,19 @@ const CORDONED = "cordoned.log.dirs";
 const DEDUPE_BUFFER = "log.cleaner.dedupe.buffer.size";
 const MEBIBYTE = 1_048_576;
 const RETENTION = ["log.retention.ms", "log.retention.bytes", "log.local.retention.ms", "log.local.retention.bytes"];
-/** Stands for the limits of log.retention. */
+/** The value that means "use the limits of log.retention". */
 const AS_THE_LOG = -2n;
 const NO_LIMIT = -1n;
 
-/** A broker's settings as they would be, with those that would change. */
+/** A broker's settings after a proposed change, and the names of those that would change. */
 export interface ProposedConfig {
   readonly now: Config;
-  /** The value that would be in force; undefined where there is none. */
+  /** Returns the value that would apply, or undefined if there is none. */
   readonly get: (name: string) => string | undefined;
   readonly changed: ReadonlySet<string>;
 }
 
-/** `configs`: all that would be set for one broker (`isForOne`) or to all. */
+/** `configs` holds all dynamic settings that would be set for one broker (`isForOne`) or for all brokers. */
 export function proposeConfig(now: Config, configs: ReadonlyMap<string, string>, isForOne: boolean): ProposedConfig {
   const dynamic = (name: string): string | undefined => {
     const { own, forAll } = now.getDynamic(name);

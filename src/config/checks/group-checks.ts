@@ -5,7 +5,7 @@
 import type { KafkaSettingName } from "../kafka-settings.ts";
 import { splitList } from "../values.ts";
 
-/** Kafka takes its own classes' names as well. */
+/** Kafka also accepts the class names of its assignors. */
 const ASSIGNOR_NAMES: ReadonlyMap<string, string> = new Map([
   ["uniform", "uniform"],
   ["range", "range"],
@@ -20,16 +20,16 @@ export const TOPOLOGY_PLUGIN = "org.apache.kafka.server.streams.InMemoryTopology
 export const GROUP_TYPES = ["consumer", "share", "streams"] as const;
 type GroupType = (typeof GROUP_TYPES)[number];
 
-/** A setting that a group may have for itself, between two of the broker's, inclusive. */
+/** A group-level setting that must lie between two broker settings, inclusive. */
 export interface GroupBound {
   readonly type: GroupType;
-  /** The group's own. */
+  /** The name of the group-level setting. */
   readonly name: string;
-  /** The broker's, for groups that have none of their own. */
+  /** The broker setting that applies to groups without a value of their own. */
   readonly forAll: KafkaSettingName;
   readonly least: KafkaSettingName;
   readonly most: KafkaSettingName;
-  /** Whether `forAll` is held to the bounds when the broker starts. */
+  /** Whether `forAll` is checked against the bounds when the broker starts. */
   readonly isCheckedAtStart: boolean;
 }
 
@@ -50,7 +50,7 @@ function bound<Type extends GroupType, Rest extends string>(type: Type, rest: Re
 
 export interface SettingMistake {
   readonly key: KafkaSettingName;
-  /** After "KEY must be". */
+  /** The text that follows "KEY must be". */
   readonly expected: string;
 }
 

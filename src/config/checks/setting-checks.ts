@@ -7,7 +7,7 @@ export type SettingValueType = TopicSettingType | "short";
 
 /** `value` is parsed: a boolean, a string, a number, a bigint (type long) or a list of strings. */
 export type ParsedSetting = boolean | string | number | bigint | readonly string[];
-/** `shown`: the value that Kafka's message names, where it is not the whole. */
+/** `shown` is the value that Kafka's message names, if that is only a part of the whole value. */
 export type SettingCheck = (
   value: ParsedSetting,
   name: string,
@@ -24,7 +24,7 @@ function parseInteger(text: string, min: bigint, max: bigint): bigint | undefine
   return value < min || value > max ? undefined : value;
 }
 
-/** As ConfigDef.parseType: surrounding blanks do not count; numbers are those of Java's parsers. */
+/** Parses as ConfigDef.parseType does. Surrounding whitespace is ignored, and numbers follow Java's parsers. */
 export function parseSetting(type: SettingValueType, text: string): ParseOutcome {
   const trimmed = text.trim();
   switch (type) {
@@ -56,7 +56,7 @@ export function parseSetting(type: SettingValueType, text: string): ParseOutcome
   }
 }
 
-/** Kafka's message when the text is no value of this type, or not one that `check` takes. */
+/** Returns Kafka's message if the text is not a value of this type, or `check` rejects it. */
 export function findValueError(type: SettingValueType, name: string, text: string, check: SettingCheck | undefined): string | undefined {
   const parsed = parseSetting(type, text);
   if (!parsed.ok) return `Invalid value ${text} for configuration ${name}: ${parsed.message}`;
@@ -74,7 +74,7 @@ function showScalar(type: SettingValueType, value: ParsedSetting): string {
   return type === "double" ? showDouble(Number(value)) : String(value);
 }
 
-/** As Java's Double.toString writes it: with a point always, with an exponent beyond 10^-3 and 10^7. */
+/** Formats as Java's Double.toString does: always with a decimal point, and with an exponent outside 10^-3 to 10^7. */
 function showDouble(value: number): string {
   const withPoint = (digits: string): string => (digits.includes(".") ? digits : `${digits}.0`);
   const size = Math.abs(value);
@@ -83,7 +83,10 @@ function showDouble(value: number): string {
   return `${withPoint(digits)}E${Number(exponent)}`;
 }
 
-/** The value as DescribeConfigs answers it: parsed and rewritten (ConfigDef.convertToString). What cannot be parsed stays as it is. */
+/**
+ * Returns the value as DescribeConfigs reports it, parsed and rewritten (ConfigDef.convertToString). A value that cannot be parsed is
+ * unchanged.
+ */
 export function rewriteSetting(type: SettingValueType, text: string): string {
   const parsed = parseSetting(type, text);
   if (!parsed.ok) return text;
@@ -101,7 +104,7 @@ export function between(min: number, max: number): SettingCheck {
   };
 }
 
-/** A range and one value outside of it. */
+/** Accepts a range, and one extra value outside it. */
 export function betweenOr(min: number, max: number, extra: number): SettingCheck {
   return (value) => {
     const number = Number(value);
@@ -123,7 +126,7 @@ export function listOf(allowed: readonly string[]): SettingCheck {
   };
 }
 
-/** "*", empty, or a list of partition:broker, which may end with commas (ThrottledReplicaListValidator). */
+/** Accepts "*", empty, or a list of partition:broker, which may end with commas (ThrottledReplicaListValidator). */
 export const throttledReplicas: SettingCheck = (value, name) => {
   const items = value as readonly string[];
   if (items.length === 0 || (items.length === 1 && items[0] === "*")) return undefined;

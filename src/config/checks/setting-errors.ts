@@ -23,7 +23,10 @@ const GROUP_SETTINGS: ReadonlyMap<string, GroupSetting<KafkaSettingName>> = new 
 );
 /** `listener.name.*` of these may be set for all brokers. */
 const CLUSTER_WIDE_LISTENER_SETTINGS: ReadonlySet<string> = new Set([...LISTENER_LIMITS, "num.network.threads"]);
-/** Settings of brokers that exist at run time only (DynamicConfig.Broker, KIP-73); replicas are not copied here, so none has a meaning. */
+/**
+ * Broker settings that can only be set dynamically (DynamicConfig.Broker, KIP-73). Weir does not copy partition replicas, so none has an
+ * effect.
+ */
 const RUN_TIME_ONLY: ReadonlySet<string> = new Set([
   "leader.replication.throttled.rate",
   "follower.replication.throttled.rate",
@@ -34,14 +37,14 @@ const PER_LISTENER_ONLY = /^ssl\.(key\.password|(key|trust)store\..*)$/;
 const SECRETS: readonly string[] = [...SETTINGS.values()].filter(({ type }) => type === "password").map(({ name }) => name);
 /** Weir binds these when it starts; Kafka can change them at run time. Kerberos' settings are only stored, unless they are in use. */
 const BOUND_AT_START = /^(listeners|listener\..*|principal\.builder\.class|sasl\.(?!kerberos\.).*|ssl\..*)$/;
-/** Kafka stores a change of these, and its listeners go on with the old value. */
+/** Kafka stores a change of these settings, but its listeners keep using the old value. */
 const KERBEROS_IN_USE: readonly string[] = [NAME_RULES, SERVICE_NAME];
 
 export function groupSettings(): Iterable<GroupSetting<KafkaSettingName>> {
   return GROUP_SETTINGS.values();
 }
 
-/** Whether a broker's setting cannot be changed at run time; a name that nobody knows is kept for whoever reads it, as in Kafka. */
+/** Returns whether a broker setting cannot be changed at run time. As in Kafka, an unknown name is stored for whoever reads it. */
 export function isFixedAtStart(name: string): boolean {
   const setting = SETTINGS.get(name);
   const key = listenerKeyOf(name);
@@ -49,13 +52,13 @@ export function isFixedAtStart(name: string): boolean {
   return BOUND_AT_START.test(name) || setting?.updateMode === "read-only";
 }
 
-/** A password or a key, also of one listener (`listener.name.NAME.`) or one of its mechanisms. */
+/** Returns whether the setting is a password or a key, also of one listener (`listener.name.NAME.`) or one of its mechanisms. */
 function isSecret(name: string): boolean {
   const key = listenerKeyOf(name) ?? name;
   return SECRETS.some((secret) => key === secret || key.endsWith(`.${secret}`));
 }
 
-/** A rate of copying, in bytes per second. */
+/** Returns whether the setting is one of the replication throttle rates, which are in bytes per second. */
 export function isRunTimeOnly(name: string): boolean {
   return RUN_TIME_ONLY.has(name);
 }
@@ -69,7 +72,7 @@ function checkOf({ type, limits }: Pick<Setting, "type" | "limits">): SettingChe
   return min === undefined ? undefined : atLeast(min);
 }
 
-/** Types that are texts to whoever only checks them. */
+/** For validation, the types class, password and size are treated as strings. */
 export const valueType = (type: Setting["type"]): SettingValueType =>
   type === "class" || type === "password" || type === "size" ? "string" : type;
 
@@ -178,7 +181,7 @@ function findGroupBoundError(config: Config, configs: ReadonlyMap<string, string
     : undefined;
 }
 
-/** The value in force for a group with these settings of its own. `name` must be a group's setting. */
+/** Returns the effective value for a group whose own settings are `configs`. `name` must be a group setting. */
 export function getEffectiveGroupSetting(config: Config, configs: ReadonlyMap<string, string>, name: string): string {
   const own = configs.get(name);
   if (own !== undefined) return own.trim();

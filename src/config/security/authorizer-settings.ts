@@ -1,4 +1,4 @@
-/** Which authorizer checks what clients do, and its settings. Weir has the rules of Kafka's StandardAuthorizer and no other. */
+/** Which authorizer checks what clients do, and its settings. Weir implements the rules of Kafka's StandardAuthorizer and no other. */
 import { hideSecrets } from "../../base/hide-secrets.ts";
 import { mistake, type Trouble } from "../../base/trouble.ts";
 import type { Config } from "../config.ts";
@@ -13,13 +13,13 @@ export const GROUP_CLAIMS = "authorizer.groups.claims";
 export interface AuthorizerSettings {
   /** Principals that may do everything: "User:admin", "Group:kafka-admins". */
   readonly superUsers: ReadonlySet<string>;
-  /** What is answered for a resource without any ACL. */
+  /** Whether access to a resource without any ACL is allowed. */
   readonly isAllowedWithoutAcl: boolean;
-  /** Refusals are logged, and nothing is refused. */
+  /** If true, denials are only logged, and nothing is denied. */
   readonly isLogOnly: boolean;
 }
 
-/** Undefined: there is no authorizer. Throws Trouble "config-bad-value" for what cannot be obeyed. */
+/** Returns undefined if there is no authorizer. Throws Trouble "config-bad-value" for unsupported values. */
 export function readAuthorizerSettings(config: Pick<Config, "get" | "getBoolean">): AuthorizerSettings | undefined {
   const className = config.get(CLASS_NAME);
   if (className === "") return undefined;
@@ -37,7 +37,7 @@ export function readAuthorizerSettings(config: Pick<Config, "get" | "getBoolean"
 /** The claims of a token that have its groups. */
 export const listGroupClaims = (config: Pick<Config, "getList">): readonly string[] => config.getList(GROUP_CLAIMS);
 
-/** Settings that are set and mean nothing, because there is no authorizer. */
+/** Lists the settings that are set but have no effect, because there is no authorizer. */
 export function listUnusedAuthorizerSettings(config: Pick<Config, "get" | "isSet">): readonly string[] {
   return config.get(CLASS_NAME) === "" ? ([SUPER_USERS, ALLOW_EVERYONE, LOG_ONLY] as const).filter((name) => config.isSet(name)) : [];
 }

@@ -1,5 +1,6 @@
 /**
- * `ssl.cipher.suites` in Java's names, as the runtime's TLS library wants them: in OpenSSL's names for TLS 1.2, and no choice for TLS 1.3.
+ * Translates `ssl.cipher.suites` from Java's names for the runtime's TLS library. That library takes OpenSSL's names for TLS 1.2, and
+ * offers no choice for TLS 1.3.
  */
 import type { TlsVersion } from "../../base/transport.ts";
 import { badValue, splitList } from "../values.ts";
@@ -18,13 +19,13 @@ const TLS_12: ReadonlyMap<string, string> = new Map(
 );
 
 export interface CipherChoice {
-  /** Undefined: the library's choice. */
+  /** Undefined selects the library's defaults. */
   readonly ciphers: string | undefined;
-  /** Those for which the list has suites. */
+  /** The TLS versions for which the list has suites. */
   readonly versions: readonly TlsVersion[];
 }
 
-/** Throws Trouble "config-bad-value" for a list that cannot be obeyed. */
+/** Throws Trouble "config-bad-value" for a list that cannot be enforced. */
 export function parseCipherSuites(text: string, source: string): CipherChoice {
   const names = splitList(text);
   if (names.length === 0) return { ciphers: undefined, versions: ["TLSv1.2", "TLSv1.3"] };
@@ -42,8 +43,8 @@ export function parseCipherSuites(text: string, source: string): CipherChoice {
 }
 
 /**
- * For a command, whose file is shared with other clients. It uses those suites of the list that the library can be held to. A list without
- * Java's names is librdkafka's, which is in OpenSSL's syntax and restricts only TLS 1.2.
+ * Chooses the suites of a command, whose file is shared with other clients. It uses the listed suites that the library can enforce. A list
+ * without Java's names is librdkafka's, which is in OpenSSL's syntax and restricts only TLS 1.2.
  */
 export function chooseClientSuites(text: string): CipherChoice {
   // The library has no security levels. The lowest two ask for nothing that it would not check anyway.

@@ -48,7 +48,7 @@ export function completeSecurity(
   return { users: image.addUsers(listeners), usedVariables: image.used, warnings: [{ message: IDLE_JAAS_WARNING, names }] };
 }
 
-/** It would decide whose users the rule DEFAULT accepts. */
+/** This system property would decide which realm's users the rule DEFAULT accepts. */
 function refuseRealmProperty(properties: SystemProperties): void {
   const name = "java.security.krb5.realm";
   const set = properties.get(name);
@@ -59,7 +59,7 @@ function refuseRealmProperty(properties: SystemProperties): void {
   );
 }
 
-/** System properties with which Java would accept fewer clients. */
+/** Rejects the system properties with which Java would accept fewer clients. */
 function refuseTlsProperties(properties: SystemProperties, given: ReadonlyMap<string, SetValue>): void {
   const refuse = (name: string, remedy: string): never => {
     throw ignoredSecurity(`-D${name} (${properties.get(name)?.source}) is a security setting that Weir does not support`, remedy);

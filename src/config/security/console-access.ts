@@ -34,7 +34,7 @@ export function readConsoleAccess(config: Config, name: HttpListenerName = "http
   return { mode: "open", reason: `${given}, and ${setting} is on loopback` };
 }
 
-/** Null: the text is neither HOST nor HOST:PORT. */
+/** Returns null if the text is neither HOST nor HOST:PORT. */
 export const parseHost = (text: string): URL | null => (/^[\w.:[\]-]+$/.test(text) ? URL.parse(`http://${text}`) : null);
 
 /** Throws Trouble "config-bad-value". */
@@ -73,7 +73,7 @@ export function listLastPasswordListeners(config: Config): readonly string[] {
     .map((name) => HTTP_LISTENER_SETTINGS[name]);
 }
 
-/** For the log and `weir doctor`. `port`: the real one. */
+/** Describes the console for the log and `weir doctor`. `port` is the port that was really bound. */
 export function describeConsole(config: Config, port?: number, name: HttpListenerName = "http"): string {
   const http = getHttpListener(config, name);
   const what = name === "http" ? "the console" : "the schema registry";

@@ -3,9 +3,9 @@ import type { Config } from "../config.ts";
 import { badValue } from "../values.ts";
 
 export interface ConsoleUrl {
-  /** "https://tools.example.com" */
+  /** For example "https://tools.example.com". */
   readonly origin: string;
-  /** "/weir", or "" for none. */
+  /** For example "/weir", or "" for none. */
   readonly prefix: string;
 }
 
@@ -26,7 +26,7 @@ export const VIEW_NAMES: readonly string[] = [
 /** Paths are served with and without the prefix, so a prefix cannot begin like one of them. /connectors was a valid prefix before it was a view. */
 const OWN_NAMES = [...VIEW_NAMES.filter((name) => name !== "connectors"), "api", "assets", "registry", "healthz", "readyz", "metrics"];
 
-/** Undefined: not set. Throws Trouble "config-bad-value". */
+/** Returns undefined if it is not set. Throws Trouble "config-bad-value". */
 export function readConsoleUrl(config: Pick<Config, "get">, source = "configuration"): ConsoleUrl | undefined {
   const text = config.get(KEY);
   if (text === "") return undefined;

@@ -17,7 +17,7 @@ export function getHttpListener(config: HttpListeners, name: HttpListenerName): 
   return name === "http" ? config.httpListener : config.registryListener;
 }
 
-/** Those that are set. */
+/** Lists the HTTP listeners that are configured. */
 export function listHttpListeners(config: HttpListeners): readonly NamedHttpListener[] {
   return HTTP_LISTENER_NAMES.flatMap((name) => {
     const listener = getHttpListener(config, name);

@@ -34,7 +34,7 @@ const BITNAMI_VARIABLE = /^KAFKA_(CFG_|TLS_(TYPE|TRUSTSTORE_FILE|(.+_)?CLIENT_AU
 const BITNAMI_MECHANISMS = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
 /** These say where the image's account for brokers can log in, and have no other effect. */
 const BROKER_LOGIN = { listener: "inter.broker.listener.name", mechanism: "sasl.mechanism.inter.broker.protocol" };
-/** These are in force before any file is read. */
+/** These settings take effect before any file is read. */
 const READ_EARLIER = ["config.providers", "listener.security.protocol.map"];
 const CLIENT_AUTH = "ssl.client.auth";
 const KEY_STORE = ["ssl.keystore.location", "ssl.keystore.key", "ssl.certificate.location"];
@@ -50,7 +50,7 @@ export interface ImageUser {
 
 /** Adds settings to `given`. All methods throw Trouble "config-security-ignored". */
 export class ImageVariables {
-  /** The variables that were obeyed. */
+  /** The variables that were applied. */
   readonly used = new Set<string>();
   readonly #given: Map<string, SetValue>;
   readonly #environment: Environment;
@@ -116,7 +116,7 @@ export class ImageVariables {
     return this.#isBitnami ? this.#findMounted("kafka_jaas.conf") : undefined;
   }
 
-  /** Users of PLAIN become entries of the listeners that have none. Gives the users of SCRAM. */
+  /** Users of PLAIN become entries of the listeners that have none. Returns the users of SCRAM. */
   addUsers(listeners: readonly SaslListener[]): readonly ImageUser[] {
     const lacksUsers = ({ name, mechanisms }: SaslListener): boolean =>
       mechanisms.some((each) => each.startsWith("scram") || (each === "plain" && !this.#isAnySet([jaasKeyOf(name, each)])));
@@ -192,7 +192,7 @@ export class ImageVariables {
     if (keyStore !== undefined) this.#fill(CLIENT_AUTH, () => ({ value: "required", source: "default of KAFKA_TLS_CLIENT_AUTH" }));
   }
 
-  /** Like every variable, these win over the properties file. */
+  /** Like every variable, these override the properties file. */
   #addClientAuth(key: string, set: SetValue | undefined): void {
     const present = this.#given.get(key);
     if (set !== undefined && (present === undefined || isFromFile(present))) this.#given.set(key, set);
@@ -204,7 +204,7 @@ export class ImageVariables {
     throw ignoredSecurity(`${variable} asks for client certificates, and ${reason}`, remedy);
   }
 
-  /** Name and password of each. The image's old default password is public, so there is none here. */
+  /** Returns the name and password of each user. The image's old default password is public, so there is none here. */
   #takeUsers(namesVariable: string, passwordsVariable: string): readonly (readonly [string, string])[] {
     const [names = [], passwords = []] = [namesVariable, passwordsVariable].map(
       (variable) => this.#take(variable)?.value.match(/[^\s,;]+/g) ?? [],
@@ -250,7 +250,7 @@ export class ImageVariables {
     if (set !== undefined) this.#given.set(key, set);
   }
 
-  /** A variable of Bitnami's image, or the file that its twin with `_FILE` names. Undefined: empty or not set. */
+  /** Reads a variable of Bitnami's image, or the file that its `_FILE` variant names. Returns undefined if it is empty or not set. */
   #take(variable: string): SetValue | undefined {
     const [value, path] = [this.#environment[variable], this.#environment[`${variable}_FILE`]];
     if (value !== undefined) this.used.add(variable);

@@ -31,7 +31,7 @@ export const IDLE_JAAS_WARNING =
 const sectionsOf = (listener: string): readonly string[] => [`${listener}.${SERVER_SECTION}`, SERVER_SECTION];
 
 /**
- * Adds to `given` what the file says about mechanisms without an entry of their own. Gives the parts of the file that are without effect.
+ * Adds to `given` what the file says about mechanisms without an entry of their own. Returns the parts of the file that are without effect.
  * Throws Trouble "config-bad-jaas" or "config-security-ignored".
  */
 export function addJaasFile(given: Map<string, SetValue>, listeners: readonly SaslListener[], openFile: () => JaasFile): readonly string[] {
@@ -71,7 +71,7 @@ function addSection(given: Map<string, SetValue>, { name, mechanisms }: SaslList
 }
 
 /**
- * Gives the keys whose entries are partly or wholly without effect, and open nothing. Throws Trouble "config-bad-jaas" or
+ * Returns the keys whose entries are partly or wholly without effect, but weaken no security. Throws Trouble "config-bad-jaas" or
  * "config-security-ignored".
  */
 export function checkJaasEntries(given: ReadonlyMap<string, SetValue>, listeners: readonly SaslListener[]): readonly string[] {
@@ -88,7 +88,7 @@ export function checkJaasEntries(given: ReadonlyMap<string, SetValue>, listeners
   return idle;
 }
 
-/** False: a part of the entry has no effect. */
+/** Returns false if a part of the entry has no effect. */
 function checkEntry(where: string, text: string, mechanism: string): boolean {
   const entry = parseJaasEntry(text);
   const isScram = mechanism.startsWith("scram");
@@ -133,7 +133,7 @@ function refuseMisplacedEntry(where: string, text: string, listeners: readonly S
   throw ignoredSecurity(`${where} is not the entry of one mechanism of one listener`, `set it as ${jaasKeyOf(lacking.name, meant)}`);
 }
 
-/** How a broker would get a token of its own, in the words of Kafka and of Strimzi. */
+/** Matches the options with which a broker would get its own token, under the names of Kafka and of Strimzi. */
 const LOGIN_OPTION =
   /^(clientId|clientSecret|scope|debug|serviceName|extension_.+|unsecuredLogin.+|oauth\.(client\..+|token\.endpoint\.uri|scope|audience))$/;
 

@@ -16,7 +16,7 @@ export interface JaasEntry {
 
 export interface JaasMistake {
   readonly mistake: string;
-  /** 1-based. */
+  /** The line number, counted from 1. */
   readonly line: number;
 }
 
@@ -159,7 +159,7 @@ class Tokens {
     if (!this.trySign(sign)) throw this.fail(mistake);
   }
 
-  /** A mistake after the last token that was taken. */
+  /** Returns a syntax error at the last token that was consumed. */
   fail(mistake: string): SyntaxMistake {
     return this.#failAt(mistake, this.#tokens[this.#next - 1]?.offset ?? 0);
   }

@@ -12,7 +12,7 @@ import { type JaasEntry, parseJaasFile } from "./jaas-syntax.ts";
 
 export const JAAS_PROPERTY = "java.security.auth.login.config";
 
-/** The strongest last. */
+/** In order of precedence, the highest last. */
 const VARIABLES = [
   "JAVA_TOOL_OPTIONS",
   "JDK_JAVA_OPTIONS",

@@ -13,11 +13,11 @@ export const NAME_RULES = "sasl.kerberos.principal.to.local.rules";
 export interface KerberosConfig extends ServiceKey {
   /** The text of `NAME_RULES`. */
   readonly nameRules: string;
-  /** What clients are expected to ask for. The principal decides, as in Kafka. */
+  /** The service name that clients are expected to request. As in Kafka, the principal decides. */
   readonly serviceName: string | undefined;
 }
 
-/** Those after `serviceName` say how Java gets a ticket of its own, which a broker does not need here. */
+/** The options after `serviceName` say how Java gets a ticket of its own, which a broker does not need here. */
 const KNOWN_OPTION =
   /^(useKeyTab|keyTab|principal|serviceName|storeKey|useTicketCache|ticketCache|renewTGT|doNotPrompt|refreshKrb5Config|isInitiator|client|debug)$/;
 

@@ -26,12 +26,12 @@ export interface PlannedListener {
 }
 
 export class ListenerPlan {
-  /** With the HTTP listeners that have TLS. */
+  /** Includes the HTTP listeners that have TLS. */
   readonly opened: readonly PlannedListener[];
   readonly hasTls: boolean;
   readonly hasSasl: boolean;
   readonly hasTlsController: boolean;
-  /** Listeners of Kafka's quorum. A broker's file has their settings although `listeners` does not name them. */
+  /** The KRaft controller listeners. A broker's file has their settings although `listeners` does not name them. */
   readonly #controllers: readonly string[];
 
   /** Throws Trouble "config-bad-value". */
@@ -67,7 +67,7 @@ export class ListenerPlan {
     this.hasTlsController = protocols.some(([name = "", protocol = ""]) => this.#controllers.includes(name) && protocol.endsWith("ssl"));
   }
 
-  /** The listener whose own setting this is. */
+  /** Returns the listener that a listener-specific key belongs to. */
   findOwner(key: string): PlannedListener | undefined {
     return this.opened.find(({ name }) => key.startsWith(`${PREFIX}${name}.`));
   }

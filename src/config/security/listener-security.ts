@@ -27,7 +27,7 @@ export interface TlsConfig extends StoresConfig {
   readonly clientAuth: "none" | "requested" | "required";
   readonly minVersion: TlsVersion;
   readonly maxVersion: TlsVersion;
-  /** In OpenSSL's names; undefined: the runtime's choice. */
+  /** The cipher suites in OpenSSL's names. Undefined selects the runtime's defaults. */
   readonly ciphers: string | undefined;
 }
 
@@ -41,9 +41,12 @@ export function readListenerSecurity(protocol: SecurityProtocol, settings: Setti
   };
 }
 
-/** `isLogin`: certificates are how clients log in. Elsewhere only the listener's own setting asks for them, as in Kafka (KIP-684). */
+/**
+ * `isLogin` says that clients authenticate with certificates. Otherwise only the listener's own setting asks for them, as in Kafka
+ * (KIP-684).
+ */
 export function readTls(settings: SettingReader, isLogin: boolean): TlsConfig {
-  // An empty value is none, as elsewhere.
+  // An empty value counts as not set, as elsewhere.
   const find = (key: string): string | undefined => settings.find(key) || undefined;
   const suites = parseCipherSuites(find("ssl.cipher.suites") ?? "", settings.sourceOf("ssl.cipher.suites"));
   const clientAuth = isLogin || settings.isOwn("ssl.client.auth") ? find("ssl.client.auth") : "none";

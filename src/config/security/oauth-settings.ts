@@ -10,9 +10,9 @@ export interface OAuthConfig {
   readonly keysUrl: string;
   /** For messages: without credentials, and without what a provider has given. */
   readonly shownKeysUrl: string;
-  /** Undefined: any. */
+  /** Undefined accepts any issuer. */
   readonly issuer: string | undefined;
-  /** Empty: any. */
+  /** An empty list accepts any audience. */
   readonly audiences: readonly string[];
   /** The claim that names the user. */
   readonly userClaim: string;
@@ -27,7 +27,7 @@ export interface OAuthConfig {
 const PREFIX = "sasl.oauthbearer.";
 const KEYS_URL = `${PREFIX}jwks.endpoint.url`;
 
-/** `settings`: the mechanism's own before those of the listener. Throws Trouble "config-bad-value". */
+/** In `settings`, the mechanism's own settings override the listener's. Throws Trouble "config-bad-value". */
 export function readOAuth(settings: SettingReader, jaas: string): OAuthConfig {
   const find = (key: string): string => settings.find(PREFIX + key)?.trim() ?? "";
   const keysUrl = find("jwks.endpoint.url");
@@ -72,7 +72,7 @@ export function readOAuth(settings: SettingReader, jaas: string): OAuthConfig {
   };
 }
 
-/** Whether the keys arrive as the issuer has sent them. */
+/** Returns whether the keys cannot be changed on their way from the issuer. */
 function isTrustworthy(url: string): boolean {
   const { protocol, hostname } = URL.canParse(url) ? new URL(url) : { protocol: "", hostname: "" };
   return protocol === "https:" || protocol === "file:" || (protocol === "http:" && isLoopbackHost(hostname));

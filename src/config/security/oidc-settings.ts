@@ -16,18 +16,18 @@ export interface OidcSettings {
   /** The claim that names the user. */
   readonly userClaim: string;
   readonly groupClaims: readonly string[];
-  /** These may log in, also if the name is that of a super user or of a user with a password. */
+  /** These users may log in, even if the name is that of a super user or of a user with a password. */
   readonly listedUsers: ReadonlySet<string>;
-  /** Principals. Their accounts may log in, unless the name is taken. */
+  /** Group principals. Their members may log in, unless the user name is already taken. */
   readonly listedGroups: readonly string[];
   /** Accounts that are not listed may log in. */
   readonly takesOthers: boolean;
-  /** Undefined: the public certificate authorities. */
+  /** Undefined selects the public certificate authorities. */
   readonly truststore: string | undefined;
   readonly clockSkewSeconds: number;
 }
 
-/** The key of the cookies derives from the secret. */
+/** The minimum length of the client secret. The key of the cookies derives from it. */
 const MIN_SECRET_LENGTH = 16;
 
 type Settings = Pick<Config, "get" | "getList" | "getBoolean" | "getNumber">;
@@ -42,7 +42,7 @@ export function limitsStrangers(config: Settings): boolean {
 export const isSafeUrl = ({ protocol, hostname }: URL): boolean =>
   protocol === "https:" || (protocol === "http:" && isLoopbackHost(hostname));
 
-/** Undefined: there is no single sign-on. Throws Trouble "config-bad-value". `source`: of the issuer. */
+/** Returns undefined if there is no single sign-on. `source` is the source of the issuer setting. Throws Trouble "config-bad-value". */
 export function readOidcSettings(config: Settings, source = "configuration"): OidcSettings | undefined {
   const issuer = config.get("console.oidc.issuer");
   if (issuer === "") return undefined;

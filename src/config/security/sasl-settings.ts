@@ -12,7 +12,7 @@ export const SASL_MECHANISMS = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUT
 
 export interface SaslConfig {
   readonly mechanisms: readonly string[];
-  /** By mechanism. 0: a login lasts as long as the connection, or as the client's token. */
+  /** The maximum session lifetime by mechanism. With 0, a session lasts as long as the connection, or as the client's token. */
   readonly maxSessionMs: Readonly<Record<string, number>>;
   /** A JAAS entry with passwords; "": none. Never to be logged or stored. */
   readonly plainJaas: string;
@@ -55,7 +55,7 @@ function findJaas(settings: SettingReader, mechanism: string): string {
   return settings.isOwn(key) ? (settings.find(key) ?? "") : "";
 }
 
-/** The settings of a mechanism: its own before those of the listener. */
+/** Returns the settings of a mechanism. Its own settings override the listener's. */
 function ofMechanism(settings: SettingReader, mechanism: string): SettingReader {
   const pick = (key: string): string => {
     const own = `${mechanism.toLowerCase()}.${key}`;

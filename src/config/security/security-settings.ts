@@ -17,7 +17,10 @@ interface Refusal {
   readonly harmless?: readonly string[];
 }
 
-/** "obeyed"; or "harmless": it restricts no client of this broker, and so opens nothing when it is ignored. */
+/**
+ * "obeyed" means that Weir applies the setting. "harmless" means that it restricts no client of this broker, so ignoring it weakens
+ * nothing.
+ */
 type Treatment = "obeyed" | "harmless" | Refusal;
 
 const OWN_CLASS = "remove it: Weir cannot load Java classes";
@@ -65,7 +68,7 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
   "ssl.secure.random.implementation": "harmless",
   // These configure a broker as a client of other brokers.
   "ssl.endpoint.identification.algorithm": "harmless",
-  // They guard the connections between brokers, which have other certificates here.
+  // These protect the connections between brokers, which use separate certificates in Weir.
   "ssl.allow.dn.changes": "harmless",
   "ssl.allow.san.changes": "harmless",
 
@@ -82,10 +85,10 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
   "sasl.server.max.receive.size": "obeyed",
   "sasl.kerberos.principal.to.local.rules": "obeyed",
   "sasl.kerberos.service.name": "obeyed",
-  // How a broker renews its own ticket. It needs none here.
+  // These say how a broker renews its own Kerberos ticket. A Weir broker needs none.
   ...harmless("sasl.kerberos.", "kinit.cmd min.time.before.relogin"),
   ...harmless("sasl.kerberos.ticket.renew.", "jitter window.factor"),
-  // How a broker logs in elsewhere.
+  // These say how a broker authenticates to other servers.
   ...harmless("sasl.", "client.callback.handler.class mechanism.controller.protocol mechanism.inter.broker.protocol"),
   ...harmless("sasl.login.", "callback.handler.class class connect.timeout.ms read.timeout.ms retry.backoff.max.ms retry.backoff.ms"),
   ...harmless("sasl.login.refresh.", "buffer.seconds min.period.seconds window.factor window.jitter"),
@@ -106,7 +109,7 @@ export const SECURITY_SETTINGS: Readonly<Record<string, Treatment>> = {
     remedy: OWN_CLASS,
     harmless: ["org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator"],
   },
-  // Scopes give no permissions, in Kafka neither.
+  // Scopes grant no permissions, as in Kafka.
   "sasl.oauthbearer.scope.claim.name": "harmless",
   "sasl.oauthbearer.sub.claim.name": "obeyed",
 };
@@ -125,7 +128,7 @@ const OTHER_SECURITY_KEYS = [
   "config.providers",
 ];
 
-/** A known setting about security, also of one listener. */
+/** Returns whether the key is a known security setting, including listener-specific ones. */
 export function isSecurityKey(name: string): boolean {
   const { key } = splitMechanism(listenerKeyOf(name) ?? name);
   return Object.hasOwn(SECURITY_SETTINGS, key) || OTHER_SECURITY_KEYS.includes(key);
@@ -147,7 +150,7 @@ export function refuseIgnoredSecurity(given: ReadonlyMap<string, SetValue & { re
   }
 }
 
-/** Within what follows the name of a listener. */
+/** Matches a security-related word in the part of a key after the listener's name. */
 const SECURITY_WORD = /(^|\.)(ssl|sasl|tls|jaas|auth|authorizer|principal|keystore|truststore|mechanisms?|reauth|security)(\.|$)/i;
 
 function findListenerRemedy(name: string, value: string, plan: ListenerPlan, given: ReadonlyMap<string, SetValue>): string | undefined {
@@ -178,7 +181,7 @@ function findListenerRemedy(name: string, value: string, plan: ListenerPlan, giv
   return findProtocolRemedy(listener, key, value, given);
 }
 
-/** A listener's own demand for a login, where its protocol lets everybody in. */
+/** Finds the remedy for a listener-specific setting that requires authentication, on a listener whose protocol lets everybody in. */
 function findProtocolRemedy(
   listener: PlannedListener,
   key: string,

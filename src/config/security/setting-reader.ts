@@ -2,14 +2,14 @@
 
 /** Settings in force for one listener. */
 export interface SettingReader {
-  /** Its name, for errors. */
+  /** The listener's name, for error messages. */
   readonly listener: string;
-  /** Null: not set, and without a default. */
+  /** Returns null if the key is not set and has no default. */
   find(key: string): string | null;
   isSet(key: string): boolean;
-  /** Set for this listener alone. */
+  /** Returns whether the key is set specifically for this listener. */
   isOwn(key: string): boolean;
-  /** Read from a provider, and so not to be shown. */
+  /** Returns whether the value was read from a provider, and so must not be shown. */
   isIndirect(key: string): boolean;
   sourceOf(key: string): string;
 }

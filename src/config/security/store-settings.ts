@@ -33,7 +33,7 @@ export interface StoresConfig {
   readonly truststore: TruststoreConfig;
 }
 
-/** Finds which of the names of one part counts. Undefined: none is set. */
+/** Finds which of the names of one part applies. Returns undefined if none is set. */
 export type FindStoreSetting = (names: readonly string[]) => { readonly name: string; readonly value: string } | undefined;
 
 export function readKeystore(find: FindStoreSetting): KeystoreConfig {
@@ -60,7 +60,7 @@ export function listStoreFiles({ keystore, truststore }: StoresConfig): readonly
   return [keystore.location, keystore.keyLocation, truststore.location].filter((path) => path !== undefined);
 }
 
-/** Also with the prefix of a listener. */
+/** The key may also have the prefix of a listener. */
 export function isStoreSetting(key: string): boolean {
   const names = [...Object.values(NAMES.keystore), ...Object.values(NAMES.truststore)].flat();
   return names.some((name) => key === name || key.endsWith(`.${name}`));

@@ -18,7 +18,7 @@ export const SYSTEM_FILES: ConfigFiles = { read: (path) => readFileSync(path), g
 
 export const NO_FILES: ConfigFiles = { read: throwMissing, getRealPath: throwMissing };
 
-/** "ENOENT", "EACCES", ... The error's message is not used, because it repeats the path. */
+/** Returns a code such as "ENOENT" or "EACCES". The error's message is not used, because it repeats the path. */
 export function describeFileError(error: unknown): string {
   return codeOf(error) ?? "unreadable";
 }

@@ -12,10 +12,13 @@ export interface EnvironmentSetting {
   readonly variable: string;
 }
 
-/** The strongest last. */
+/** In order of precedence, the highest last. */
 const PREFIXES = ["KAFKA_", "KAFKA_CFG_", "WEIR_"] as const;
 
-/** What the container image itself consumes (JVM options, log4j, JMX) or merely says about itself; no configuration. */
+/**
+ * Variables that are not configuration. The container image consumes them itself (JVM options, log4j, JMX), or they only describe the
+ * image.
+ */
 const NOT_CONFIGURATION: ReadonlySet<string> = new Set([
   "KAFKA_VERSION",
   "KAFKA_HOME",
@@ -37,7 +40,7 @@ const SERVICE_LINK = /^(KAFKA|WEIR)_(.+_)?(SERVICE_HOST|SERVICE_PORT(_.+)?|PORT(
 
 const BITNAMI_CLUSTER_ID = /^KRAFT_CLUSTER_ID$/;
 
-/** What may be a setting, the strongest last. */
+/** Returns the variables that may be settings, the highest precedence last. */
 export function readEnvironment(variables: Environment): readonly EnvironmentSetting[] {
   const settings = Object.entries(variables)
     .sort(([a], [b]) => (a < b ? -1 : 1))

@@ -11,7 +11,7 @@ export const HIDDEN = "[hidden]";
 
 const toSet = (names: string): ReadonlySet<string> => new Set(names.split(/\s+/));
 
-/** Their values are names, or lists of them. */
+/** The settings whose values are names, or lists of names. */
 const NAMES = toSet(
   `advertised.host authorizer.class.name authorizer.groups.claims broker.rack brokers cluster.id config.providers console.hosts
   controller.listener.names cost.zone.buckets errors.deadletterqueue.topic.name.prefix group.consumer.assignors group.streams.assignors
@@ -21,7 +21,7 @@ const NAMES = toSet(
 const PLACES = toSet(
   "advertised.listeners http.listener listeners object.store peer.listener schema.registry.listener table.store wal zone.buckets",
 );
-/** Only their hosts are shown, because a path can be a credential too. */
+/** Of these settings only the hosts are shown, because a path can be a credential too. */
 const WEB_ADDRESSES = toSet(
   "console.connect.urls console.oidc.issuer console.url sasl.oauthbearer.jwks.endpoint.url table.catalog.oauth2.uri table.catalog.uri",
 );
@@ -53,7 +53,7 @@ export function showTopicValue(name: string, value: string): string {
   return isHarmless && PLAIN_TEXT.test(value) ? value : HIDDEN;
 }
 
-/** Addresses, stores and WALs. "s3://data?region=eu-west-1&sig=abc" gives "s3://data?region=eu-west-1&[hidden]". */
+/** Hides the secrets in an address, a store or a WAL. "s3://data?region=eu-west-1&sig=abc" gives "s3://data?region=eu-west-1&[hidden]". */
 export function showPlace(text: string): string {
   // A password can hold any character, so nothing says where it begins or ends.
   if (/@|%40/.test(text)) return HIDDEN;

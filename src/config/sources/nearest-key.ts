@@ -1,4 +1,4 @@
-/** Tells a mistyped key from a key of another program: the first has a known key very near, the second has none. */
+/** Distinguishes a mistyped key from a key of another program. A mistyped key is very similar to a known key. */
 
 /** Damerau-Levenshtein distance (optimal string alignment): insert, delete, replace, swap neighbours. Infinity as soon as it is more than `most`. */
 function editDistance(left: string, right: string, most: number): number {
@@ -25,7 +25,7 @@ function editDistance(left: string, right: string, most: number): number {
   return last[right.length] ?? 0;
 }
 
-/** Short keys differ by two letters without being related. */
+/** The key length from which two wrong letters count as a typing mistake. Short keys can differ by two letters without being related. */
 const LONG_KEY_LENGTH = 10;
 
 /** `num_partitions`, `numPartitions` and `Num.Partitions` are one key. */

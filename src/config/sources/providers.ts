@@ -30,7 +30,7 @@ const PARAMETER: Readonly<Record<Kind, string>> = { file: "allowed.paths", dir: 
 
 /** Alias, path and key, as Kafka's ConfigTransformer splits them. */
 const PLACEHOLDER = /\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}/g;
-/** Also what a shell or a template should have replaced. */
+/** Also matches a placeholder that a shell or a template should have replaced. */
 const LIKE_PLACEHOLDER = /\$\{[^}]*\}/;
 
 export const LITERAL_WARNING = `these settings have "\${...}", which is taken literally: ${LIST_KEY} names no such provider`;
@@ -50,11 +50,11 @@ export class ConfigProviders {
   /** Keys in lower case, because the names of environment variables have no case. */
   readonly #declarations: ReadonlyMap<string, string>;
   readonly #world: ProviderWorld;
-  /** By the key of the setting. */
+  /** The resolved secrets, by the key of their setting. */
   readonly #resolved = new Map<string, readonly string[]>();
   readonly #literalKeys = new Set<string>();
 
-  /** `settings`: those of all sources, the strongest last. */
+  /** `settings` are those of all sources, the highest precedence last. */
   constructor(settings: readonly { readonly key: string; readonly value: string }[], world: ProviderWorld) {
     this.#declarations = new Map(
       settings.filter(({ key }) => isProviderKey(key)).map(({ key, value }) => [key.toLowerCase(), value.trim()]),
@@ -77,7 +77,7 @@ export class ConfigProviders {
     return [...value.matchAll(PLACEHOLDER)].some(([, alias = ""]) => this.#aliases.has(alias));
   }
 
-  /** What a provider gives is not searched for placeholders again. Throws Trouble "config-provider-failed". */
+  /** A provider's value is not searched for placeholders again. Throws Trouble "config-provider-failed". */
   resolve(key: string, set: SetValue): SetValue {
     if (isProviderKey(key)) return set;
     const secrets: string[] = [];
@@ -197,7 +197,10 @@ function isAbout({ message }: Trouble, key: string): boolean {
   return message.includes(key.replace(/^listener\.name\..*?\.(?=(?:ssl|sasl|connections)\.)/, ""));
 }
 
-/** A shorter text is hidden only after "=", because it may also be the number of a line. */
+/**
+ * The minimum length of a secret that is hidden everywhere. A shorter text is hidden only after "=", because it may also be the number of a
+ * line.
+ */
 const SHORTEST_WORD = 4;
 
 function hide(text: string, secrets: readonly string[]): string {

@@ -1,4 +1,4 @@
-/** Tells the environment variables that are settings of a broker from those of other programs. */
+/** Distinguishes the environment variables that are broker settings from those of other programs. */
 import { findListenerSetting } from "../accept-limits.ts";
 import type { Setting } from "../setting.ts";
 import { hasFreePart, SETTINGS } from "../settings.ts";
@@ -60,8 +60,8 @@ const SETTINGS_OF_CLIENTS_TOO: ReadonlySet<string> = new Set([
 const SEGMENT_SETTINGS = /^log\.(segment\.bytes|roll\.(ms|hours)|index\.(interval|size\.max)\.bytes)$/;
 
 /**
- * A value that is wrong for a broker, in a variable that need not be meant for one. Elsewhere a wrong value is an error: a retention must
- * not be ignored.
+ * Detects a value that is invalid for a broker, in a variable that may be meant for another program. Elsewhere an invalid value is an
+ * error, because a setting such as retention must not be ignored.
  */
 function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigProviders): boolean {
   // KAFKA_BROKERS=host:9092 tells an application where Kafka is.
@@ -84,8 +84,7 @@ function isOfAnotherProgram(setting: Setting, value: string, providers: ConfigPr
 }
 
 /**
- * An address of this machine alone, perhaps the near end of a tunnel to the listener that is open by default: nothing is opened to the
- * network for it.
+ * Matches a loopback address, which may be the local end of a tunnel to the default listener. No listener is opened to the network for it.
  */
 const LOOPBACK_ADDRESS = /^\s*PLAINTEXT:\/\/(localhost|127\.0\.0\.1):\d+\s*$/i;
 

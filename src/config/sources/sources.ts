@@ -13,7 +13,7 @@ export interface PropertiesFile {
 
 export interface GivenValue extends SetValue {
   readonly key: string;
-  /** The key, or where it stands if it may be part of a secret. */
+  /** The key, or its position if it may be part of a secret. */
   readonly shownKey: string;
 }
 

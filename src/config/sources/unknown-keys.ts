@@ -19,7 +19,7 @@ const MEANT_TO_GUARD: readonly (readonly [RegExp, string])[] = [
   [/^sasl\.(oauth(bearer)?\.)?(expected|valid|required)\.aud/i, "sasl.oauthbearer.expected.audience"],
 ];
 
-/** What people put before a key by mistake. */
+/** Matches the prefixes that people put before a key by mistake. */
 const WRONG_PREFIX = /^(?:(?:kafka|cfg|weir|broker|server)\.)+(.+)$/;
 const WRONG_LISTENER_PREFIX = /^listeners?[._].*?\.((?:ssl|sasl)\.(?!ssl\.|sasl\.).+)$/i;
 
@@ -38,7 +38,7 @@ export interface UnknownKey {
   readonly value: string;
   /** What a message begins with: the key and its source, or the variable. */
   readonly subject: string;
-  /** A variable that may be another program's. */
+  /** Whether the key comes from a variable, which may belong to another program. */
   readonly isVariable: boolean;
 }
 
@@ -48,7 +48,7 @@ export function refuseMistypedKey({ key, value, subject, isVariable }: UnknownKe
   if (near !== undefined && (!isVariable || (isGuardVariable(near) && value.trim() !== "")))
     throw unknownKey(subject, `did you mean ${near}?`);
   if (SWITCHED_OFF.test(value.trim()) && !/^allow/i.test(key)) return;
-  // A line of an environment file, in a properties file.
+  // This handles a line of an environment file that was put into a properties file.
   const name = key === "export" ? (value.split("=")[0] ?? "") : key;
   const meant = findMeantGuard(name) ?? findMeantGuard(name.toLowerCase().replaceAll("_", "."));
   if (meant !== undefined) throw unknownKey(subject, `did you mean ${meant}?`);
@@ -56,7 +56,7 @@ export function refuseMistypedKey({ key, value, subject, isVariable }: UnknownKe
 
 /** For a broker that has TLS or SASL. Throws Trouble "config-unknown-key". */
 export function refuseUnknownSecurityKey({ key, value, subject }: UnknownKey, { hasTls, hasSasl }: ListenerPlan): void {
-  // These switches do not exist, but what they ask for is there.
+  // These switches do not exist, but the broker has the TLS or SASL that they ask for.
   if ((hasTls && /^ssl\.enabled?$/.test(key)) || (hasSasl && /^sasl\.enabled?$/.test(key))) return;
   if (!/^(ssl|sasl)\./.test(key) || SWITCHED_OFF.test(value.trim()) || HARMLESS_KEY.some((pattern) => pattern.test(key))) return;
   throw unknownKey(subject, "it would not protect any listener: remove it, or look up its name in docs/configuration.md");
@@ -64,7 +64,7 @@ export function refuseUnknownSecurityKey({ key, value, subject }: UnknownKey, { 
 
 const isGuard = (key: string): boolean => isSecurityKey(key) && SECURITY_SETTINGS[key] !== "harmless";
 
-/** Without the password of a store or a key, nothing is open. A variable with a similar name is often what a provider reads. */
+/** A missing password of a store or a key leaves nothing unprotected. A variable with a similar name is often what a provider reads. */
 const isGuardVariable = (key: string): boolean => isGuard(key) && !key.endsWith(".password");
 
 function findMeantGuard(key: string): string | undefined {

@@ -10,7 +10,7 @@ import { type OtherPlaces, parseTableStore } from "./table-store.ts";
 type Settings = OtherPlaces & Pick<Config, "getNumber" | "getBoolean" | "getStatic"> & { sourceOf(name: string): string };
 type Auth = OutsideCatalogConfig["auth"];
 
-/** Beside the broker's buffers and the decoder, workers may use this part of the memory limit by default. */
+/** The share of the memory limit that table workers may use by default, beside the broker's buffers and the decoder. */
 const WORKERS_MEMORY_SHARE = 1 / 4;
 
 /** The default of `table.workers`. */

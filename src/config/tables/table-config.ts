@@ -4,7 +4,7 @@ import type { StorePlace } from "../../objectstore/kinds/store-kind.ts";
 export const TABLE_MODES = ["append", "upsert", "debezium"] as const;
 export type TableMode = (typeof TABLE_MODES)[number];
 
-/** A table's folder has the name and a UUID, and a file system takes 255 bytes. */
+/** The maximum length of a table's name. A table's folder has the name and a UUID, and a file system allows 255 bytes. */
 export const MAX_TABLE_NAME_LENGTH = 200;
 export const TABLE_NAME = new RegExp(`^[a-z0-9_]{1,${MAX_TABLE_NAME_LENGTH}}$`);
 
@@ -15,7 +15,7 @@ export interface TopicTable {
   readonly name: string;
   readonly intervalMs: number;
   readonly historyMs: number;
-  /** It is not the default. Only then does it count in a catalog that expires snapshots itself. */
+  /** Whether the history differs from the default. Only then does it apply in a catalog that expires snapshots itself. */
   readonly isHistorySet?: boolean;
   /** -1: no limit. */
   readonly retentionMs: number;
@@ -42,6 +42,6 @@ export interface TableConfig {
   readonly workerMemoryBytes: number;
   readonly holdMs: number;
   readonly credentialsRole: string | undefined;
-  /** Undefined: the built-in one. */
+  /** Undefined selects the built-in catalog. */
   readonly catalog: OutsideCatalogConfig | undefined;
 }

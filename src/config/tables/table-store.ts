@@ -18,7 +18,7 @@ export function deriveTableStore(objectStore: string): string {
   return `${path.replace(/\/+$/, "")}/tables${objectStore.slice(path.length)}`;
 }
 
-/** For a value that was set. Throws Trouble "config-bad-value". */
+/** Parses a value that was set explicitly. Throws Trouble "config-bad-value". */
 export function parseTableStore(text: string, source: string, others: OtherPlaces): StorePlace {
   const fail = (expected: string) => badValue("table.store", text, expected, source);
   const store = parseObjectStore(text, source, "table.store");
@@ -49,7 +49,7 @@ function listPlaces(config: OtherPlaces): readonly (readonly [key: string, place
   ];
 }
 
-/** One spelling for each place, with a slash at its end. */
+/** Returns the canonical spelling of a place, with a trailing slash. */
 function toFolder(place: string): string {
   const { path } = splitOptions(place.trim());
   if (!/^\w+:\/\//.test(path) || path.startsWith("file:")) {

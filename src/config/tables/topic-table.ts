@@ -23,7 +23,7 @@ export function isTableSetting(name: string): boolean {
   return name === TABLE_SETTING || name.startsWith(`${TABLE_SETTING}.`);
 }
 
-/** Undefined: the table is off. */
+/** Returns undefined if the table is off. */
 export function readTableMode(configs: ConfiguredTopic["configs"]): TableMode | undefined {
   const mode = getTopicValue(configs, TABLE_SETTING);
   return mode === "off" ? undefined : mode;
@@ -34,7 +34,7 @@ export function readTableName({ name, configs }: ConfiguredTopic): string {
   return getTopicValue(configs, TABLE_NAME_SETTING) || name.toLowerCase().replace(/[.-]/g, "_");
 }
 
-/** Undefined: the table is off. */
+/** Returns undefined if the table is off. */
 export function readTopicTable(topic: ConfiguredTopic): TopicTable | undefined {
   const mode = readTableMode(topic.configs);
   if (mode === undefined) return undefined;
@@ -57,7 +57,7 @@ export function readSchemaChoice(
   return schema ? { schema, message: getTopicValue(configs, toMessageSetting(part)) || undefined } : undefined;
 }
 
-/** What is wrong with values that are right one by one. */
+/** Finds an error in the combination of values that are each valid. */
 export function findTopicTableError(topic: ConfiguredTopic): string | undefined {
   const table = readTopicTable(topic);
   if (table === undefined) return undefined;

@@ -12,7 +12,7 @@ const FIELDS = new Map<string, keyof ZoneBucketPrices>([
   ["crossed", "crossedGb"],
 ]);
 
-/** Without `zone.buckets`, those that such buckets would have beside `object.store`. */
+/** Without `zone.buckets`, it returns the prices that such buckets would have at the vendor of `object.store`. */
 export function getZoneBucketPrices(config: Pick<Config, "get" | "isSet" | "objectStore" | "zoneBuckets">): ZoneBucketPrices {
   const { vendor, prices } = findSideStore(config.zoneBuckets[0]?.store ?? "", config.objectStore);
   const defaults = vendor.zoneBucketPrices ?? { writes: prices.writes, reads: prices.reads, writtenGb: 0, readGb: 0, crossedGb: 0 };

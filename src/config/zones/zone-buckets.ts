@@ -10,7 +10,7 @@ export const ZONE_BUCKET_PACE = { intervalMs: 5, sendBytes: 512 * 1024 } as cons
 
 const FORM = "a list of ZONE=URL, such as a=s3://BUCKET-A/weir,b=s3://BUCKET-B/weir";
 
-/** In the order of the zones' names. `clusterBucket` is the name of `object.store`. Throws Trouble "config-bad-value". */
+/** Returns the buckets sorted by zone name. `clusterBucket` is the name of `object.store`. Throws Trouble "config-bad-value". */
 export function parseZoneBuckets(text: string, source: string, clusterBucket: string): readonly ZoneBucket[] {
   const fail = (why: string) => badValue("zone.buckets", text, `${FORM}; ${why}`, source);
   const buckets: ZoneBucket[] = [];
@@ -36,7 +36,9 @@ export function findOwnBucket({ zoneBuckets, rack }: Pick<Config, "zoneBuckets" 
   return zoneBuckets.find(({ zone }) => zone === rack);
 }
 
-/** Between two objects of a WAL in a zone bucket. If the WAL uses none, `wal.s3.interval.ms` is meant for another bucket. */
+/**
+ * Returns the interval between two WAL objects in a zone bucket. If the WAL uses none, `wal.s3.interval.ms` is meant for another bucket.
+ */
 export function getExpressIntervalMs(config: Pick<Config, "walRemote" | "zoneBuckets" | "isSet" | "getNumber">): number {
   const isSet = usesZoneBuckets(config) && config.isSet("wal.s3.interval.ms");
   return isSet ? config.getNumber("wal.s3.interval.ms") : ZONE_BUCKET_PACE.intervalMs;

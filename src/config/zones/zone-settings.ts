@@ -7,7 +7,7 @@ export interface ZoneSubnet extends IpNetwork {
   readonly zone: string;
 }
 
-/** What stands behind `listener.name.NAME.zone`. There is no such setting for the whole broker. */
+/** The definition of `listener.name.NAME.zone`. There is no such setting for the whole broker. */
 export const LISTENER_ZONE: Setting = {
   name: "zone",
   type: "string",
@@ -42,7 +42,7 @@ export function parseZoneSubnets(text: string): { readonly subnets: readonly Zon
   return { subnets: subnets.sort((a, b) => b.prefixBits - a.prefixBits) };
 }
 
-/** Also a single address, and an IPv4 network that is written within IPv6. */
+/** Also accepts a single address, and an IPv4 network in IPv4-mapped IPv6 form. */
 function tryParseSubnet(text: string): IpNetwork | undefined {
   const [, address = "", prefix] = /^([^/]*)(?:\/(\d{1,3}))?$/.exec(text) ?? [];
   const bytes = tryParseAddress(address);
