@@ -1,25 +1,25 @@
-/** The load of one run, and what a run takes from the process. */
+/** The load of one run, and the dependencies that a run takes from the process. */
 import type { Crc32c } from "../base/crc32c.ts";
 import type { KafkaClientOptions } from "../client/kafka-client.ts";
 import type { BlockCodecs, Codec } from "../protocol/compression.ts";
 
 export interface BenchLoad {
   readonly durationMs: number;
-  /** Records a second, of all producers together. "max": as many as the cluster acknowledges and the groups read. */
+  /** The records per second of all producers together. "max" means as many as the cluster acknowledges and the groups read. */
   readonly rate: number | "max";
-  /** Of a value. */
+  /** The size of a record's value. */
   readonly recordBytes: number;
   readonly values: "json" | "random";
   readonly partitions: number;
-  /** Undefined: three, or as many brokers as there are. */
+  /** If undefined, it is three, or the number of brokers if there are fewer. */
   readonly replicationFactor: number | undefined;
   readonly producers: number;
   readonly groups: number;
-  /** How many different keys there are. 0: records have none. */
+  /** The number of distinct keys. With 0, records have no key. */
   readonly keys: number;
   readonly compression: keyof typeof Codec;
   readonly transactions: boolean;
-  /** The client's `batch.size` and `linger.ms`. Absent: they are not set. */
+  /** The client's `batch.size` and `linger.ms`, if they are set. */
   readonly batchBytes?: number | undefined;
   readonly lingerMs?: number | undefined;
   /** The names of the client's properties that the load does not obey. */

@@ -15,10 +15,10 @@ export type ViolationKind = RecordViolationKind | "data-loss";
 
 export interface Violation {
   readonly kind: ViolationKind;
-  /** Empty: it was not found by a group. */
+  /** Empty if no group has found the violation. */
   readonly group: string;
   readonly partition: number;
-  /** Of the first record. */
+  /** The offset of the first record. */
   readonly offset: number;
   readonly records: number;
   /** A sentence with all these facts. */
@@ -29,13 +29,13 @@ export interface Violation {
 export interface Stall {
   readonly startMs: number;
   readonly lengthMs: number;
-  /** The longest waits. 0: none was that long. */
+  /** The longest waits. 0 if no wait of that kind reached `stallMs`. */
   readonly acknowledgementMs: number;
   readonly deliveryMs: number;
   readonly partitions: number;
   /** The leaders of those partitions at the stall's start. */
   readonly brokers: readonly number[];
-  /** The bench itself did not run for at least half of that time. */
+  /** Whether the bench itself was paused for at least half of the stall. */
   readonly isOwnPause: boolean;
 }
 
@@ -45,24 +45,24 @@ export interface BenchError {
   readonly count: number;
   readonly firstMs: number;
   readonly lastMs: number;
-  /** Of the last one. */
+  /** The message of the last failure. */
   readonly message: string;
 }
 
 export interface TimelinePoint {
   readonly startMs: number;
   readonly lengthMs: number;
-  /** Records. A delivery counts once for each group. */
+  /** The record counts. A delivery counts once for each group. */
   readonly acknowledged: number;
   readonly delivered: number;
-  /** Null: there was none. */
+  /** Null if no record was measured. */
   readonly acknowledgementMs: Percentiles | null;
   readonly deliveryMs: Percentiles | null;
-  /** Of the bench's event loop, from 0 to 1. */
+  /** The busy share of the bench's event loop, from 0 to 1. */
   readonly busyShare: number;
 }
 
-/** A limit of -1 is none. The flags are the words of `cleanup.policy`. */
+/** A limit of -1 means no limit. The flags stand for the values of `cleanup.policy`. */
 export interface RetentionSettings {
   readonly retentionMs: number;
   readonly retentionBytes: number;
@@ -73,9 +73,9 @@ export interface RetentionSettings {
 /** The reading of the whole topic after the load. It counts acknowledged records. */
 export interface SecondReading {
   readonly read: number;
-  /** Those of them that are known to be at the offsets of their acknowledgements. */
+  /** The number of those records that are known to be at their acknowledged offsets. */
   readonly atOffsets: number;
-  /** They were below the start of the log. */
+  /** The number of records that were below the log start offset. */
   readonly deleted: number;
   readonly unfinishedPartitions: number;
   readonly elapsedMs: number;
@@ -95,37 +95,37 @@ export interface BenchResult {
   readonly isInterrupted: boolean;
   readonly topic: string;
   readonly load: BenchLoad;
-  /** Wall time. */
+  /** The start of the run, by the wall clock. */
   readonly startedAtMs: number;
-  /** Until the producers had ended. */
+  /** The time until the producers had finished. */
   readonly elapsedMs: number;
   readonly records: {
     readonly acknowledged: number;
-    /** By each group. */
+    /** The number of records that each group has read. */
     readonly read: readonly number[];
-    /** Deleted before each group came to them. */
+    /** For each group, the number of records that were deleted before it reached them. */
     readonly deletedUnread: readonly number[];
-    /** In transactions that the bench has aborted on purpose. */
+    /** The records in transactions that the bench has aborted on purpose. */
     readonly aborted: number;
-    /** The cluster has rejected them, or never responded. They may be stored. */
+    /** The records that the cluster has rejected, or never responded to. They may be stored. */
     readonly unacknowledged: number;
-    /** They were planned, but the records before them still waited when the run ended. */
+    /** The records that were planned but not sent, because earlier records were still waiting when the run ended. */
     readonly unsent: number;
   };
   readonly secondReading: SecondReading;
   /** `settings` are the last ones that the server has reported, the latest last. */
   readonly retention: { readonly settings: readonly RetentionSettings[]; readonly unknownReason: string | null };
-  /** `maxBytes` is before compression. `meanRecords` is of the acknowledged batches. */
+  /** `maxBytes` is measured before compression. `meanRecords` is the mean over the acknowledged batches. */
   readonly batches: { readonly maxBytes: number; readonly lingerMs: number; readonly meanRecords: number };
   /** Acknowledged records, and the bytes of their values before compression. */
   readonly rate: { readonly recordsPerSecond: number; readonly bytesPerSecond: number };
-  /** From the planned time of a record. With transactions, the acknowledgement is that of the commit. */
+  /** Latency counts from a record's planned time. With transactions, the acknowledgement is that of the commit. */
   readonly acknowledgementMs: Percentiles | null;
   readonly deliveryMs: Percentiles | null;
-  /** The longest ones, in the order of time. */
+  /** The longest stalls, in chronological order. */
   readonly stalls: readonly Stall[];
   readonly stallCount: number;
-  /** The first ones. */
+  /** The first violations. */
   readonly violations: readonly Violation[];
   readonly violationCount: number;
   readonly errors: readonly BenchError[];

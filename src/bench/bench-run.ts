@@ -28,11 +28,11 @@ const MAX_UNREAD_BYTES = 32 * 1024 * 1024;
 const POOL = { retainedBytes: 32 * 1024 * 1024, idleMs: 5_000 };
 const POLL_MS = 10;
 const PARTITIONS_NAMED = 10;
-/** A run of days must not fill its log. */
+/** The intervals between progress reports. They grow later, so that a run of days does not fill its log. */
 const PROGRESS = { oftenMs: 5_000, oftenUntilMs: 600_000, laterMs: 60_000 };
 
 export interface BenchProgress {
-  /** Since the last report. */
+  /** The measurements since the last report. */
   readonly recent: TimelinePoint;
   /** For how long the oldest record that is not acknowledged has waited. */
   readonly waitingMs: number;
@@ -40,17 +40,17 @@ export interface BenchProgress {
   readonly unread: number;
   readonly stallCount: number;
   readonly violationCount: number;
-  /** The producers have ended, and the groups read the rest. */
+  /** Whether the producers have finished, and the groups are reading the rest. */
   readonly isFinishing: boolean;
 }
 
 export interface ReadingProgress {
   readonly atMs: number;
-  /** Of the acknowledged records. */
+  /** How many of the acknowledged records the second reading has passed. */
   readonly passed: number;
   readonly total: number;
   readonly violationCount: number;
-  /** Since the last report. */
+  /** The last error since the last report. */
   readonly lastError: string | undefined;
 }
 
@@ -118,7 +118,7 @@ export class BenchRun {
     this.#rereading = new Rereading(reading);
   }
 
-  /** Producer ids, groups and connections. None of that counts as latency. Rejects with a Trouble. */
+  /** Gets the producer ids, creates the groups and opens the connections. None of that counts as latency. Rejects with a Trouble. */
   async prepare(): Promise<void> {
     const { clock } = this.#world.client;
     const parts = [...this.#producers, ...this.#readers];
@@ -173,7 +173,7 @@ export class BenchRun {
     };
   }
 
-  /** The producers end now. What they have written is still checked. */
+  /** Stops the producers now. What they have written is still checked. */
   interrupt(): void {
     if (this.#figures !== undefined) return;
     this.#isInterrupted = true;
@@ -241,7 +241,7 @@ export class BenchRun {
     listener.onProgress({ recent, waitingMs, unread, stallCount, violationCount, isFinishing });
   }
 
-  /** The patience begins at the end of the plan, and again with each record that is acknowledged or read. */
+  /** The timeout starts at the end of the plan, and restarts with each record that is acknowledged or read. */
   async #awaitEnd(isOver: () => boolean, describeFailure: () => string): Promise<void> {
     let [count, sinceMs] = [-1, 0];
     while (!isOver() && !this.#ending.signal.aborted) {

@@ -10,13 +10,13 @@ import type { PatientClient } from "./load/patient-client.ts";
 import type { BenchNames } from "./permissions.ts";
 import { findTopicNumber } from "./topic-numbers.ts";
 
-/** A run of days must not fill a disk. */
+/** The default retention of the topic. A run of days must not fill a disk. */
 const RETENTION_MS = 3_600_000;
 const SEGMENT_MS = 600_000;
 const REPLICAS = 3;
 const SIZE_LIMIT = "max.message.bytes";
 
-/** `run` tells runs apart. */
+/** `run` makes the names unique to this run. */
 export function nameRun(run: string, { groups, producers, transactions }: BenchLoad): BenchNames {
   const topic = `${BENCH_PREFIX}${run}`;
   const list = (count: number, noun: string): string[] => Array.from({ length: count }, (_, at) => `${topic}-${noun}-${at + 1}`);
@@ -36,8 +36,8 @@ export function completeLoad(load: BenchLoad, brokerCount: number): BenchLoad & 
 }
 
 /**
- * Rejects with a Trouble. The name is random, so a topic that exists was created by a try whose response was lost.
- * Resolves with the load, which gets the cluster's `max.message.bytes` if that limits the batches or rejects the records.
+ * Rejects with a Trouble. The name is random, so a topic that exists was created by an attempt whose response was lost. Resolves with the
+ * load, which gets the cluster's `max.message.bytes` if that limits the batches or rejects the records.
  */
 export async function createBenchTopic(client: KafkaClient, name: string, load: BenchLoad): Promise<BenchLoad> {
   const wanted = { name, partitions: load.partitions, replicationFactor: load.replicationFactor, settings: load.topicConfigs };
@@ -63,7 +63,10 @@ function fitsRecord(load: BenchLoad): boolean {
   return limit === undefined || BATCH_HEADER_BYTES + load.recordBytes < limit;
 }
 
-/** Resolves with the Trouble of each that is left. Weir would otherwise keep a deleted topic's records for a day. */
+/**
+ * Resolves with the Trouble of each topic or group that could not be removed. Weir would otherwise keep a deleted topic's records for a
+ * day.
+ */
 export async function removeNames(patient: PatientClient, { topic, groups }: BenchNames): Promise<Trouble[]> {
   const remove = async (isGone: string, body: (client: KafkaClient) => Promise<void>): Promise<Trouble[]> => {
     const trouble = await patient.call(body).then(() => undefined, keepTrouble);

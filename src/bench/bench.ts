@@ -9,7 +9,7 @@ import { Leaders } from "./load/leaders.ts";
 import { PatientClient } from "./load/patient-client.ts";
 import { type BenchNames, checkPermissions } from "./permissions.ts";
 
-/** A new cluster creates its internal topics on first use. */
+/** The timeout of the preparation. A new cluster creates its internal topics on first use. */
 const PREPARATION_MS = 60_000;
 /**
  * How long the run tries to reach a broker after the bootstrap server has responded. A broker that is still unreachable then probably
@@ -33,7 +33,7 @@ export class Bench {
   readonly #listener: BenchListener;
   readonly #preparing = new AbortController();
   #run: BenchRun | undefined;
-  /** While the topic may exist. */
+  /** Set while the topic may exist. */
   #names: BenchNames | undefined;
   #isCreating = false;
   #isLoading = false;
@@ -77,9 +77,9 @@ export class Bench {
     }
   }
 
-  /** The first call ends the load, and the second one the check. The topic is removed in any case. */
+  /** The first call ends the load, and the second ends the check. The topic is removed in any case. */
   stop(): void {
-    // The deletion of the topic could overtake its creation, so the first call lets that end.
+    // The deletion of the topic could overtake its creation, so the first call lets the creation finish.
     if (!this.#isCreating || this.#stopCount > 0) this.#preparing.abort();
     if (this.#stopCount++ === 0 && this.#isLoading) this.#run?.interrupt();
     else this.#run?.fail(interrupted("before all records were read"));

@@ -24,7 +24,7 @@ type Name = keyof typeof Operation;
 /** CREATE may also be granted on the cluster, so a dry run checks it. Each of these includes DESCRIBE. */
 const TOPIC_NEEDS: readonly Name[] = ["WRITE", "READ", "DELETE"];
 const GROUP_NEEDS: readonly Name[] = ["READ", "DELETE"];
-/** The server has not said which operations are allowed. */
+/** The value with which a server reports that it has omitted the authorized operations. */
 const NOT_TOLD = -(2 ** 31);
 
 export interface BenchNames {

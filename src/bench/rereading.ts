@@ -75,7 +75,7 @@ export class Rereading {
       if (!isFinished) continue;
       const { matchingCount, differing } = writes.ledger.compare(partition);
       atOffsets += matchingCount;
-      // A record that is lost or repeated explains a difference already.
+      // A lost or repeated record already explains a difference.
       if (differing.length === 0 || violations.concern(partition) || retention.excusesGap(partition)) continue;
       for (const { first, last } of differing) violations.add("moved", "", partition, first, last + 1 - first);
     }
@@ -89,7 +89,7 @@ export class Rereading {
     };
   }
 
-  /** What it reads has no latency. */
+  /** This check measures no latency for the records that it reads. */
   #makeCheck(listeners: Pick<GroupCheckOptions, "onFound" | "onSkipped"> = {}): GroupCheck {
     const { measurements } = this.#options;
     const timeOnly = {

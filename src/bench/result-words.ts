@@ -6,7 +6,7 @@ import type { BenchResult, RetentionSettings, Stall } from "./bench-result.ts";
 export const showNumber = (value: number): string => value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 2 : 0 });
 export const countOf = (count: number, noun: string): string => `${showNumber(count)} ${noun}${count === 1 ? "" : "s"}`;
 
-/** "100 B", "1 kB", "12.5 MB". Rates and prices are in powers of 1,000. */
+/** Returns for example "100 B", "1 kB" or "12.5 MB". Rates and prices are in powers of 1,000. */
 export function showBytes(bytes: number): string {
   const units = ["B", "kB", "MB", "GB", "TB", "PB"];
   const rounded = Number(bytes.toPrecision(3));
@@ -14,13 +14,13 @@ export function showBytes(bytes: number): string {
   return `${Number((rounded / 1000 ** power).toFixed(2))} ${units[power]}`;
 }
 
-/** "0.84 ms", "12 ms", "2.04 s". */
+/** Returns for example "0.84 ms", "12 ms" or "2.04 s". */
 export function showLatency(ms: number): string {
   if (ms >= 1_000) return `${(ms / 1_000).toFixed(ms < 10_000 ? 2 : 1)} s`;
   return `${ms.toFixed(ms < 1 ? 2 : ms < 10 ? 1 : 0)} ms`;
 }
 
-/** "0:05", "12:30", "26:00:00". */
+/** Returns for example "0:05", "12:30" or "26:00:00". */
 export function showRunTime(ms: number): string {
   const seconds = Math.round(ms / 1_000);
   const [hours, minutes] = [Math.floor(seconds / 3_600), Math.floor(seconds / 60) % 60];
@@ -48,7 +48,7 @@ export function describeLoad({
   return `${[amount, ...how].join(" ")} for ${showElapsed(durationMs)}: ${parts.join(", ")}`;
 }
 
-/** "batch.size=16384, linger.ms=5, 12.5 records a batch on average". */
+/** Returns a text such as "batch.size=16384, linger.ms=5, 12.5 records a batch on average". */
 export function describeBatches({ batches: { maxBytes, lingerMs, meanRecords }, load }: BenchResult): string {
   const lowered = load.batchBytes !== undefined && maxBytes < load.batchBytes ? " (lowered for max.message.bytes)" : "";
   return `batch.size=${maxBytes}${lowered}, linger.ms=${lingerMs}, ${countOf(meanRecords, "record")} a batch on average`;
@@ -132,7 +132,7 @@ export function listCaveats({ cpu, records, load, isInterrupted, elapsedMs }: Be
   return caveats.filter((caveat) => caveat !== false);
 }
 
-/** "12 partitions of broker 2". */
+/** Returns a text such as "12 partitions of broker 2". */
 export function describeStall({ partitions, brokers, isOwnPause, acknowledgementMs }: Stall): string {
   if (isOwnPause) return "the bench itself was paused";
   const leaders = brokers.length === 0 ? "" : ` of ${brokers.length === 1 ? "broker" : "brokers"} ${brokers.join(", ")}`;

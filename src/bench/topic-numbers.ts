@@ -4,7 +4,7 @@ import { parseTopicValue } from "../config/topic-settings.ts";
 import type { BenchLoad } from "./bench-options.ts";
 import type { RetentionSettings } from "./bench-result.ts";
 
-/** Undefined: the setting is absent, or the broker will reject its value. Throws Trouble "invalid-config" for a wrong unit. */
+/** Returns undefined if the setting is absent, or the broker will reject its value. Throws Trouble "invalid-config" for a wrong unit. */
 export function findTopicNumber(
   { topicConfigs }: Pick<BenchLoad, "topicConfigs">,
   name: "max.message.bytes" | "retention.ms" | "retention.bytes",

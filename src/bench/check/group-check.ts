@@ -28,7 +28,7 @@ export interface GroupCheckOptions {
   readonly measurements: Pick<Measurements, "nowMs" | "noteDelivered">;
   readonly codecs: BlockCodecs & { readonly crc32c: Crc32c };
   readonly retention?: Pick<Retention, "excusesGap">;
-  /** It has read an acknowledged record for the first time. */
+  /** Called when the reader has read an acknowledged record for the first time. */
   onFound?(partition: number, writer: number, sequence: number, offset: number): void;
   onSkipped?(partition: number, from: number, to: number): void;
 }
@@ -39,7 +39,7 @@ interface Skip {
   readonly writers: Set<number>;
 }
 
-/** The sequences from `from` to before `to`. `offset` is where they were expected. */
+/** The missing sequences from `from` up to, but not including, `to`. `offset` is where they were expected. */
 interface Missing {
   readonly writer: number;
   readonly partition: number;
@@ -50,15 +50,15 @@ interface Missing {
 }
 
 export class GroupCheck {
-  /** Empty: it reads records again. */
+  /** Empty for a reader that reads records a second time. */
   readonly group: string;
   readCount = 0;
-  /** Records that it no longer waits for. */
+  /** The number of records that the reader no longer waits for. */
   passedCount = 0;
-  /** Records that were deleted before it came to them. */
+  /** The number of records that were deleted before the reader reached them. */
   skippedCount = 0;
   readonly #options: GroupCheckOptions;
-  /** By writer and partition. */
+  /** The next expected sequence, by writer and partition. */
   readonly #next: Float64Array[] = [];
   /** The oldest first. */
   readonly #missing: Missing[] = [];
@@ -71,7 +71,7 @@ export class GroupCheck {
     this.#options = options;
   }
 
-  /** A batch that a consumer would deliver. Records below `fromOffset` are skipped. */
+  /** Checks a batch that a consumer would deliver. Records below `fromOffset` are skipped. */
   checkBatch(partition: number, batch: Uint8Array, fromOffset = 0): void {
     const { codecs, measurements } = this.#options;
     const [baseOffset, changedBefore, nowMs] = [getInt64Number(batch, 0), this.#changedCount, measurements.nowMs];
@@ -88,13 +88,13 @@ export class GroupCheck {
     if (!isIntact && this.#changedCount === changedBefore) this.report("changed", partition, baseOffset);
   }
 
-  /** The reader goes on at `start`, because the records from `offset` on were deleted. `Retention` has judged that. */
+  /** The reader continues at `start`, because the records from `offset` on were deleted. `Retention` has judged that. */
   skip(partition: number, offset: number, start: number): void {
     this.#skips[partition] = { start, writers: new Set(this.#options.writes.writers.keys()) };
     this.#options.onSkipped?.(partition, offset, start);
   }
 
-  /** The log has no batch from `from` to before `to`. Right after a deletion, the sequences would not show that. */
+  /** Notes that the log has no batch from `from` up to `to`. Right after a deletion, the sequences would not show that. */
   noteHole(partition: number, from: number, to: number): void {
     const { writes, retention } = this.#options;
     const skip = this.#skips[partition];
@@ -145,7 +145,7 @@ export class GroupCheck {
     const end = reader.readVarint() + reader.pos;
     if (end <= reader.pos || end > bytes.length) throw new DecodeError("a record ends outside its batch");
     reader.readInt8();
-    // The timestamp may be the broker's.
+    // The timestamp is skipped, because the broker may have set it.
     while (reader.readInt8() < 0);
     const offset = baseOffset + reader.readVarint();
     const keyBytes = Math.max(0, reader.readVarint());
@@ -173,7 +173,7 @@ export class GroupCheck {
     }
   }
 
-  /** False: the record was read before. */
+  /** Returns false if the record was read before. */
   #follow(writer: number, partition: number, sequence: number, offset: number, nowMs: number): boolean {
     const next = this.#getNext(writer);
     const from = next[partition]!;

@@ -1,5 +1,6 @@
 /**
- * At which offsets records were acknowledged, and when. It keeps sums for spans of offsets, and doubles their width when there are too many.
+ * Tracks at which offsets records were acknowledged, and when. It keeps sums for spans of offsets, and doubles their width when there are
+ * too many.
  *
  * A span has the sum of a hash of each record's writer, sequence and offset. The second reading subtracts the hash of each record that it
  * finds. So a sum of 0 shows that the span's records are at their offsets, without a list of them.
@@ -13,11 +14,11 @@ export interface AcknowledgedBatch {
   readonly partition: number;
   readonly firstSequence: number;
   readonly count: number;
-  /** -1: the leader has not said it. */
+  /** -1 if the leader has not reported it. */
   readonly baseOffset: number;
   /** The records' timestamp. */
   readonly timestampMs: number;
-  /** At least what it takes in the log. */
+  /** An upper bound for the batch's size in the log. */
   readonly bytes: number;
 }
 
@@ -31,12 +32,12 @@ export interface Span {
   newestMs: number;
   hash: number;
   foundCount: number;
-  /** Some of its records were deleted before the second reading came to them. */
+  /** Some of its records were deleted before the second reading reached them. */
   isCut: boolean;
 }
 
 class PartitionSpans {
-  /** By offset divided by the width. */
+  /** The spans, keyed by offset divided by `width`. */
   spans = new Map<number, Span>();
   width = 1;
   end = 0;
@@ -97,12 +98,12 @@ export class OffsetLedger {
     }
   }
 
-  /** The offset behind the last acknowledged record. */
+  /** Returns the offset after the last acknowledged record. */
   getEnd(partition: number): number {
     return this.#partitions[partition]!.end;
   }
 
-  /** In the order of offsets. */
+  /** Returns the spans in offset order. */
   listSpans(partition: number): Span[] {
     return [...this.#partitions[partition]!.spans.values()].sort((left, right) => left.first - right.first);
   }
@@ -115,7 +116,7 @@ export class OffsetLedger {
     return { offset: Math.max(from, spans[0]!.first), count };
   }
 
-  /** About when the record at the offset was written. Undefined: no acknowledged record is near it. */
+  /** Estimates when the record at the offset was written. Returns undefined if no acknowledged record is near it. */
   findTimestamp(partition: number, offset: number): number | undefined {
     const { spans, width } = this.#partitions[partition]!;
     const span = spans.get(Math.floor(offset / width));

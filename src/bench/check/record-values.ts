@@ -19,7 +19,7 @@ export const WRITER_AT = 4;
 export const SEQUENCE_AT = 8;
 export const PLANNED_AT = 16;
 
-/** Larger than the window of any codec, so that compression finds no repeated filler. */
+/** The size of the sample text. It is larger than the window of any codec, so that compression finds no repeated filler. */
 const SAMPLE_BYTES = 8 * 1024 * 1024;
 const FNV_PRIME = 0x01000193;
 const STATUSES = ["created", "paid", "packed", "shipped", "delivered", "returned"];

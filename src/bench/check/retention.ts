@@ -7,9 +7,9 @@ import type { RetentionSettings } from "../bench-result.ts";
 import type { Violations } from "./violations.ts";
 import type { WriteCounts } from "./write-counts.ts";
 
-/** A broker's clock may be so far ahead, but not by more than half of `retention.ms`. */
+/** The tolerated clock skew. A broker's clock may be this far ahead, but by no more than half of `retention.ms`. */
 const SKEW_MS = 60_000;
-/** The bench only estimates the size of a log. So half of `retention.bytes` must remain. */
+/** The share of `retention.bytes` that must remain. It is only half, because the bench only estimates the size of a log. */
 const REMAINING_SHARE = 0.5;
 const MAX_CHANGES = 20;
 
@@ -17,27 +17,27 @@ export interface RetentionOptions {
   readonly clock: Pick<Clock, "wallMs">;
   readonly writes: WriteCounts;
   readonly violations: Violations;
-  /** The most that a record takes in the log, in a batch of its own. */
+  /** The maximum size of a record in the log, if it has a batch of its own. */
   readonly recordBytes: number;
-  /** Those that the topic was created with. They apply until a broker has responded. */
+  /** The settings that the topic was created with. They apply until a broker has responded. */
   readonly asked: RetentionSettings;
 }
 
 const toLimit = (value: number): number => (value < 0 ? Number.POSITIVE_INFINITY : value);
 
 export class Retention {
-  /** The last ones that brokers have reported, the latest last. */
+  /** The last settings that brokers have reported, the latest last. */
   readonly changes: RetentionSettings[] = [];
   /** Why the server's settings cannot be read. */
   unknownReason: string | undefined;
   /** Why the run cannot pass, although no loss is proven. */
   doubt: string | undefined;
-  /** False: the second reading needs all spans of the ledger. */
+  /** False once the second reading needs all spans of the ledger. */
   mayForget = true;
   readonly #options: RetentionOptions;
-  /** By partition. Deletions below these offsets are judged. */
+  /** For each partition, the offset below which deletions have been judged. */
   readonly #starts: Float64Array;
-  /** By partition. Earlier settings have allowed a deletion below these offsets. */
+  /** For each partition, the offset below which earlier settings have allowed a deletion. */
   readonly #allowedEnds: Float64Array;
   readonly #ofBrokers = new Map<number, RetentionSettings>();
   #settings: RetentionSettings;
@@ -50,7 +50,7 @@ export class Retention {
     this.#allowedEnds = new Float64Array(options.writes.partitions);
   }
 
-  /** Each is infinite if it does not apply. */
+  /** Each limit is infinite if it does not apply. */
   get limitMs(): number {
     return this.#settings.isDeleted ? toLimit(this.#settings.retentionMs) : Number.POSITIVE_INFINITY;
   }

@@ -40,7 +40,10 @@ export class Violations {
     return this.#partitions.has(partition);
   }
 
-  /** Consecutive records are one violation. `group` is empty if records were read again. Then it does not repeat what is known. */
+  /**
+   * Consecutive records count as one violation. `group` is empty for a reader that reads records again, and then a known violation is not
+   * added twice.
+   */
   add(kind: RecordViolationKind, group: string, partition: number, offset: number, records = 1): void {
     const covers = (known: Found): boolean =>
       known.kind === kind && known.partition === partition && known.offset <= offset && offset + records <= known.offset + known.records;
@@ -65,7 +68,7 @@ export class Violations {
     });
   }
 
-  /** Those since the last call. */
+  /** Returns the violations since the last call. */
   takeNew(): Violation[] {
     const from = this.#toldCount;
     this.#toldCount = this.#kept.length;

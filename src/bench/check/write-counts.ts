@@ -15,10 +15,10 @@ const [WRITER, PARTITION, SEQUENCE, COUNT, OFFSET, FIELDS] = [0, 1, 2, 3, 4, 5];
 export class Writer {
   readonly id: number;
   readonly written: Float64Array;
-  /** The others are in a transaction that nobody has asked to commit. */
+  /** The records that a reader may see. The others are in a transaction whose commit has not been requested. */
   readonly readable: Float64Array;
   readonly acknowledged: Float64Array;
-  /** This one has the offset behind the last acknowledged record. */
+  /** For each partition, the offset after the last acknowledged record. */
   readonly ends: Float64Array;
 
   constructor(id: number, partitions: number) {
@@ -63,7 +63,7 @@ export class WriteCounts {
     assert(acknowledged[partition]! <= readable[partition]!, "only a readable record is acknowledged");
   }
 
-  /** The offset that the leader has told the producer. Undefined: it is no longer known. */
+  /** Returns the offset that the leader has reported to the producer, or undefined if it is no longer known. */
   findOffset(writerId: number, partition: number, sequence: number): number | undefined {
     const batches = this.#batches;
     for (let at = 0; at < batches.length; at += FIELDS) {

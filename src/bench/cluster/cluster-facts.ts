@@ -21,9 +21,12 @@ import { MAX_EVENTS, type RunEvent, RunEvents } from "./run-events.ts";
 const REQUEST_MS = 2_000;
 /** How long the load waits for the first facts about the cluster, and the result for the last ones. */
 const ROUND_MS = 8_000;
-/** A broker uploads records 10 s after they arrive. Until then its costs are lower than those of a steady load. */
+/**
+ * The time before costs are measured. A broker uploads records 10 s after they arrive. Until then its costs are lower than those of a
+ * steady load.
+ */
 const WARM_UP_MS = 10_000;
-/** Two uploads of each broker. */
+/** The minimum measuring time for costs. It covers two uploads of each broker. */
 const LEAST_MEASURED_MS = 19_000;
 const MAX_CHARACTERS = 300;
 const MAX_VERSIONS = 5;
@@ -34,15 +37,15 @@ type Fact = "brokers" | "versions" | "events" | "bill";
 export interface BrokerFacts {
   readonly id: number;
   readonly zone: string | null;
-  /** Those that it ran, with their commits. There are several after an upgrade. */
+  /** The versions that the broker ran, with their commits. There are several after an upgrade. */
   readonly versions: readonly string[];
-  /** These four are as they were when the broker was first seen. Null or empty: it is not known. */
+  /** These four fields are from when the broker was first seen. Null or empty means unknown. */
   readonly wal: string | null;
   readonly walReplicas: readonly string[];
   readonly survives: Survival | null;
   /** What limits `survives`, such as a WAL in memory. */
   readonly caveat: string | null;
-  /** It was no longer in the metadata at the end. */
+  /** Whether the broker was no longer in the metadata at the end. */
   readonly isGone: boolean;
 }
 
@@ -55,7 +58,7 @@ export interface ClusterFacts {
   readonly features: Readonly<Record<string, number>>;
   readonly brokers: readonly BrokerFacts[];
   readonly events: readonly RunEvent[];
-  /** With those that `events` has no room for. */
+  /** The number of events, including those that `events` has no room for. */
   readonly eventCount: number;
   readonly bill: Bill | null;
   readonly missing: readonly { readonly fact: Fact; readonly code: string; readonly reason: string }[];
@@ -77,7 +80,7 @@ export class ClusterWatch {
   readonly #client: KafkaClient;
   readonly #everyMs: number;
   readonly #brokers = new BoundedMap<number, BrokerFacts>(MAX_BROKERS);
-  /** Why the last try has failed. */
+  /** Why the last attempt to read each fact has failed. */
   readonly #troubles = new Map<Fact, Trouble>();
   #about: Pick<ClusterFacts, "server" | "clusterId" | "features"> = { server: "unknown", clusterId: null, features: {} };
   #events: RunEvents | undefined;
@@ -103,7 +106,7 @@ export class ClusterWatch {
     this.#scheduleRound();
   }
 
-  /** The bill ends here. Events still count. */
+  /** Ends the cost measurement. Events are still collected. */
   async endLoad(): Promise<void> {
     await withDeadline(this.#client.options.clock, ROUND_MS, this.#startRound());
     this.#hasLoadEnded = true;
@@ -126,7 +129,7 @@ export class ClusterWatch {
     return { ...this.#about, brokers, events: this.#events?.list(startedAtMs) ?? [], eventCount: this.#events?.count ?? 0, bill, missing };
   }
 
-  /** For a run that ends without a result. */
+  /** Closes the watch of a run that ends without a result. */
   close(): void {
     this.#timer?.cancel();
     this.#client.close();
@@ -150,7 +153,7 @@ export class ClusterWatch {
   }
 
   async #readAll(): Promise<void> {
-    // The first try can meet the connection to a broker that has just failed.
+    // The first attempt can use the connection to a broker that has just failed.
     const nodeIds = await this.#readMetadata()
       .catch((error: unknown) => (keepTrouble(error).retryable ? this.#readMetadata() : Promise.reject(error)))
       .catch(keepTrouble);
@@ -171,7 +174,7 @@ export class ClusterWatch {
     else this.#troubles.set(fact, trouble);
   }
 
-  /** A broker logs each request that it denies. */
+  /** Stops asking, because a broker logs each request that it denies. */
   #giveUp(trouble: Trouble): void {
     this.#about = { ...this.#about, server: trouble === NOT_WEIR ? "other" : "weir" };
     for (const fact of ["versions", "events", "bill"] as const) this.#troubles.set(fact, trouble);

@@ -16,14 +16,14 @@ const KAFKA_RELEASES = [
   [15, "3.7"],
   [1, "3.6 or earlier"],
 ] as const;
-/** Merges and their requests begin late. */
+/** The run time after which costs count as steady. Merges and their requests begin late. */
 const STEADY_MS = 3_600_000;
 const FACT_NAMES = { brokers: "the brokers", versions: "versions and WALs", events: "events", bill: "the monthly bill" } as const;
 
 export const showDollars = (dollars: number): string =>
   `$${dollars.toLocaleString("en", { minimumFractionDigits: 2, maximumFractionDigits: 2 })}`;
 
-/** "Weir 0.4.0, 3 brokers in 3 zones". */
+/** Returns a text such as "Weir 0.4.0, 3 brokers in 3 zones". */
 export function describeServer({ server, brokers, features }: ClusterFacts): string {
   const versions = new Set(brokers.flatMap((broker) => broker.versions.map((version) => version.split(" ")[0])));
   const level = features["metadata.version"] ?? 0;

@@ -6,20 +6,20 @@ import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { sumZoneBucketCosts } from "../../client/admin/zones/zone-bucket-costs.ts";
 import { type CostReportFields, GIGABYTE, MONTH_MS, UNKNOWN_ZONE } from "../../protocol/cost-report.ts";
 
-/** Kafka's default, and that of the cost model. */
+/** The retention that the bill assumes. It is Kafka's default, and that of the cost model. */
 const RETENTION_DAYS = 7;
 const DAY_MS = 86_400_000;
 export const MAX_BROKERS = 500;
 
 export interface Bill {
   readonly measuredMs: number;
-  /** Whose default prices apply, such as "S3". */
+  /** The service whose default prices apply, such as "S3". */
   readonly service: string;
   readonly dollarsPerMonth: {
     readonly requests: number;
     readonly zoneBuckets: number;
     readonly zoneTraffic: number;
-    /** If all that was uploaded is kept for `retentionDays`. */
+    /** The storage cost if all uploaded data is kept for `retentionDays`. */
     readonly storage: number;
     readonly total: number;
   };
@@ -27,11 +27,11 @@ export interface Bill {
   readonly storedBytes: number;
   /** Bytes of objects for each byte of record batches. Null: nothing was uploaded. */
   readonly objectShare: number | null;
-  /** Every broker has a zone. The traffic of the others is not counted. */
+  /** Whether every broker has a zone. The traffic of brokers without one is not counted. */
   readonly hasZones: boolean;
   /** The fee if all traffic of clients without a known zone crosses zones. It is no part of the total. */
   readonly unknownZoneDollarsPerMonth: number;
-  /** They have not reported for the whole time. */
+  /** The brokers that have not reported for the whole time. */
   readonly partialBrokers: readonly number[];
 }
 
@@ -66,7 +66,7 @@ export class CostMeter {
   readonly #startMs: number;
   readonly #sum: Totals = { requests: 0, zoneBuckets: 0, zoneTraffic: 0, unknownZone: 0, batchBytes: 0, objectBytes: 0, storage: 0 };
   readonly #last = new BoundedMap<number, SampleTime & { elapsedMs: number; totals: Totals }>(MAX_BROKERS);
-  /** True: a part of its time is missing for good. */
+  /** For each broker, whether a part of its time is permanently missing. */
   readonly #brokers = new BoundedMap<number, boolean>(MAX_BROKERS);
   #endMs: number;
   #service = "S3";
@@ -78,7 +78,7 @@ export class CostMeter {
     this.#endMs = startMs;
   }
 
-  /** `report` undefined: the broker is listed, and has not responded. */
+  /** `report` is undefined if the broker is listed but has not responded. */
   add(nodeId: number, report: CostReportFields | undefined, time: SampleTime): void {
     if (!this.#brokers.has(nodeId)) this.#brokers.set(nodeId, false);
     if (report === undefined) return;

@@ -6,9 +6,9 @@ import { MAX_VIOLATIONS } from "../check/violations.ts";
 
 export const MAX_EVENTS = 300;
 const MAX_CHARACTERS = 300;
-/** A broker's clock may be so far behind. */
+/** The tolerated clock skew. A broker's clock may be this far behind. */
 const SKEW_MS = 600_000;
-/** An event so close to a stall is shown beside it. */
+/** The maximum distance from a stall at which an event is shown beside it. */
 const NEAR_MS = 3_000;
 
 /** `atMs` is the time since the run's start, by the clock of the broker that has recorded it. */
@@ -35,7 +35,7 @@ export function addReportedLosses(result: BenchResult, events: readonly RunEvent
 
 export class RunEvents {
   count = 0;
-  /** By id, with wall times. */
+  /** The events by id, with wall-clock times. */
   readonly #kept = new Map<string, RunEvent>();
   /** A broker whose metadata is behind lists fewer events, so the ids outlast one response. */
   readonly #seen = new Set<string>();
@@ -66,7 +66,7 @@ export class RunEvents {
     return [...this.#kept.values()].map((event) => ({ ...event, atMs: Math.round(event.atMs - startedAtMs) }));
   }
 
-  /** Routine events go before failures, and failures before losses. */
+  /** Routine events are dropped before failures, and failures before losses. */
   #dropOne(): void {
     const all = [...this.#kept];
     this.#kept.delete((all.find(([, { severity }]) => severity === "info") ?? all.find(([, event]) => !isLoss(event)) ?? all[0]!)[0]);

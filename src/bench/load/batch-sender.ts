@@ -16,7 +16,7 @@ import { ABANDON_MS, type LeaderConnection, LeaderConnections, RETRY_MS } from "
 import type { Leaders } from "./leaders.ts";
 import { type BatchFormat, OutgoingBatch } from "./outgoing-batch.ts";
 
-/** A leader recognizes the last five batches of a producer as duplicates. */
+/** The maximum number of requests in flight. A leader recognizes the last five batches of a producer as duplicates. */
 const MAX_IN_FLIGHT = 5;
 const MAX_REQUEST_BYTES = 2 * 1024 * 1024;
 /** From version 12 on, a transaction follows the rules of KIP-890, which older servers lack. */
@@ -28,13 +28,13 @@ export interface BatchSenderOptions {
   readonly leaders: Leaders;
   readonly transactionalId: string | null;
   readonly lingerMs: number;
-  /** `baseOffset` -1: the leader has not said it. The batches of a partition come in order. */
+  /** `baseOffset` is -1 if the leader has not reported it. The batches of a partition are reported in order. */
   onStored(batch: OutgoingBatch, baseOffset: number): void;
-  /** A response has made room. */
+  /** Called when a response has made room for more records. */
   onProgress(): void;
-  /** The request will be retried. */
+  /** Called for a failed request that will be retried. */
   onError(trouble: Trouble): void;
-  /** A batch cannot be stored with this producer id. The sender is closed. */
+  /** Called when a batch cannot be stored with this producer id. The sender is closed. */
   onFailure(trouble: Trouble): void;
 }
 
@@ -42,7 +42,7 @@ class PartitionQueue {
   readonly batches: OutgoingBatch[] = [];
   inFlight = 0;
   sentTo: LeaderConnection | undefined;
-  /** Monotonic, as `retryMs`. When the first batch in flight was sent, or the one before it ended. */
+  /** When the first batch in flight was sent, or the batch before it ended. It uses the monotonic clock, as `retryMs` does. */
   sentMs = 0;
   retryMs = 0;
   hasFailed = false;
@@ -52,15 +52,15 @@ class PartitionQueue {
 }
 
 export class BatchSender {
-  /** Of all batches that are not stored yet. */
+  /** The memory of all batches that are not stored yet. */
   memoryBytes = 0;
-  /** Of the batches that were never sent. */
+  /** The size of the batches that were never sent. */
   unsentBytes = 0;
-  /** False: no more records can join the batches now, so they do not wait for `linger.ms`. */
+  /** False if no more records can join the batches now, so they do not wait for `linger.ms`. */
   mayLinger = true;
   readonly #options: BatchSenderOptions;
   readonly #connections: LeaderConnections;
-  /** Those with batches. */
+  /** The queues that have batches. */
   readonly #busy = new Map<number, PartitionQueue>();
   readonly #queues = new Map<number, PartitionQueue>();
   #lingering: { readonly untilMs: number; readonly timer: TimerHandle } | undefined;
@@ -184,7 +184,7 @@ export class BatchSender {
 
   async #request(leader: LeaderConnection, batches: readonly OutgoingBatch[]): Promise<void> {
     const { leaders, transactionalId, onError, onProgress } = this.#options;
-    // These partitions go to the back, so that a full request does not always leave out the same ones.
+    // These partitions go to the back of the queue, so that a full request does not always leave out the same ones.
     for (const { partition } of batches) if (this.#busy.delete(partition)) this.#busy.set(partition, this.#queues.get(partition)!);
     const partitionData = batches.map(({ partition, sealed }) => ({ index: partition, records: sealed! }));
     const topicData = [newTopicProduceData({ name: leaders.topic, partitionData })];
@@ -206,7 +206,7 @@ export class BatchSender {
     this.send();
   }
 
-  /** `result` undefined: there was no response. */
+  /** `result` is undefined if there was no response. */
   #settle(batch: OutgoingBatch, result: PartitionProduceResponse | undefined): void {
     const { leaders, onStored } = this.#options;
     const { clock } = leaders.options;

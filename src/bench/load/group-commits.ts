@@ -12,7 +12,7 @@ export class GroupCommits {
   readonly #options: Options;
   readonly #reader: TopicReader;
   readonly #client: PatientClient;
-  /** It is infinite during a commit. */
+  /** The time of the next commit. It is infinite during a commit. */
   #commitMs = COMMIT_EVERY_MS;
 
   constructor(options: Options, reader: TopicReader) {

@@ -16,7 +16,7 @@ export interface LeaderConnection {
 interface Entry {
   readonly place: Place;
   open: LeaderConnection | undefined;
-  /** Monotonic. It is infinite while the connection opens. */
+  /** When to connect again, by the monotonic clock. It is infinite while the connection opens. */
   retryMs: number;
 }
 
@@ -33,7 +33,7 @@ export class LeaderConnections {
     this.#onError = onError;
   }
 
-  /** Undefined: it is not open yet. */
+  /** Returns undefined if the connection is not open yet. */
   tryGet(nodeId: number): LeaderConnection | undefined {
     const entry = this.#entries.get(nodeId);
     if (entry?.open?.connection.isOpen === true) return entry.open;

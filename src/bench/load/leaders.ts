@@ -16,13 +16,13 @@ const REMEMBERED_CHANGES = 4;
  * because a broker's metadata can lag.
  */
 const DELETED = { afterMs: 3_000, responses: 10 };
-/** Versions in which topics are named. */
+/** The Metadata versions that identify topics by name. */
 const METADATA_VERSIONS = { min: 4, max: 12 };
 
 export interface Leader {
   readonly nodeId: number;
   readonly epoch: number;
-  /** Monotonic. */
+  /** Since when the broker is the leader, by the monotonic clock. */
   readonly sinceMs: number;
 }
 
@@ -39,7 +39,7 @@ export class Leaders {
   /** The broker that has responded last. */
   lastPlace: Place | undefined;
   onDeleted: (() => void) | undefined;
-  /** For each partition, the latest last. */
+  /** The leaders of each partition, the latest last. */
   readonly #leaders: Leader[][];
   readonly #places = new Map<number, Place>();
   readonly #sources = new Map<string, Source>();
@@ -81,7 +81,7 @@ export class Leaders {
     return [...new Map(all.map((place) => [formatPlace(place), place])).values()];
   }
 
-  /** A request has failed, or waits. */
+  /** Requests an early metadata refresh, because a request has failed or is waiting. */
   refreshSoon(): void {
     this.#wantsEarlyRefresh = true;
     this.tick();

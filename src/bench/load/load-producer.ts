@@ -1,6 +1,6 @@
 /**
- * One producer of a run. It writes the records of its plan as they become due, and retries them until they are acknowledged. If the
- * cluster no longer accepts its producer id, it goes on as a new writer, and the records in flight count as unacknowledged.
+ * One producer of a run. It writes the records of its plan as they become due, and retries them until they are acknowledged. If the cluster
+ * no longer accepts its producer id, it continues as a new writer, and the records in flight count as unacknowledged.
  */
 import type { BufferPool } from "../../base/buffer-pool.ts";
 import type { TimerHandle } from "../../base/clock.ts";
@@ -19,13 +19,13 @@ import { PatientClient } from "./patient-client.ts";
 import { RecordPlan } from "./record-plan.ts";
 import { Transactions } from "./transactions.ts";
 
-/** For all producers together, as Java's `buffer.memory`. */
+/** The buffer memory of all producers together, like Java's `buffer.memory`. */
 export const BUFFER_BYTES = 48 * 1024 * 1024;
 /** With `--rate max`, the most bytes that wait for a free request. More would only add latency. */
 const MAX_UNSENT_BYTES = 2 * 1024 * 1024;
 /** The most bytes that one event-loop iteration writes, so that responses are not kept waiting. */
 const TURN_BYTES = 1024 * 1024;
-/** As Kafka Streams commits with exactly-once. */
+/** The interval between commits, the same as in Kafka Streams with exactly-once. */
 const COMMIT_INTERVAL_MS = 100;
 const ABORT_EVERY = 10;
 const ABORTED_RECORDS = 3;
@@ -34,7 +34,7 @@ const NEW_WRITER_PAUSE_MS = 100;
 const MAX_FAILED_WRITERS = 100;
 /** How long after the planned end overdue records are still written. */
 const LATE_MS = 2_000;
-/** With these, a producer can go on under a new id or epoch. */
+/** After these errors, a producer can continue under a new id or epoch. */
 const PRODUCER_STATE_ERRORS: ReadonlySet<string> = new Set([
   "out-of-order-sequence-number",
   "unknown-producer-id",
@@ -56,13 +56,13 @@ export interface LoadProducerOptions {
   readonly pool: BufferPool;
   /** Ends all waiting. */
   readonly signal: AbortSignal;
-  /** With `--rate max`: the groups have fallen behind. */
+  /** With `--rate max`, returns whether the groups have fallen behind. */
   isAhead(): boolean;
 }
 
 type StoredBatch = AcknowledgedBatch & Pick<OutgoingBatch, "plannedMs">;
 
-/** What belongs to one producer id. */
+/** The state of one producer id. */
 interface Session {
   readonly identity: ProducerIdentity;
   readonly writer: Writer;
@@ -78,7 +78,7 @@ export class LoadProducer {
   readonly #client: PatientClient;
   readonly #transactions: Transactions | undefined;
   readonly #maxBatchBytes: number;
-  /** What it has written since it last went on to another partition. */
+  /** The bytes written since the producer last switched to another partition. */
   #stickyBytes = 0;
   #session: Session | undefined;
   #failedWriters = 0;
@@ -148,7 +148,7 @@ export class LoadProducer {
     return this.#listWaiting().reduce((oldestMs, { plannedMs }) => Math.min(oldestMs, plannedMs[0]!), nextMs);
   }
 
-  /** The records that wait will never be acknowledged. Their wait is a stall all the same. */
+  /** The waiting records will never be acknowledged, but their wait still counts as a stall. */
   noteWaits(): void {
     const { measurements } = this.#options;
     for (const { partition, plannedMs } of this.#listWaiting())
@@ -211,8 +211,8 @@ export class LoadProducer {
   }
 
   /**
-   * A transaction takes all records that are due. Before every tenth one, a few further records are written and aborted.
-   * False: the plan has not ended, and the producer needs a new epoch.
+   * A transaction takes all records that are due. Before every tenth one, a few further records are written and aborted. It returns false
+   * if the plan has not ended, and the producer needs a new epoch.
    */
   async #transact(session: Session, transactions: Transactions): Promise<boolean> {
     const { measurements, writes } = this.#options;
@@ -243,7 +243,10 @@ export class LoadProducer {
     return true;
   }
 
-  /** False: an earlier try got no response. It can still arrive, and would end the next transaction of this epoch (KIP-890). */
+  /**
+   * Returns false if an earlier attempt got no response. That request can still arrive, and would end the next transaction of this epoch
+   * (KIP-890).
+   */
   async #end({ identity }: Session, transactions: Transactions, committed: boolean): Promise<boolean> {
     let isSettled = true;
     await this.#client.call((client) =>
@@ -273,7 +276,7 @@ export class LoadProducer {
     return this.plan.getNextMs(nowMs) === Number.POSITIVE_INFINITY || nowMs >= this.plan.endMs + LATE_MS;
   }
 
-  /** Undefined: a record is due, and waits for room. */
+  /** Returns undefined if a record is due and waits for buffer space. */
   #findPauseMs(): number | undefined {
     const { nowMs } = this.#options.measurements;
     const pauseMs = Math.min(this.plan.getNextMs(nowMs), this.plan.endMs) - nowMs;
@@ -291,8 +294,8 @@ export class LoadProducer {
   }
 
   /**
-   * Returns whether it has stopped at `maxBytes`. Records without a key stay in one partition for a turn or a batch. With `batch.size` or
-   * `linger.ms`, they stay for the bytes of a full batch, as in Java's producer (KIP-794).
+   * Returns whether it has stopped at `maxBytes`. Records without a key stay in one partition for one event-loop iteration or one batch.
+   * With `batch.size` or `linger.ms`, they stay for the bytes of a full batch, as in Java's producer (KIP-794).
    */
   #writeDue(session: Session, maxBytes: number): boolean {
     const { measurements, values, load } = this.#options;
@@ -318,7 +321,7 @@ export class LoadProducer {
     return bytes >= maxBytes;
   }
 
-  /** Until a response or a tick, and at most for `pauseMs`. Rejects if the session cannot go on. */
+  /** Waits for a response or a tick, and at most for `pauseMs`. Rejects if the session cannot continue. */
   async #wait(session: Session, pauseMs: number | undefined): Promise<void> {
     const { leaders, signal } = this.#options;
     const { promise, resolve } = Promise.withResolvers<void>();

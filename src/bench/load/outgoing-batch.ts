@@ -7,13 +7,13 @@ import type { BenchLoad, BenchWorld } from "../bench-options.ts";
 import { PLANNED_AT, type RecordValues, SEQUENCE_AT, WRITER_AT } from "../check/record-values.ts";
 import { findTopicNumber } from "../topic-numbers.ts";
 
-/** Without `batch.size`. It is well under Kafka's default `max.message.bytes`. */
+/** The batch size without `batch.size`. It is well under Kafka's default `max.message.bytes`. */
 const DEFAULT_BATCH_BYTES = 512 * 1024;
-/** Its length, attributes, two deltas, the lengths of key and value, and the count of headers. */
+/** The maximum overhead of a record: its length, attributes, two deltas, the lengths of key and value, and the count of headers. */
 const MAX_RECORD_OVERHEAD_BYTES = 20;
-/** "key-999999999". */
+/** The size of the longest key, "key-999999999". */
 const MAX_KEY_BYTES = 13;
-/** The marker that ends a transaction in a partition. */
+/** The size of the marker that ends a transaction in a partition. */
 const MARKER_BYTES = 80;
 
 /** Half of `max.message.bytes` leaves room for a codec that enlarges random bytes. */
@@ -23,7 +23,7 @@ export function findMaxBatchBytes(load: Pick<BenchLoad, "topicConfigs" | "batchB
   return Math.min(load.batchBytes ?? DEFAULT_BATCH_BYTES, isExact ? limit : Math.floor(limit / 2));
 }
 
-/** The most that a batch takes in a log. A broker may store it without compression. */
+/** Returns the maximum size of a batch in a log. A broker may store it without compression. */
 export function measureStoredBytes({ recordBytes, transactions }: Pick<BenchLoad, "recordBytes" | "transactions">, count: number): number {
   return header.BATCH_HEADER_BYTES + (transactions ? MARKER_BYTES : 0) + count * (recordBytes + MAX_KEY_BYTES + MAX_RECORD_OVERHEAD_BYTES);
 }
@@ -36,7 +36,7 @@ export interface ProducerIdentity {
 export interface BatchFormat extends ProducerIdentity {
   readonly writerId: number;
   readonly codec: number;
-  /** A record that is larger gets a batch of its own. */
+  /** The maximum batch size. A larger record gets a batch of its own. */
   readonly maxBytes: number;
   readonly isTransactional: boolean;
   readonly values: RecordValues;
@@ -49,11 +49,11 @@ export class OutgoingBatch {
   /** The first record's sequence, as `WriteCounts` numbers it. */
   readonly firstSequence: number;
   readonly plannedMs: number[] = [];
-  /** Once it is set, no record is added, and every try sends these bytes. */
+  /** Once it is set, no record is added, and every attempt sends these bytes. */
   sealed: Uint8Array | undefined;
   length = header.BATCH_HEADER_BYTES;
   readonly timestampMs: number;
-  /** Monotonic. Until then it waits for more records, unless it is full. */
+  /** Until this time of the monotonic clock, the batch waits for more records, unless it is full. */
   lingerUntilMs = 0;
   readonly #format: BatchFormat;
   #memory: Uint8Array;
@@ -126,7 +126,7 @@ export class OutgoingBatch {
     this.sealed = this.#memory.subarray(0, this.length);
   }
 
-  /** No request may still have to encode it. */
+  /** Call it only when no request still has to encode the batch. */
   free(): void {
     this.#format.pool.give(this.#memory);
   }
@@ -144,7 +144,7 @@ export class OutgoingBatch {
 const toZigzag = (value: number): number => (value << 1) ^ (value >> 31);
 const measureVarint = (value: number): number => Math.max(1, Math.ceil((32 - Math.clz32(toZigzag(value))) / 7));
 
-/** Returns the index behind it. */
+/** Returns the index after the varint. */
 function putVarint(bytes: Uint8Array, from: number, value: number): number {
   let [at, rest] = [from, toZigzag(value)];
   for (; rest >= 0x80; rest >>>= 7) bytes[at++] = (rest & 0x7f) | 0x80;

@@ -5,7 +5,7 @@ import { RETRY_MS } from "./leader-connections.ts";
 import type { Leaders } from "./leaders.ts";
 
 const FIRST_TIMEOUT_MS = 3_000;
-/** The end of the transaction before takes about one write. */
+/** The backoff after CONCURRENT_TRANSACTIONS. Ending the previous transaction takes about one write. */
 const CONCURRENT_RETRY_MS = 5;
 
 export class PatientClient {
@@ -48,7 +48,7 @@ export class PatientClient {
     return new KafkaClient({ ...options, bootstrap, requestTimeoutMs: this.#timeoutMs, connectTimeoutMs: this.#timeoutMs });
   }
 
-  /** A cluster that is only slow gets more time with each try. */
+  /** A cluster that is only slow gets a longer timeout with each attempt. */
   #replaceClient(trouble: Trouble, tookMs: number): void {
     this.#onError(trouble);
     const hasTimedOut = tookMs >= this.#timeoutMs;

@@ -21,7 +21,7 @@ export class RecordPlan {
   #partition: number;
   #endMs: number;
 
-  /** `producer` counts from 0. The producers take turns. */
+  /** `producer` counts from 0. Records are assigned to the producers round-robin. */
   constructor(load: BenchLoad, producer: number) {
     this.#load = load;
     this.#producer = producer;
@@ -33,7 +33,7 @@ export class RecordPlan {
     return this.#endMs;
   }
 
-  /** For records without a key. */
+  /** The partition for records without a key. */
   get partition(): number {
     return this.#partition;
   }
@@ -45,7 +45,7 @@ export class RecordPlan {
     return plannedMs < this.#endMs ? plannedMs : Number.POSITIVE_INFINITY;
   }
 
-  /** Goes on to the next record, and returns the key of this one. */
+  /** Advances to the next record, and returns the key of this one. */
   take(): PlannedKey | undefined {
     const { keys, partitions } = this.#load;
     const number = keys === 0 ? undefined : this.#getNumber() % keys;

@@ -36,7 +36,9 @@ export class SettingsWatch {
     this.#askAll();
   }
 
-  /** The leader has said that the log begins at `start`. False: its settings could not be read, so the caller tries again later. */
+  /**
+   * The leader has reported that the log begins at `start`. Returns false if its settings could not be read, so the caller retries later.
+   */
   async judgeStart(leader: LeaderConnection, partition: number, start: number): Promise<boolean> {
     if (!this.#retention.explains(partition, start) && !(await this.#ask(leader))) return false;
     this.#retention.judge(partition, start);
@@ -51,7 +53,7 @@ export class SettingsWatch {
     }
   }
 
-  /** False: another try may help. A broker logs each request that it denies, so a denial is final. */
+  /** Returns false if a retry may help. A broker logs each request that it denies, so a denial is final. */
   async #ask(leader: LeaderConnection): Promise<boolean> {
     if (this.#retention.unknownReason !== undefined) return true;
     const { title, resourceType, resourceName } = topicResource(this.#leaders.topic);

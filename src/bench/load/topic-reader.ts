@@ -21,21 +21,24 @@ import type { Leaders } from "./leaders.ts";
 import type { SettingsWatch } from "./settings-watch.ts";
 
 const MAX_WAIT_MS = 250;
-/** A connection keeps the memory of a response of this size. */
+/** The maximum size of a fetch. A connection keeps the memory of a response of this size. */
 const MAX_FETCH_BYTES = 2 * 1024 * 1024;
 const MAX_PARTITION_BYTES = 1024 * 1024;
-/** Versions that name topics and know transactions. */
+/** The Fetch versions that identify topics by name and support transactions. */
 const FETCH_VERSIONS = { min: 4, max: 12 };
 const READ_COMMITTED = 1;
 /** A reader that follows far behind discards the batches that are not due. So it asks for few bytes, and not often. */
 const FAR_BEHIND = { partitionBytes: 64 * 1024, pauseMs: 1_000 };
-/** The leader has the partition, and cannot read it. */
+/** With these errors, the leader has the partition but cannot read it. */
 const STORAGE_ERRORS: ReadonlySet<number> = new Set([
   ErrorCodes.KAFKA_STORAGE_ERROR,
   ErrorCodes.CORRUPT_MESSAGE,
   ErrorCodes.UNKNOWN_SERVER_ERROR,
 ]);
-/** A new leader of Apache Kafka shows acknowledged records only when its followers have fetched, or have left the ISR after 30 s. */
+/**
+ * How long to wait for a new leader to show records. A new leader of Apache Kafka shows acknowledged records only when its followers have
+ * fetched, or have left the ISR after 30 s.
+ */
 const NEW_LEADER_MS = 45_000;
 
 export interface TopicReaderOptions {
@@ -45,13 +48,13 @@ export interface TopicReaderOptions {
   readonly retention: Retention;
   readonly settings: SettingsWatch;
   readonly signal: AbortSignal;
-  /** Whether the batch at the offset may be read now. Absent: it reads each one as soon as it can. */
+  /** Whether the batch at the offset may be read now. If absent, the reader reads each batch as soon as it can. */
   isDue?(partition: number, offset: number): boolean;
-  /** It asks where each log begins before it reads. Weir would list a fetch below that as an application's mistake. */
+  /** Whether the reader requests each log start offset before it reads. Weir would list a fetch below that as an application's mistake. */
   readonly asksForStarts?: boolean;
-  /** It has read records. */
+  /** Called when the reader has read records. */
   onProgress(): void;
-  /** It cannot go on. */
+  /** Called when the reader cannot continue. */
   onFailure(trouble: Trouble): void;
 }
 
@@ -59,7 +62,7 @@ export interface TopicReaderOptions {
 class PartitionPosition {
   readonly partition: number;
   offset = 0;
-  /** A fetch at this offset has brought earlier batches. They are reported once, however often it is repeated. */
+  /** The offset at which a fetch has returned earlier batches. They are reported once, however often the fetch is repeated. */
   repeatedAt = -1;
   askedAt: LeaderConnection | undefined;
   askedMs = 0;
@@ -89,7 +92,7 @@ export class TopicReader {
   readonly check: GroupCheck;
   readonly #options: TopicReaderOptions;
   readonly #connections: LeaderConnections;
-  /** Those that were read last come last, so that a full response does not always leave out the same ones. */
+  /** The partitions that were read last come last, so that a full response does not always leave out the same ones. */
   readonly #positions = new Map<number, PartitionPosition>();
   #hasBegun = false;
   /** When the producers had ended. */
@@ -113,7 +116,7 @@ export class TopicReader {
     return [...this.#positions.values()];
   }
 
-  /** It has read every partition to its end. */
+  /** Whether the reader has read every partition to its end. */
   get isFinished(): boolean {
     return this.#positions.values().every(({ isFinished }) => isFinished);
   }
@@ -262,7 +265,7 @@ export class TopicReader {
     }
   }
 
-  /** By partition. Those with an error are absent. */
+  /** Returns the offsets by partition. Partitions with an error are absent. */
   async #listOffsets(leader: LeaderConnection, positions: readonly PartitionPosition[], timestamp: bigint): Promise<Map<number, number>> {
     const { leaders } = this.#options;
     const partitions = positions.map(({ partition }) =>

@@ -23,7 +23,7 @@ export class Transactions {
     this.#subject = `transactional id ${id}`;
   }
 
-  /** It aborts the open transaction. */
+  /** Initializes the producer id, which aborts the open transaction. */
   async init(client: KafkaClient): Promise<ProducerIdentity> {
     const request = newInitProducerIdRequest({ transactionalId: this.id, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS });
     const { errorCode, producerId, producerEpoch } = await (await this.#reach(client)).request(initProducerIdApi, request, { max: 4 });

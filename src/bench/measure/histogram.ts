@@ -2,7 +2,7 @@
 import type { Percentiles } from "../bench-result.ts";
 
 const BUCKETS_PER_DOUBLING = 32;
-/** From 1/32 ms to about 4.7 hours. */
+/** The buckets cover 1/32 ms to about 4.7 hours. */
 const LEAST_LOG2 = -5;
 const BUCKETS = (24 - LEAST_LOG2) * BUCKETS_PER_DOUBLING;
 
@@ -24,7 +24,7 @@ export class Histogram {
     this.#maxMs = Math.max(this.#maxMs, other.#maxMs);
   }
 
-  /** Null: it is empty. */
+  /** Returns null if the histogram is empty. */
   getPercentiles(): Percentiles | null {
     if (this.count === 0) return null;
     const find = (share: number): number => round(this.#find(share));

@@ -9,7 +9,7 @@ import { Span, Timeline } from "./timeline.ts";
 export const TICK_MS = 100;
 const OWN_PAUSE_MS = 250;
 const MAX_ERRORS = 50;
-/** The bench is the limit if its event loop is so busy, for such a share of the time. */
+/** The bench counts as the bottleneck if its event loop is busier than LIMIT_BUSY_SHARE for LIMIT_TIME_SHARE of the time. */
 const LIMIT_BUSY_SHARE = 0.85;
 const LIMIT_TIME_SHARE = 0.25;
 
@@ -66,7 +66,7 @@ export class Measurements {
     this.noteWait("deliveryMs", partition, plannedMs, nowMs);
   }
 
-  /** Also for a record that still waits when the run ends. */
+  /** It is also called for a record that still waits when the run ends. */
   noteWait(kind: WaitKind, partition: number, plannedMs: number, nowMs: number): void {
     const { stallMs, findLeader } = this.#options;
     if (nowMs - plannedMs >= stallMs)
@@ -85,7 +85,7 @@ export class Measurements {
     if (Math.floor(nowMs / 1000) > Math.floor(this.#timeline.total.lengthMs / 1000)) this.#endSecond(nowMs);
   }
 
-  /** Undefined: no second has ended since the last call. */
+  /** Returns undefined if no second has ended since the last call. */
   takeRecent(): TimelinePoint | undefined {
     const recent = this.#recent;
     if (recent.lengthMs === 0) return undefined;

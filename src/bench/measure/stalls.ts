@@ -15,7 +15,7 @@ interface OpenStall extends Record<WaitKind, number> {
 
 export class Stalls {
   count = 0;
-  /** In the order of time. They do not overlap. */
+  /** The stalls in chronological order. They do not overlap. */
   readonly #stalls: OpenStall[] = [];
   #lastPause = { startMs: 0, endMs: 0 };
 
@@ -26,7 +26,7 @@ export class Stalls {
     if (last !== undefined) this.#addPause(last);
   }
 
-  /** Calls come in the order of `endMs`. `broker` -1: it is not known. */
+  /** Calls come in the order of `endMs`. `broker` is -1 if it is not known. */
   noteWait(kind: WaitKind, startMs: number, endMs: number, partition: number, broker: number): void {
     let stall = this.#stalls.at(-1);
     if (stall === undefined || stall.endMs < startMs) {

@@ -1,4 +1,4 @@
-/** Latencies and rates over time, in constant memory. When the points run out, every two become one. */
+/** Latencies and rates over time, in constant memory. At the maximum number of points, adjacent pairs are merged. */
 import type { TimelinePoint } from "../bench-result.ts";
 import { Histogram } from "./histogram.ts";
 

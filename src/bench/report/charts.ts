@@ -15,7 +15,7 @@ const LABEL_SHARE = 0.1;
 
 interface Series {
   readonly name: string;
-  /** Its class in the style sheet. */
+  /** The series' class in the style sheet. */
   readonly color: "first" | "second" | "third";
   read(point: TimelinePoint): number | undefined;
 }
@@ -36,7 +36,7 @@ function makeLinearScale(most: number, show: Scale["show"]): Scale {
   return { ticks: Array.from({ length: count + 1 }, (_, at) => at * step), toShare: (value) => value / (count * step), show };
 }
 
-/** Whole powers of ten, from 0.1 ms on. */
+/** The scale has whole powers of ten, from 0.1 ms on. */
 function makeLatencyScale(values: readonly number[]): Scale {
   const low = Math.floor(Math.log10(Math.max(0.1, Math.min(...values, 1_000))));
   const high = Math.max(low + 1, Math.ceil(Math.log10(Math.max(...values, 1))));

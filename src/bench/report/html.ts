@@ -3,7 +3,7 @@ import { cutText } from "../../base/text/cut-text.ts";
 import { escapeControls } from "../../base/trouble.ts";
 
 const MAX_CHARACTERS = 2_000;
-/** These can reorder a line. */
+/** These characters can reorder a line. */
 const DIRECTION_MARKS = /\p{Bidi_Control}/gu;
 
 export class Html {
@@ -28,7 +28,7 @@ export function html(parts: TemplateStringsArray, ...contents: readonly Content[
   return new Html(parts.reduce((text, part, at) => text + toText(contents[at - 1]!) + part));
 }
 
-/** On a narrow screen, each row of a table of the kind "cards" becomes a list of its cells. Nothing without rows. */
+/** On a narrow screen, each row of a table of the kind "cards" becomes a list of its cells. A table without rows is not rendered. */
 export function renderTable(kind: "cards" | "figures", header: readonly string[], rows: readonly (readonly Content[])[]): Content {
   const renderRow = (row: readonly Content[]): Html =>
     html`<tr>${row.map((cell, at) => html`<td data-name="${header[at]!}"><div>${cell}</div></td>`)}</tr>\n`;

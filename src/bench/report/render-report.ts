@@ -33,13 +33,13 @@ const SURVIVES: Readonly<Record<string, string>> = {
   "all-machines": "the loss of all machines",
 };
 
-/** The bench that has made the run. */
+/** Describes the bench that has made the run. */
 export interface RunSetting {
   readonly version: string;
   readonly machine: string;
-  /** The protocol and the mechanism. */
+  /** The security protocol and the SASL mechanism. */
   readonly security: string;
-  /** It repeats the run. */
+  /** The command that repeats the run. */
   readonly command: string;
 }
 
