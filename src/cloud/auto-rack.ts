@@ -11,12 +11,12 @@ import type { Cloud } from "./cloud.ts";
 export const AUTO_RACK = "auto";
 
 export interface FoundRack {
-  /** Undefined: the broker has no rack. */
+  /** This is undefined if the broker has no rack. */
   readonly rack: string | undefined;
   readonly warning?: string;
 }
 
-/** Azure asks for a second's pause after it has throttled a request. */
+/** The pause between attempts. Azure asks for a second's pause after it has throttled a request. */
 const PAUSE_MS = 1_000;
 const ATTEMPTS = 5;
 const REMEDY = "set broker.rack to the name of this machine's zone";

@@ -17,7 +17,7 @@ import {
 import { type TokenRules, withToken } from "./metadata-token.ts";
 
 const TOKEN: TokenRules = { header: "X-aws-ec2-metadata-token", refusals: [401], explain: explainHopLimit };
-/** An instance cannot read the timeout of its group's lifecycle hook. */
+/** The assumed timeout of the autoscaling group's lifecycle hook, because an instance cannot read the real one. */
 const HOOK_MS = 60_000;
 const AVOID_MS = 30 * 60_000;
 

@@ -21,7 +21,7 @@ import {
 export const NAME_PATH = "/metadata/instance/compute/name?api-version=2021-02-01&format=text";
 export const EVENTS_PATH = "/metadata/scheduledevents?api-version=2020-07-01";
 export const AZURE_HEADERS = { Metadata: "true" };
-/** The first request switches the service on, which takes up to two minutes. */
+/** The timeout of the first request, which switches the service on. That takes up to two minutes. */
 export const FIRST_TIMEOUT_MS = 130_000;
 
 const KINDS: ReadonlyMap<unknown, NoticeKind> = new Map([

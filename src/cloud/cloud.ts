@@ -16,13 +16,13 @@ export type NoticeKind = (typeof NOTICE_KINDS)[number];
 
 export interface Notice {
   readonly kind: NoticeKind;
-  /** For operators. It also identifies the notice, so it is the same at each read. */
+  /** The text for operators. It also identifies the notice, so it must be the same at each read. */
   readonly reason: string;
-  /** Until the machine ends, or until a recommendation does. Only the value of the first read counts. */
+  /** The time until the machine is terminated, or until a recommendation expires. Only the value of the first read counts. */
   readonly leftMs: number;
 }
 
-/** The code of a Trouble after which a source is not read again. */
+/** The error code of a source whose path the metadata service lacks. Such a source is then polled with a backoff. */
 export const NO_NOTICES = "cloud-no-notices";
 
 /** Reads one path of a metadata service. It rejects with a Trouble if there is no valid answer in time. */
@@ -31,8 +31,11 @@ export type NoticeSource = () => Promise<readonly Notice[]>;
 export interface Cloud {
   readonly name: CloudName;
   readonly sources: readonly NoticeSource[];
-  /** This machine's zone, as in the label topology.kubernetes.io/zone. Undefined: it is in no zone. Rejects as a source does. */
+  /**
+   * This machine's zone, as in the label topology.kubernetes.io/zone. It is undefined if the machine is in no zone. Rejects as a source
+   * does.
+   */
   readonly readZone?: () => Promise<string | undefined>;
-  /** The id of this machine's zone, such as use1-az4. Rejects as a source does. Absent: this cloud has no such ids. */
+  /** The id of this machine's zone, such as use1-az4. Rejects as a source does. The method is absent if this cloud has no such ids. */
   readonly readZoneId?: () => Promise<string>;
 }

@@ -25,7 +25,7 @@ const EVIDENCE: readonly { readonly name: CloudName; readonly file: string; read
   { name: "alibaba", file: "product_name", text: "Alibaba Cloud ECS" },
 ];
 
-/** Undefined: no notices are read. */
+/** Returns undefined if no notices are to be read. */
 export function tryFindCloud(config: Pick<Config, "get" | "isSet">, { readTextFile, connect, clock }: CloudInputs): Cloud | undefined {
   const setting = config.get("cloud");
   const name = EVIDENCE.find((each) =>

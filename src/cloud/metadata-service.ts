@@ -23,7 +23,7 @@ export interface MetadataAnswer {
 export type AskMetadata = (request: MetadataRequest) => Promise<MetadataAnswer>;
 
 const CLOCKS_AGREE_MS = 3_000;
-/** A notice is ignored this long after the end that it announced. A machine that still runs then has been spared or resumed. */
+/** A notice is ignored once its announced end is this far in the past. A machine that still runs then has been spared or resumed. */
 export const STALE_MS = 10 * 60_000;
 export const METADATA_TIMEOUT_MS = 2_000;
 export const METADATA_REMEDY = "check `cloud` and `cloud.metadata.url`, or set cloud=none";
@@ -60,7 +60,10 @@ export function parseTime({ path }: MetadataAnswer, value: unknown): number {
   return wallMs;
 }
 
-/** The times in a response are by the service's clock. This machine's is finer, and is used if it agrees. */
+/**
+ * Returns the current time by the service's clock, which the times in a response use. This machine's clock is more precise, and is used if
+ * the two agree.
+ */
 export function getNowMs({ date = "" }: MetadataAnswer, clock: Pick<Clock, "wallMs">): number {
   const [dateMs, wallMs] = [Date.parse(date), clock.wallMs()];
   return Math.abs(dateMs - wallMs) > CLOCKS_AGREE_MS ? dateMs : wallMs;

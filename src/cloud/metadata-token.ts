@@ -4,7 +4,7 @@ import { type AskMetadata, badAnswer, getText, type MetadataAnswer } from "./met
 export type GetMetadata = (path: string) => Promise<MetadataAnswer>;
 
 export interface TokenRules {
-  /** It carries the token. With "-ttl-seconds" after it, it asks for one. */
+  /** The header that carries the token. With the suffix "-ttl-seconds", it requests one. */
   readonly header: string;
   /** The statuses that reject a token. */
   readonly refusals: readonly number[];

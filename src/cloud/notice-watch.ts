@@ -17,17 +17,19 @@ export interface NoticeWatchOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** It is the same object for as long as it stands. */
+/** A notice that is in effect. It stays the same object until it is withdrawn. */
 export interface StandingNotice extends Omit<Notice, "leftMs"> {
-  /** By the monotonic clock. */
+  /** The end that the notice announces, by the monotonic clock. */
   readonly endsMs: number;
 }
 
 const READ_EVERY_MS = 1_000;
-/** GKE hides a path for good, but a service may also lack it only for a moment. */
+/**
+ * The backoff for polling a path that the service lacks. GKE hides a path permanently, but a service may also lack it only for a moment.
+ */
 const ABSENT_RETRY: Backoff = { firstPauseMs: 2_000, maxPauseMs: 600_000 };
 const FIRST_READ_WITHIN_MS = 1_000;
-/** Maintenance is announced up to days before. */
+/** How long before a maintenance the broker leaves. Maintenance is announced up to days in advance. */
 const MAINTENANCE_LEAD_MS = 60_000;
 const UNCONFIRMED_MS = 60_000;
 
@@ -39,7 +41,7 @@ export class NoticeWatch {
   readonly #tasks: PeriodicTasks;
   readonly #standing = new Map<NoticeSource, readonly StandingNotice[]>();
   readonly #failing = new Set<NoticeSource>();
-  /** In how many reads the service has lacked the path, since the last valid answer. */
+  /** For each source, the number of reads since its last valid response in which the service lacked the path. */
   readonly #absent = new Map<NoticeSource, number>();
   readonly #listeners: (() => void)[] = [];
   readonly #failures: Counter;

@@ -8,7 +8,7 @@ import type { Logger } from "../telemetry/telemetry.ts";
 import { AZURE_HEADERS, EVENTS_PATH, FIRST_TIMEOUT_MS, NAME_PATH } from "./azure-notices.ts";
 import { type AskMetadata, METADATA_TIMEOUT_MS, type MetadataAnswer } from "./metadata-service.ts";
 
-/** How long a response is used, from when it has arrived. A machine keeps its name. */
+/** How long a response is cached after it has arrived. The machine's name is cached for ever, because it does not change. */
 const FRESH_MS = 500;
 
 interface Read {
@@ -20,7 +20,7 @@ export class SharedAzureReads {
   readonly #ask: AskMetadata;
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** By path. */
+  /** The latest read of each path. */
   readonly #reads = new Map<string, Read>();
   #hasEvents = false;
   #isFailing = false;
@@ -31,7 +31,7 @@ export class SharedAzureReads {
     this.#logger = logger;
   }
 
-  /** Status 502: the service has not answered. */
+  /** The status 502 means that the service has not responded. */
   async get(path: string): Promise<MetadataAnswer> {
     if (path !== NAME_PATH && path !== EVENTS_PATH) return { path, status: 404, text: "" };
     const known = this.#reads.get(path);

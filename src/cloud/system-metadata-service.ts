@@ -1,8 +1,11 @@
-/** Requests to the cloud's instance metadata service, without a proxy (it has its own machine) or redirects (they would leak the token). */
+/**
+ * Sends requests to the cloud's instance metadata service. It uses no proxy, which would reach the service of its own machine, and follows
+ * no redirects, which would leak the token.
+ */
 import { messageOf, Trouble } from "../base/trouble.ts";
 import { type AskMetadata, badAnswer, METADATA_REMEDY, METADATA_TIMEOUT_MS, type MetadataAnswer } from "./metadata-service.ts";
 
-/** Azure lists the events of up to 100 machines. */
+/** The maximum size of a response. Azure lists the events of up to 100 machines. */
 const MAX_ANSWER_BYTES = 256 * 1024;
 
 export function connectMetadataService(url: string): AskMetadata {

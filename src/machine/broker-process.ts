@@ -4,9 +4,9 @@ import { withDeadline } from "../base/waits/deadline.ts";
 import { spawnOwnProgram } from "./own-program.ts";
 import type { BrokerEnd, BrokerProcess } from "./supervisor.ts";
 
-/** A process that it had started can hold its stderr open. */
+/** How long to wait for the rest of an ended broker's stderr. A process that the broker had started can hold it open. */
 const LAST_WORDS_WITHIN_MS = 500;
-/** What `terminal.ts` begins the line with that tells why a command ended. */
+/** The prefix with which `terminal.ts` begins the line that says why a command ended. */
 const LAST_WORDS = "weir: ";
 
 /** `writeError` gets what the broker writes to stderr while it runs, line by line. Throws Trouble "process-not-started". */
@@ -16,7 +16,7 @@ export function startBrokerProcess(
   clock: Clock,
   writeError: (line: string) => void,
 ): BrokerProcess {
-  // With it, `ps` shows which broker a process is.
+  // With this argument, `ps` shows which broker a process is.
   const name = nodeId === undefined ? [] : ["--override", `node.id=${nodeId}`];
   const child = spawnOwnProgram(["start", "--child-of", String(process.pid), ...name], { inheritance, stderr: "pipe" });
   const lastWords: string[] = [];

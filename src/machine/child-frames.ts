@@ -10,7 +10,7 @@ export interface Message<Kind extends string> {
   readonly body: Buffer;
 }
 
-/** The child has said something that it never says unless it is damaged or taken over. */
+/** The child has sent something that it never sends unless it is damaged or compromised. */
 export class BrokenProtocol extends Error {
   override readonly name = "BrokenProtocol";
 }

@@ -1,6 +1,6 @@
 /** How soon the runtime compiles JavaScript to machine code (docs/decisions/0021-the-start-loads-and-compiles-little.md). */
 
-/** Multiplies the number of runs before a function is compiled. The loops of a long recovery still get there at once. */
+/** The factor for the number of runs before a function is compiled. The loops of a long recovery still reach that number at once. */
 const START_SCALE = 8;
 
 /** Most code of a start runs once, so compiling it costs more than it saves. */

@@ -7,25 +7,25 @@ import { tryReadFile } from "../base/system/try-read-file.ts";
 export interface ConfinedProcess {
   /** Never throws. A process that has ended reads nothing. */
   write(chunks: readonly Uint8Array[]): void;
-  /** The CPU time of its main thread, in steps of 10 ms. Undefined: the system does not tell. */
+  /** Returns the CPU time of the child's main thread, in steps of 10 ms, or undefined if the system does not report it. */
   readProcessorMs(): number | undefined;
-  /** Resident, without the executable. 0: the system does not tell. */
+  /** Returns the child's resident memory without the executable, or 0 if the system does not report it. */
   readMemoryBytes(): number;
   kill(): void;
 }
 
-/** For more bytes than the parent should copy at once. */
+/** A child process that receives more bytes than the parent should copy at once. */
 export interface StreamingProcess extends Omit<ConfinedProcess, "write"> {
   /** Resolves when the pipe has taken the bytes, or is closed. Never rejects. */
   send(bytes: Uint8Array): Promise<void>;
-  /** From now on it runs only on a core that nothing else wants. False: it runs as before. */
+  /** Makes the child run only on otherwise idle cores. Returns false if that failed, and it runs as before. */
   useIdleCores(): boolean;
 }
 
 export interface ProcessListener {
   /** Must not throw. */
   onOutput(chunk: Uint8Array): void;
-  /** After all output. `how` is the name of a signal, or "exit code N". */
+  /** Called after all output. `how` is the name of a signal, or "exit code N". */
   onEnd(how: string): void;
 }
 
@@ -34,7 +34,7 @@ export interface ProcessListener {
  * No lower limit would have an effect.
  */
 const ENVIRONMENT = { MIMALLOC_ARENA_RESERVE: "32MiB" };
-/** How the runtime ends when the kernel rejects memory. */
+/** The signals with which the runtime crashes when the kernel refuses it memory. */
 export const CRASHES = ["SIGABRT", "SIGSEGV", "SIGILL", "SIGTRAP", "SIGBUS"];
 /** USER_HZ is 100 on x64 and arm64. */
 const TICK_MS = 10;
@@ -55,7 +55,7 @@ export function startConfinedProcess(command: readonly string[], listener: Proce
     await child.exited;
     listener.onEnd(child.signalCode === null ? `exit code ${child.exitCode}` : String(child.signalCode));
   };
-  // In this order. A stream that is already read would keep this process alive.
+  // `unref` must come first, because a stream that is already being read would keep this process alive.
   child.unref();
   void follow();
   const send = async (bytes: Uint8Array): Promise<void> => {
@@ -98,7 +98,7 @@ export function startConfinedProcess(command: readonly string[], listener: Proce
   };
 }
 
-/** A line of /proc/PID/status. 0: it is missing. */
+/** Returns a size from /proc/PID/status in bytes, or 0 if its line is missing. */
 export function getStatusBytes(status: string, name: string): number {
   return Number(new RegExp(`^${name}:\\s*(\\d+) kB`, "m").exec(status)?.[1] ?? 0) * 1024;
 }

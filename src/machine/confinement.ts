@@ -7,7 +7,10 @@ import { tryReadFile } from "../base/system/try-read-file.ts";
 import { getStatusBytes } from "./confined-process.ts";
 import { buildSystemCallFilter, getCallNumber, INSTRUCTION_BYTES, OTHER_CALLS } from "./system-call-filter.ts";
 
-/** A tenth of a contested core. With 19 it would be a seventieth, and a start would take many seconds. */
+/**
+ * The nice value of a child, which gives it a tenth of a contested core. With 19 it would be a seventieth, and a start would take many
+ * seconds.
+ */
 const LOW_NICE = 10;
 const [PR_SET_PDEATHSIG, PR_SET_NAME, PR_SET_NO_NEW_PRIVS] = [1, 15, 38];
 const [RLIMIT_DATA, RLIMIT_CORE] = [2, 4];
@@ -49,14 +52,14 @@ export function confine(memoryBytes: number): string[] {
   return [tryLimitMemory(memoryBytes), tryFilterSystemCalls()].filter((gap) => gap !== undefined);
 }
 
-/** Counts all threads, from now on. It replaces the earlier call. */
+/** Ends the process after `ms` of CPU time, counted over all threads from now on. Each call replaces the previous one. */
 export function endAfterProcessorTime(ms: number): void {
   libc.setitimer(ITIMER_VIRTUAL, new BigInt64Array([0n, 0n, BigInt(Math.floor(ms / 1_000)), BigInt((ms % 1_000) * 1_000)]), null);
 }
 
 function tryLimitMemory(memoryBytes: number): string | undefined {
   const status = tryReadFile("/proc/self/status") ?? "";
-  // Mostly the ranges for compiled code and for the shapes of objects. Only the parent sees how much of them is used.
+  // This reserved memory is mostly for compiled code and object shapes. Only the parent sees how much of it is used.
   const reservedBytes = getStatusBytes(status, "VmData") - getStatusBytes(status, "RssAnon");
   if (reservedBytes <= 0) return "The kernel does not limit its memory, because /proc does not show it.";
   return setLimit(RLIMIT_DATA, reservedBytes + memoryBytes) ? undefined : `The kernel does not limit its memory (${readErrorName()}).`;

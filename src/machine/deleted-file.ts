@@ -2,11 +2,14 @@
 import { open } from "node:fs/promises";
 import type { Clock } from "../base/clock.ts";
 
-/** The same on x64 and arm64. Such a descriptor takes no part in locks. */
+/** The flag has the same value on x64 and arm64. A descriptor with it does not affect file locks. */
 const O_PATH = 0x20_0000;
 const LOOK_EVERY_MS = 2_000;
 
-/** A renamed file is not deleted. Never resolves where the file system does not tell, and never rejects. */
+/**
+ * Resolves when the file is deleted. A renamed file does not count. It never resolves if the file system reports no link count, and never
+ * rejects.
+ */
 export async function whenDeleted(path: string, clock: Pick<Clock, "sleep">): Promise<void> {
   await using file = await open(path, O_PATH).catch(() => undefined);
   const countLinks = async (): Promise<number | undefined> => (await file?.stat().catch(() => undefined))?.nlink;

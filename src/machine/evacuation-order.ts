@@ -3,13 +3,13 @@ import type { RecoveringBroker } from "../metadata/takeovers/takeover-state.ts";
 
 export interface EvacuationOrder {
   readonly nodeId: number;
-  /** Absent: the evacuator must find out for itself that the broker has failed, by a lock or by a suspicion of its own. */
+  /** If this is absent, the evacuator must find out for itself that the broker has failed, by a lock or by its own suspicion. */
   readonly verdict?: RecoveringBrokerVerdict;
   /** `block:PATH` or `file:PATH`: the broker's device is here, wherever its registration says that it was. */
   readonly devicePlace?: string;
   /** That device may be a snapshot of a volume that is still in use, so its free lock proves nothing. */
   readonly doubtsDevice?: boolean;
-  /** The partitions may stay without an owner if no broker serves. That always holds for a WAL with a remote side. */
+  /** Whether the partitions may stay without a leader if no broker serves. That always holds for a WAL with a remote replica. */
   readonly mayLeaveUnassigned?: boolean;
   /**
    * For the events: the broker that gives the order, and when by this machine's wall clock it last heard the failed one.
@@ -18,18 +18,18 @@ export interface EvacuationOrder {
   readonly witness?: { readonly nodeId: number; readonly heardAtMs?: number; readonly heardSlot?: number | null };
 }
 
-/** A running broker has decided that a WAL with a remote side is taken over. */
+/** A running broker's decision to take over a WAL with a remote replica. */
 export interface RecoveringBrokerVerdict {
   readonly recoveringBroker: RecoveringBroker;
   /** The registration that is ended. Nothing happens if the broker has another one by then. */
   readonly brokerEpoch: number;
-  /** Nothing happens if this suspicion has been closed. Absent: the broker is known to have ended. */
+  /** Nothing happens if this suspicion has been closed. The field is absent if the broker is known to have ended. */
   readonly suspicionSlot?: number;
   /** The recovering broker only guesses that the broker has ended. Nothing happens unless the lock of its device is free. */
   readonly needsFreeLock?: boolean;
-  /** The recovering broker holds the listed side, and has sealed it. */
+  /** Set if the recovering broker holds the listed replica, and has sealed it. */
   readonly copy?: SealedReplica;
-  /** For how long that holder has waited for the broker already. */
+  /** How long the replica's holder has already waited for the failed broker. */
   readonly waitedMs?: number;
 }
 
@@ -38,6 +38,9 @@ export interface SealedReplica {
   /** As `MemberInfo.walPlace`. */
   readonly devicePlace: string;
   readonly offsetBytes: number;
-  /** The side that was sealed. The region may since have been given to a later side of the same WAL, which is still being written. */
+  /**
+   * The number of the replica that was sealed. The region may since have been given to a later replica of the same WAL, which is still
+   * being written.
+   */
   readonly sideNumber: number;
 }

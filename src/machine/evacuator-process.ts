@@ -34,22 +34,22 @@ export interface EvacuationParent {
 /** Exit code of `weir wal evacuate` when the broker lives (EX_TEMPFAIL). */
 export const WAL_IN_USE_EXIT_CODE = 75;
 
-/** From the broker that has started the process. */
+/** A message from the parent broker to the evacuator process. */
 export type StandbyOrder =
   | { readonly kind: "follow"; readonly slot: number }
   | { readonly kind: "evacuate"; readonly order: EvacuationOrder; readonly logLevel: LogLevel | undefined }
   | { readonly kind: "answer"; readonly id: number; readonly answer: unknown };
 
-/** To the broker that has started the process. */
+/** A message from the evacuator process to its parent broker. */
 export type ChildMessage =
   | { readonly kind: "news"; readonly news: EvacuationNews }
   | { readonly kind: "status"; readonly status: EvacuationStatus }
   | { readonly kind: "relay"; readonly id: number; readonly request: unknown };
 
-/** A recovery has one side of a mirror, and waits for the other. */
+/** A recovery has one replica of a mirrored WAL, and waits for the other. */
 export interface SideWait {
   readonly missing: "device" | "replica";
-  /** The side that is there ends with a torn or damaged commit. */
+  /** Whether the available replica ends with a torn or damaged commit. */
   readonly isTorn: boolean;
   readonly leftMs: number;
 }
@@ -63,9 +63,9 @@ export type EvacuationStatus =
 /** A new slot of the metadata log. */
 export interface EvacuationNews {
   readonly slot: number;
-  /** The slot as it lies in the log. Absent: it must be read there. */
+  /** The slot's bytes as they are stored in the metadata log. If they are absent, the slot must be read from the log. */
   readonly bytes?: Uint8Array;
-  /** Under which the evacuator has registered. */
+  /** The broker epoch under which the evacuator has registered. */
   readonly attemptEpoch?: number | undefined;
 }
 
@@ -76,9 +76,12 @@ interface Child {
   readonly startedMs: number;
 }
 
-/** Each time costs three requests to the object store beside those for the slots. */
+/**
+ * The minimum interval at which the standby catches up with the metadata log. Each time costs three object store requests besides those for
+ * the slots.
+ */
 const FOLLOW_EVERY_MS = 1_000;
-/** After a standby has ended by itself, or could not be started. */
+/** The backoff for restarting a standby that has exited by itself, or could not be started. */
 const RESTART: Backoff = { firstPauseMs: 1_000, maxPauseMs: 30_000 };
 /** The count of failures restarts if the previous failure is at least this old. */
 const STEADY_MS = 300_000;
@@ -143,7 +146,7 @@ export class EvacuatorProcesses implements Evacuators {
     const message: StandbyOrder = { kind: "evacuate", order, logLevel: this.#logger.level };
     const isTold = this.#tell(message);
     const child = this.#standby ?? this.#start();
-    // One that has not received its order would wait for ever.
+    // A child that has not received its order would wait for ever.
     if (!isTold && !trySend(child.process, message)) child.process.kill("SIGKILL");
     this.#standby = undefined;
     child.parent = parent;
@@ -152,7 +155,10 @@ export class EvacuatorProcesses implements Evacuators {
     return child.process.exited;
   }
 
-  /** False: none stands by any more. One that is stopped (SIGSTOP) would hold up a takeover for good. */
+  /**
+   * Sends an order to the standby, and returns false if there is none any more. A stopped (SIGSTOP) standby is dismissed, because it would
+   * block a takeover for ever.
+   */
   #tell(order: StandbyOrder): boolean {
     const child = this.#standby?.process;
     if (child === undefined) return false;
@@ -188,7 +194,7 @@ async function serve({ process, parent }: Child, message: ChildMessage): Promise
   trySend(process, { kind: "answer", id: message.id, answer });
 }
 
-/** False: the process has ended. */
+/** Returns false if the process has ended. */
 function trySend(process: Subprocess, order: StandbyOrder): boolean {
   try {
     process.send(order);

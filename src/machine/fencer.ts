@@ -6,23 +6,23 @@ import type { Trouble } from "../base/trouble.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
 
 export type FenceVerdict =
-  /** It runs, however busy or cut off it is. It is left alone. */
+  /** The broker's process runs, however busy or cut off it is. It is left alone. */
   | "alive"
-  /** It has not been watched for long enough. */
+  /** The broker has not been watched for long enough. */
   | "undecided"
-  /** Nothing shows that it runs. */
+  /** Nothing shows that the broker's process runs. */
   | "fenceable";
 
 export interface Fencer {
   /** Whether this broker could fence the member and read its WAL. */
   canReach(member: MemberInfo): boolean;
-  /** Where the member's WAL was found after a reboot of this machine. Undefined: the registration says where it is. */
+  /** Returns where the member's WAL was found after a reboot of this machine, or undefined if its registration says where it is. */
   getFoundPlace(member: MemberInfo): string | undefined;
   /** Whether the member's process has certainly ended. */
   isGone(member: MemberInfo): boolean;
   /** Called for every other broker at each check. `member` is undefined while it answers in time, or if it has registered none. */
   watch(nodeId: number, member: MemberInfo | undefined): void;
-  /** Changes nothing. */
+  /** Returns whether the member can be fenced, without changing anything. */
   assess(nodeId: number, member: MemberInfo): FenceVerdict;
   /**
    * Called right after the verdict "fenceable". Resolves with undefined when the evacuation may begin, or with the reason why this

@@ -6,7 +6,7 @@ const SCHED_IDLE = 5;
 
 const libc = dlopen("libc.so.6", { sched_setscheduler: { args: [FFIType.i32, FFIType.i32, FFIType.ptr], returns: FFIType.i32 } }).symbols;
 
-/** For all threads of a child. False: the system has moved none. Without privileges there is no way back. */
+/** Moves all threads of a child to the idle class. Returns false if the system has moved none. Without privileges this cannot be undone. */
 export function moveToIdleClass(processId: number): boolean {
   try {
     const move = (thread: string): number => libc.sched_setscheduler(Number(thread), SCHED_IDLE, new Int32Array(1));

@@ -11,7 +11,7 @@ import { tryReadFile } from "../base/system/try-read-file.ts";
 import type { Config } from "../config/config.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
 
-/** Each is a name such as "tmpfs" or "a loop device on tmpfs". Undefined: it is not in memory, or it has no path. */
+/** Each field is a name such as "tmpfs" or "a loop device on tmpfs". It is undefined if the storage is not in memory, or has no path. */
 export interface MemoryStorage {
   readonly wal?: string | undefined;
   readonly store?: string | undefined;
@@ -20,10 +20,10 @@ export interface MemoryStorage {
 /** What the search reads of the system. */
 export interface StorageFiles {
   tryRead(path: string): string | undefined;
-  /** Without symbolic links. Undefined: the path does not exist. */
+  /** Resolves symbolic links. Returns undefined if the path does not exist. */
   tryResolve(path: string): string | undefined;
   list(folder: string): readonly string[];
-  /** "MAJOR:MINOR". Undefined: it is no block device. */
+  /** Returns "MAJOR:MINOR", or undefined if the path is not a block device. */
   findDevice(path: string): string | undefined;
 }
 
@@ -38,7 +38,7 @@ interface Mount {
 }
 
 const MEMORY_FILE_SYSTEMS = ["tmpfs", "ramfs", "devtmpfs", "hugetlbfs", "rootfs"];
-/** In a container, a path of the host can lead back to the layer that names it. */
+/** The maximum number of layers that are followed. In a container, a path of the host can lead back to the layer that names it. */
 const MOST_LAYERS = 8;
 
 const SYSTEM: StorageFiles = {

@@ -3,14 +3,17 @@ import { isWalReachable } from "../config/wal-kinds.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
 import { PROCESS_SPACE, readMachineId, readProcess, readSwitchCount } from "./process-place.ts";
 
-/** "unknown": it is on another machine or in another container, or the system does not tell. Only the lock of its WAL tells then. */
+/**
+ * "unknown" means that the process is on another machine or in another container, or that the system does not report it. Only the lock of
+ * its WAL shows its state then.
+ */
 export type ProcessCondition = "running" | "stopped" | "gone" | "unknown";
 
 export interface Neighbours {
   /** Whether its WAL can be reached from here. */
   isNear(member: MemberInfo): boolean;
   readCondition(member: MemberInfo): ProcessCondition;
-  /** For a stopped process. The number changes if it has run since the last call. */
+  /** Returns the context switch count of a stopped process. It changes if the process has run since the last call. */
   countSwitches(member: MemberInfo): number;
   /** Kills the process only if it is stopped (SIGSTOP, a debugger). */
   kill(member: MemberInfo): void;

@@ -11,7 +11,7 @@ import { mistake, type Trouble } from "../base/trouble.ts";
 import { tryWalKindAt } from "../config/wal-kinds.ts";
 import type { MemberInfo } from "../metadata/record-parts.ts";
 
-/** By `f_type`, as in statfs(2) and the file systems' own headers. */
+/** The names of network file systems by `f_type`, as in statfs(2) and the file systems' own headers. */
 const NETWORK_FILE_SYSTEMS: ReadonlyMap<number, string> = new Map([
   [0x6969, "NFS"],
   [0x517b, "SMB"],

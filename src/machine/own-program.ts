@@ -14,10 +14,10 @@ import { messageOf, Trouble, usage } from "../base/trouble.ts";
 export const INHERIT_FLAG = "--inherit";
 
 const NAME_PATH = "/proc/self/comm";
-/** It stands for a deleted working directory. Relative paths must still lead nowhere, and nothing can be created here. */
+/** The replacement for a deleted working directory. Relative paths must still lead nowhere, and nothing can be created here. */
 const NOWHERE = "/proc";
 
-/** A single broker never needs it, so its start does not load it. */
+/** The codec is loaded lazily, because a single broker never needs it. */
 const loadCodec = (): typeof import("bun:jsc") => require("bun:jsc");
 
 interface Envelope {
@@ -31,7 +31,10 @@ export function listRunningProgram(): readonly string[] {
   return Bun.isStandaloneExecutable ? ["/proc/self/exe"] : ["/proc/self/exe", join(import.meta.dir, "../main.ts")];
 }
 
-/** The runtime does not start in a deleted directory. Undefined: the working directory exists, perhaps under another name. */
+/**
+ * Returns a replacement for a deleted working directory, in which the runtime does not start. Returns undefined if the directory exists,
+ * perhaps under another name.
+ */
 export function findSpareDirectory(): string | undefined {
   try {
     return statSync(".").nlink > 0 ? undefined : NOWHERE;

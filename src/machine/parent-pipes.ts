@@ -2,7 +2,7 @@
 import { readSync, writeSync } from "node:fs";
 import { LENGTH_BYTES } from "./child-frames.ts";
 
-/** Without its length. The process ends when its parent has closed the pipe. */
+/** Returns a frame without its length prefix. The process exits when its parent has closed the pipe. */
 export function readFrame(): Buffer {
   return readExactly(readExactly(LENGTH_BYTES).readUInt32LE());
 }

@@ -11,12 +11,12 @@ import type { MemberInfo } from "../metadata/record-parts.ts";
 /** See `MemberInfo`. */
 export type ProcessPlace = Pick<MemberInfo, "machineId" | "walPlace" | "processId" | "processStart">;
 
-/** Another one after each boot; containers of one machine share it. */
+/** The boot id changes with each boot. The containers of one machine share it. */
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 
 const URGENT_NICE = -10;
 
-/** Containers have process ids of their own: the same id means another process there. */
+/** The PID namespace of this process. In another container, the same process id means another process. */
 export const PROCESS_SPACE = readSpace();
 
 export function describeThisProcess(wal: WalConfig): ProcessPlace {
@@ -40,7 +40,7 @@ export interface ProcessState {
   readonly state: string;
 }
 
-/** undefined: there is no such process. */
+/** Returns undefined if there is no such process. */
 export function readProcess(processId: number): ProcessState | undefined {
   const text = tryReadFile(`/proc/${processId}/stat`);
   if (text === undefined) return undefined;
@@ -50,7 +50,7 @@ export function readProcess(processId: number): ProcessState | undefined {
   return state === undefined || startTime === undefined ? undefined : { state, start: `${startTime} ${PROCESS_SPACE}` };
 }
 
-/** How often the main thread has given up the processor, which it does at each stop. 0: the system does not tell. */
+/** Returns the main thread's number of voluntary context switches, which rises at each stop. Returns 0 if the system does not report it. */
 export function readSwitchCount(processId: number): number {
   return Number(/^voluntary_ctxt_switches:\s*(\d+)/m.exec(tryReadFile(`/proc/${processId}/status`) ?? "")?.[1] ?? 0);
 }
@@ -61,7 +61,7 @@ export function tryRaisePriority(processId: number): void {
     if (getPriority(processId) <= URGENT_NICE) return;
     for (const thread of readdirSync(`/proc/${processId}/task`)) setPriority(Number(thread), URGENT_NICE);
   } catch {
-    // Not allowed, or it has ended: it only takes longer.
+    // The priority may not be raised, or the process has ended. Its work then only takes longer.
   }
 }
 

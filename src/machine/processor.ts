@@ -7,13 +7,13 @@ import { readCoreLimit } from "../config/memory-limit.ts";
 const TICK_MS = 10;
 
 export interface Processor {
-  /** It may be a fraction. */
+  /** Returns the number of cores that the process may use, which can be a fraction. */
   readCores(): number;
-  /** For how long the event loop has run, or has waited for a core. NaN: the kernel does not say it. */
+  /** Returns how long the event loop has run or waited for a core, or NaN if the kernel does not report it. */
   readBusyMs(): number;
   /** Processor time of all threads of this process. */
   readUsedMs(): number;
-  /** For how long the cores that this process may run on have been idle, summed. NaN: the kernel does not say it. */
+  /** Returns the total idle time of the cores that this process may run on, or NaN if the kernel does not report it. */
   readIdleMs(): number;
 }
 

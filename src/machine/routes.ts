@@ -7,9 +7,12 @@ import { tryReadFile } from "../base/system/try-read-file.ts";
 export interface Routes {
   /** The host of the proxy that requests to `url` go through. */
   tryFindProxy(url: URL): string | undefined;
-  /** The resolver's addresses of a name now. A connection to the name may use those of 30 s ago, which the runtime caches. */
+  /** Returns the resolver's current addresses for a name. A connection to the name may use those of 30 s ago, which the runtime caches. */
   resolve(host: string): Promise<readonly string[]>;
-  /** The local address of the route to a name or an address. Undefined: the name does not resolve, or there is no route. */
+  /**
+   * Returns the local address of the route to a name or an address. Returns undefined if the name does not resolve, or if there is no
+   * route.
+   */
   tryFindSource(host: string): Promise<string | undefined>;
   /** The address of the interface with the default route, or else of the first interface that has one. Never a loopback address. */
   tryFindMainAddress(): string | undefined;

@@ -12,9 +12,9 @@ import { findSpareDirectory, INHERIT_FLAG, listRunningProgram, packInheritance }
 const STOP_SIGNALS = [constants.signals.SIGTERM, constants.signals.SIGINT];
 const SIG_DFL = 0;
 const STDIN = 0;
-/** Kernels with vm.memfd_noexec=2 demand it, and older ones do not know it. */
+/** Kernels with vm.memfd_noexec=2 require this flag, and older ones do not know it. */
 const MFD_NOEXEC_SEAL = 8;
-/** The same on x64 and arm64. Older C libraries have no function for it. */
+/** The system call has the same number on x64 and arm64. Older C libraries have no function for it. */
 const SYS_CLOSE_RANGE = 436;
 const CLOSE_RANGE_CLOEXEC = 4;
 const FIRST_OWN_DESCRIPTOR = 3;
@@ -33,8 +33,8 @@ function openLibc() {
 }
 
 /**
- * The result runs the program, and returns only if that fails. A signal that the runtime has caught and not yet dispatched is lost then. So
- * call it first thing in a turn of the event loop.
+ * The returned function runs the program, and returns only if that fails. A signal that the runtime has caught but not yet dispatched is
+ * lost then. So call it at the start of an event-loop iteration.
  */
 export function prepareToRunAgain(args: readonly string[], inheritance: unknown): () => void {
   const libc = openLibc();
@@ -51,7 +51,7 @@ export function prepareToRunAgain(args: readonly string[], inheritance: unknown)
     if (directory !== undefined) process.chdir(directory);
     for (const signal of STOP_SIGNALS) {
       libc.sighold(signal);
-      // Other threads do not block it until they end with the old program, and must not swallow it.
+      // Other threads do not block the signal until they end with the old program, and must not swallow it.
       libc.signal(signal, SIG_DFL);
     }
     libc.syscall(SYS_CLOSE_RANGE, FIRST_OWN_DESCRIPTOR, LAST_DESCRIPTOR, CLOSE_RANGE_CLOEXEC);
@@ -71,7 +71,7 @@ function trySetStdin(libc: ReturnType<typeof openLibc>, bytes: Uint8Array): bool
   }
 }
 
-/** For the new program, when it has its handlers. */
+/** Unblocks the stop signals. The new program calls this once it has installed its handlers. */
 export function releaseSignals(): void {
   const libc = openLibc();
   for (const signal of STOP_SIGNALS) libc.sigrelse(signal);

@@ -15,13 +15,13 @@ import type { HostAndPort } from "../config/config.ts";
 export interface LocalListener {
   readonly name: string;
   readonly securityProtocol: string;
-  /** With its real port. */
+  /** The listener's address, with the port that it is actually bound to. */
   readonly opened: HostAndPort;
   readonly advertised: HostAndPort;
 }
 
 export interface LocalStatus {
-  /** Why it does not serve. Empty: it serves. */
+  /** Why the broker does not serve. An empty list means that it serves. */
   readonly problems: readonly string[];
   /** What fails although it serves. */
   readonly warnings?: readonly string[];
@@ -34,7 +34,7 @@ export interface LocalStatus {
 
 const ANSWER_WITHIN_MS = 10_000;
 
-/** Undefined: there is no such socket here. */
+/** Returns undefined if no status socket is configured. */
 export function findStatusPath({ WEIR_STATUS_DIRECTORY: directory }: Environment): string | undefined {
   if (directory === undefined || directory === "") return undefined;
   // The containers of a pod share /dev/shm, and so do those with `--ipc host`. Each has a namespace of process ids.
@@ -63,7 +63,7 @@ export async function serveStatus(path: string, getStatus: () => LocalStatus): P
   process.once("exit", () => rmSync(path, { force: true }));
 }
 
-/** The status of each broker behind `path`. What does not answer has a problem. */
+/** Returns the status of each broker behind `path`. A broker that does not respond gets a status with a problem. */
 export async function readStatuses(path: string, clock: Clock): Promise<readonly LocalStatus[]> {
   const first = await readStatus(path, clock);
   const others = (first.brokers ?? []).map(async ({ nodeId, processId }) => {

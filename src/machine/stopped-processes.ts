@@ -23,7 +23,7 @@ export class StoppedProcesses {
     this.#clock = clock;
   }
 
-  /** `member` undefined: the broker answers, or nothing is known of its process. */
+  /** `member` is undefined if the broker responds, or if nothing is known about its process. */
   check(nodeId: number, member: MemberInfo | undefined): void {
     if (member === undefined || this.#neighbours.readCondition(member) !== "stopped") {
       this.#stops.delete(nodeId);

@@ -10,15 +10,15 @@ import { withDeadline } from "../base/waits/deadline.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 export interface BrokerEnd {
-  /** Undefined: a signal ended it. */
+  /** This is undefined if a signal ended the process. */
   readonly exitCode: number | undefined;
   readonly signal: string | undefined;
-  /** What it had to say at its end: one line for an operator. */
+  /** The process's final error message, as one line for an operator. */
   readonly lastWords: string;
 }
 
 export interface BrokerProcess {
-  /** Undefined: it could not be started. */
+  /** This is undefined if the process could not be started. */
   readonly processId: number | undefined;
   readonly ended: Promise<BrokerEnd>;
   kill(signal: "SIGTERM" | "SIGKILL"): void;
@@ -39,7 +39,7 @@ export interface SupervisorParts {
 
 /** The first restart comes at once. */
 const RESTART: Backoff = { firstPauseMs: 1000, maxPauseMs: 30_000, shares: [0.5, 1] };
-/** Whoever ran for this long has not failed to start. */
+/** A broker that has run for this long counts as having started successfully. */
 const STEADY_MS = 60_000;
 const MISTAKE = 2;
 
@@ -76,14 +76,14 @@ export class Supervisor {
     for (const nodeId of [...nodeIds].reverse()) {
       const broker = this.running.get(nodeId);
       broker?.kill("SIGTERM");
-      // One that hangs leaves the others their time.
+      // A broker that hangs must not use up the time of the others.
       await withDeadline(this.parts.clock, stopWithinMs / nodeIds.length, Promise.resolve(broker?.ended));
     }
     await Promise.all([...this.running.values()].map(({ ended }) => ended));
     timer.cancel();
   }
 
-  /** As a power cut: nothing acknowledged is lost. */
+  /** Kills all brokers. As in a power cut, no acknowledged record is lost. */
   stopAtOnce(): void {
     this.stopping.abort();
     for (const broker of this.running.values()) broker.kill("SIGKILL");
@@ -122,7 +122,10 @@ export class Supervisor {
     }
   }
 
-  /** A mistake that no restart fixes ends all, and so does a start that fails for every broker: as the start of a single one. */
+  /**
+   * Stops all brokers after a configuration error that no restart fixes, or if every broker fails to start. A single broker's start would
+   * end in the same way.
+   */
   private judgeFirstStart({ exitCode = 0, lastWords }: BrokerEnd): void {
     if (exitCode !== 0) this.failedStarts++;
     if (exitCode !== MISTAKE && this.failedStarts < this.parts.nodeIds.length) return;
@@ -132,10 +135,10 @@ export class Supervisor {
   }
 
   private note({ exitCode, signal, lastWords }: BrokerEnd): void {
-    // The reason is known: others with the same one need not repeat it.
+    // The reason was already reported, so other brokers with the same one need not repeat it.
     if (this.exitCode !== 0) return;
     if (lastWords !== "") this.parts.writeError(lastWords);
-    // A process that has just begun ends by the signal itself.
+    // A process that has only just started is ended by the signal itself.
     if (this.stopping.signal.aborted && exitCode !== 0 && signal !== "SIGTERM") this.exitCode = 1;
   }
 }

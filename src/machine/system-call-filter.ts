@@ -89,7 +89,7 @@ export function buildSystemCallFilter(architecture: Architecture, processId: num
     load(AT_NUMBER),
     ...Object.values(HARMLESS_CALLS).flatMap((call) => onCall(call, answer(ALLOW))),
     ...onCall(OTHER_CALLS.clone, ...allowIfArgument(JUMP_IF_SET, CLONE_THREAD)),
-    // A filter cannot read its flags. After ENOSYS the C library uses clone.
+    // A filter cannot read the flags of clone3. After ENOSYS the C library uses clone.
     ...onCall(OTHER_CALLS.clone3, answer(FAIL_ENOSYS)),
     // The garbage collector stops threads with signals.
     ...onCall(OTHER_CALLS.tgkill, ...allowIfArgument(JUMP_IF_EQUAL, processId)),

@@ -21,7 +21,7 @@ export class Watchdog {
     this.#stepStartMs = startMs;
   }
 
-  /** The limit that is exceeded. `fallbackMs` stands for the processor time where the system does not tell it. */
+  /** Returns which limit is exceeded, if any. `fallbackMs` replaces the CPU time if the system does not report it. */
   check(stepLimitMs: number, memoryBytes: number, fallbackMs = this.processorMs): "time" | "memory" | undefined {
     this.processorMs = this.#process.readProcessorMs() ?? fallbackMs;
     this.#stepStartMs ??= this.processorMs;

@@ -14,7 +14,10 @@ export interface Addon extends BlockJobs {
   /** Anonymous private mapping (MAP_NORESERVE, page-aligned, untouched pages not resident). Throws when it cannot be mapped. */
   mapRing(capacityBytes: number): Uint8Array;
 
-  /** A hint: a background thread makes this part of a ring resident. It begins at a page. No byte changes, and the part may be in use. */
+  /**
+   * Asks a background thread to make this part of a ring buffer resident. It is only a hint. The part must begin at a page. No byte
+   * changes, and the part may be in use.
+   */
   populateRing(part: Uint8Array): void;
 
   /**
@@ -32,7 +35,7 @@ export interface Addon extends BlockJobs {
   /** Opens, probes and locks a WAL device. See NativeDevice. Throws AddonError. */
   openDevice(options: OpenDeviceOptions): NativeDevice;
 
-  /** What is on a path, without opening it for writing: for `weir wal format` and start-up errors. */
+  /** Inspects a path without opening it for writing, for `weir wal format` and for start-up errors. */
   inspectDevice(path: string): DeviceInspection;
 
   /** lz4 frame format (Kafka codec 3; block-independent, content checksum off) and snappy raw blocks (TypeScript frames them). */
@@ -40,31 +43,34 @@ export interface Addon extends BlockJobs {
   lz4FrameDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
   snappyCompress(bytes: Uint8Array): Uint8Array;
   snappyDecompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
-  /** lz4's high-compression levels, in the same frames; `level` is 1 to 17, above 12 as 12. */
+  /** Compresses with lz4's high-compression levels, in the same frame format. `level` is 1 to 17, and levels above 12 act as 12. */
   lz4HighCompress(bytes: Uint8Array, level: number): Uint8Array;
 
   /** Gives the calling thread the priority of the addon's background threads. It cannot be raised again. */
   giveWay(): void;
 
-  /** For the thread that serves clients. The background threads leave it a core, and the kernel gives it its core back sooner. */
+  /**
+   * Favours the calling thread, which serves clients. The background threads leave it a core, and the kernel gives it its core back sooner.
+   */
   favourThisThread(): void;
 
   /**
-   * Walks a batch's records (message format 2; `codec` 0 to 4), decompressing in passing. Null: not `count` whole records with offsets 0,
-   * 1, 2, ..., more content than `maxContentBytes`, or a timestamp beyond 2^53. Else greatest timestamp (-1: none is set), least one that
-   * is set (Infinity: none is), records without a key, length of the longest record, length of the content.
+   * Walks the records of a batch (message format 2, `codec` 0 to 4), and decompresses them on the way. Returns null unless there are
+   * `count` whole records with offsets 0, 1, 2, ..., at most `maxContentBytes` of content, and no timestamp beyond 2^53. Otherwise it
+   * returns the greatest timestamp (-1 if none is set), the least one that is set (Infinity if none is), the number of records without a
+   * key, the length of the longest record, and the length of the content.
    */
   scanRecords(codec: number, bytes: Uint8Array, count: number, baseTimestampMs: number, maxContentBytes: number): number[] | null;
 
   /**
-   * Log compaction. `table` is memory that is all zero at first, 24 bytes for each slot; `secret` 16 bytes, always the same for a table;
-   * `records` a batch's uncompressed records. All of them answer null for damaged records.
+   * This method and the next two serve log compaction. `table` is zeroed at first, and has 24 bytes for each slot. `secret` has 16 bytes,
+   * and is always the same for a table. `records` are a batch's uncompressed records. All three methods return null for damaged records.
    *
-   * Notes the newest offset of each key. The number of new keys; -1: there are more than `room`, and some are noted. Null also when an
-   * offset is lower than the key's last one. `room` must leave an empty slot.
+   * `noteKeys` stores the newest offset of each key, and returns the number of new keys. It returns -1 if there are more than `room`, and
+   * then only some are stored. It also returns null if an offset is lower than the key's last one. `room` must leave an empty slot.
    */
   noteKeys(table: Uint8Array, secret: Uint8Array, records: Uint8Array, count: number, baseOffset: number, room: number): number | null;
-  /** Takes out the records that have no key or a newer one, and tombstones if asked to. */
+  /** Removes the records that have no key or whose key has a newer record, and also tombstones if `dropsTombstones` is set. */
   siftRecords(
     table: Uint8Array,
     secret: Uint8Array,
@@ -82,12 +88,12 @@ export type KeyTables = Pick<Addon, "noteKeys" | "siftRecords" | "shiftTimestamp
 
 export interface SiftedRecords {
   readonly kept: number;
-  /** Among those that are kept. */
+  /** The number of tombstones among the kept records. */
   readonly tombstones: number;
-  /** Among those that are taken out. */
+  /** The number of removed records that have no key. */
   readonly keyless: number;
   readonly maxTimestampDelta: number;
-  /** There when some records are kept and some are not. */
+  /** The kept records. The field is set only if some records are kept and some are not. */
   readonly records?: Uint8Array | null;
 }
 
@@ -109,7 +115,7 @@ export interface OpenDeviceOptions {
    * (docs/decisions/0003-file-wal-allocated-not-prewritten.md). An existing one keeps its size. Never for a block device.
    */
   readonly createSizeBytes?: number;
-  /** Writers kept in flight at most; 1..64. */
+  /** The maximum number of writes in flight, from 1 to 64. */
   readonly writeDepth: number;
   /** Default `auto`. An `aio` that does not work here is an error. */
   readonly writeMethod?: WriteMethod;
@@ -129,14 +135,19 @@ export interface DeviceInspection {
   readonly capacityBytes: number;
   /** Mount points that use it or one of its partitions; also swap, RAID or LVM holders (from /proc/mounts and sysfs). */
   readonly usedBy: readonly string[];
-  /** By the first MiB: "" if all zero, "weir" for our header, or else a guess ("ext4", "xfs", "partition table", "data"). */
+  /**
+   * What the first MiB contains: "" if it is all zero, "weir" for our header, or else a guess ("ext4", "xfs", "partition table", "data").
+   */
   readonly content: string;
 }
 
 export interface NativeDevice {
   readonly kind: "file" | "block";
   readonly capacityBytes: number;
-  /** The write method by a read-only probe, for the log: "Linux AIO O_DIRECT|RWF_DSYNC x4". The first write can still change it. */
+  /**
+   * The write method that a read-only probe has chosen, for the log, such as "Linux AIO O_DIRECT|RWF_DSYNC x4". The first write can still
+   * change it.
+   */
   readonly strategy: string;
   readonly logicalBlockBytes: number;
 

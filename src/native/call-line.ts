@@ -1,11 +1,11 @@
-/** Limits how many blocking Kerberos calls run at a time. A call that hangs keeps its place, but its caller times out. */
+/** Limits how many blocking Kerberos calls run at a time. A call that hangs keeps its slot, but its caller times out. */
 import type { Clock } from "../base/clock.ts";
 
 export interface CallLineOptions {
   readonly clock: Pick<Clock, "schedule">;
   readonly maxRunning: number;
   readonly maxWaiting: number;
-  /** For the wait and the call together. */
+  /** The timeout for the wait in the queue and the call together. */
   readonly deadlineMs: number;
   readonly makeError: (cause: "full" | "late") => Error;
 }

@@ -13,9 +13,9 @@ export interface EventReaderOptions {
   readonly descriptor: number;
   readonly clock: Clock;
   readonly onEvent: () => void;
-  /** Once, when the runtime cannot wait for this descriptor; no event is noticed any more. */
+  /** Called once if the runtime cannot wait for this descriptor. No event is noticed after that. */
   readonly onBroken: (reason: string) => void;
-  /** Something is in flight, so an event will come. */
+  /** Returns whether something is in flight, so that an event will come. */
   readonly isBusy: () => boolean;
 }
 
@@ -33,7 +33,7 @@ export class EventReader {
     this.#options = options;
   }
 
-  /** An event will come: `onEvent` is called for it. */
+  /** Announces that an event will come. `onEvent` is then called for it. */
   expectEvent(): void {
     this.#wasUsed = true;
     if (this.#stream !== undefined) return;

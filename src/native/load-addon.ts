@@ -23,7 +23,7 @@ export function loadAddon(): Addon {
   return loaded;
 }
 
-/** For `joinAddon`. */
+/** Returns the library name that another thread passes to `joinAddon`. */
 export function getAddonName(): string {
   loadRawAddon();
   return getLibraryName("weir.bin");

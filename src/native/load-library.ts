@@ -8,7 +8,10 @@ import { closeSync, readFileSync, writeSync } from "node:fs";
 import { assert } from "../base/assert.ts";
 import { messageOf, Trouble } from "../base/trouble.ts";
 
-/** memfd_create(2). Kernels with vm.memfd_noexec=2 want the seal; it takes the file's x bits, not the permission to map it executable. */
+/**
+ * The flags of memfd_create(2). Kernels with vm.memfd_noexec=2 require the seal. It removes the file's x bits, but not the permission to
+ * map it executable.
+ */
 const MFD_CLOEXEC = 0x1;
 const MFD_NOEXEC_SEAL = 0x8;
 
@@ -56,7 +59,7 @@ export function joinLibrary(loadedName: string): unknown {
   return library.exports;
 }
 
-/** The descriptor of a new file that no folder has. */
+/** Creates an anonymous file in memory, and returns its descriptor. */
 export function createMemoryFile(label: string): number {
   const libc = dlopen("libc.so.6", { memfd_create: { args: [FFIType.cstring, FFIType.u32], returns: FFIType.i32 } });
   const name = Buffer.from(`${label}\0`);

@@ -11,13 +11,13 @@ import type { AddonError, NativeDevice, OpenDeviceOptions } from "./addon.ts";
 import { EventReader } from "./event-reader.ts";
 import type { RawAddon, RawCompletion, RawDevice } from "./raw-addon.ts";
 
-/** Jobs in flight at most; more is a caller without flow control. */
+/** The maximum number of jobs in flight. More would mean a caller without flow control. */
 export const pendingJobsMax = 4096;
 
 interface PendingJob {
   readonly resolve: (bytes: Uint8Array | undefined) => void;
   readonly reject: (error: AddonError) => void;
-  /** Held, not used: keeps a write's memory alive. */
+  /** This reference is never read. It keeps a write's memory alive. */
   readonly bytes: Uint8Array | undefined;
 }
 
@@ -42,10 +42,10 @@ class QueuedDevice implements NativeDevice {
   readonly logicalBlockBytes: number;
   readonly #raw: RawDevice;
   readonly #path: string;
-  /** Undefined where native threads do everything. */
+  /** This is undefined if native threads do all I/O. */
   #events: EventReader | undefined;
   #strategy: string;
-  /** Only asynchronous writes were wanted, and they do not work. */
+  /** Set if the write method `aio` was required, and does not work. */
   #refusal: DeviceFailure | undefined;
   readonly #pending = new Map<number, PendingJob>();
   #lastToken = 0;

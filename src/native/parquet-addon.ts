@@ -58,7 +58,7 @@ export interface Footer {
   listRowCounts(): number[];
   getPlace(group: number, column: number): ChunkPlace;
   getStatistics(group: number, column: number): ChunkStatistics;
-  /** The rows of the group whose value is in the set, rising. */
+  /** Returns the rows of the row group whose value is in the set, in ascending order. */
   findKeys(group: number, column: number, chunk: Uint8Array, ...keys: KeySet): NumberBytes;
   /** The positions of each path, in the order of their rows. */
   groupPositions(
@@ -80,7 +80,10 @@ export interface Writer {
   ): void;
   /** A required column of strings. Each text fills as many rows as its count says. */
   addRuns(texts: readonly string[], counts: Uint32Array): void;
-  /** A row group of a file with the same schema. `bytes` begin at `start` in that file. `dead` rises, and counts within the group. */
+  /**
+   * Adds a row group from a file with the same schema. `bytes` begin at `start` in that file. `dead` is in ascending order, and counts
+   * within the group.
+   */
   addPart(footer: Footer, group: number, bytes: Uint8Array, start: number, dead: Uint32Array): void;
   /** Both return the next bytes of the file. */
   endGroup(rowCount: number): Buffer;

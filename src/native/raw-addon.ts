@@ -12,7 +12,7 @@ export interface RawAddon extends Omit<Addon, "version" | "crc32c" | "crc64Nvme"
   unpackBlockNow(stored: Uint8Array, isZstd: boolean, target: Uint8Array): UnpackedBlock;
   /** Sets KRB5_CONFIG for the library. */
   setKerberosConfig(path: string): void;
-  /** The realm of a host, or else the default realm. Empty: none is configured. */
+  /** Returns the realm of a host, or else the default realm. Returns "" if none is configured. */
   findKerberosRealm(host: string | undefined): Promise<string>;
   destroyTicketCache(name: string): Promise<void>;
   readonly RawGssContext: new () => RawGssContext;
@@ -20,18 +20,21 @@ export interface RawAddon extends Omit<Addon, "version" | "crc32c" | "crc64Nvme"
 
 /** Errors have the library's text as their message. */
 export interface RawGssContext extends GssContext {
-  /** With a `target`, a client's side. `store`: keys and values of MIT's credential store, in turn. */
+  /** With a `target`, this opens the client's side. `store` has alternating keys and values for MIT's credential store. */
   open(principal: string | undefined, target: string | undefined, store: string[]): Promise<void>;
 }
 
 export interface RawDevice extends Pick<NativeDevice, "kind" | "capacityBytes" | "strategy" | "logicalBlockBytes"> {
-  /** An eventfd: readable when completions wait of which the doorbell (`ring`) does not tell. Null: the doorbell tells of all. */
+  /**
+   * An eventfd that is readable when completions are waiting that the `ring` callback does not announce. It is null if the callback
+   * announces all.
+   */
   readonly eventDescriptor?: number | null;
-  /** Queues. `bytes` stays alive and unchanged until the completion of `token` is taken. Throws when it queued nothing. */
+  /** Queues a write. `bytes` must stay alive and unchanged until the completion of `token` is taken. If it throws, nothing was queued. */
   submitWrite(token: number, bytes: Uint8Array, deviceOffset: number): void;
   submitRead(token: number, deviceOffset: number, lengthBytes: number): void;
   submitFlush(token: number): void;
-  /** All that has settled since the last call. */
+  /** Returns all completions since the last call. */
   takeCompletions(): RawCompletion[];
   /** Blocks until the asynchronous writes in flight are done. All later ones go to the threads; `strategy` says why. */
   stopAio(reason: string): void;
@@ -44,6 +47,6 @@ export interface RawCompletion {
   /** Absent on success. */
   readonly code?: string | null;
   readonly message?: string | null;
-  /** What a read brought. */
+  /** The bytes that a read returned. */
   readonly bytes?: Uint8Array | null;
 }

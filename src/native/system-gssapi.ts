@@ -1,8 +1,8 @@
 /**
  * Kerberos (GSSAPI) through MIT's library (`native/src/gssapi/`), which is loaded at the first call.
  *
- * Each blocking call has a thread of its own. The server's calls have one line, and each source of tickets has another. So a KDC that
- * hangs holds one thread for each source, and no login at this server.
+ * Each blocking call has a thread of its own. The server's calls have one queue, and each source of tickets has another. So a KDC that
+ * hangs holds one thread for each source, and blocks no login at this server.
  *
  * The replay cache is the library's. By default its file exists only in memory, so it needs no folder that can be written.
  */
@@ -19,9 +19,9 @@ import type { RawGssContext } from "./raw-addon.ts";
 
 const SERVER_THREADS = 2;
 const MAX_WAITING = 4096;
-/** Sources of tickets with a call in progress. */
+/** The maximum number of ticket sources with a call in progress. */
 const MAX_SOURCES = 64;
-/** Less than the time for which a broker waits for a login, so that the error names the real cause. */
+/** The timeout of a call. It is less than the time for which a broker waits for a login, so that the error names the real cause. */
 const DEADLINE_MS = 8000;
 
 let memoryReplayCache: string | undefined;
@@ -82,7 +82,7 @@ export class SystemGssapi implements Gssapi {
   async #load(): Promise<string> {
     const [addon, path] = [loadRawAddon(), this.#configPath];
     if (path !== undefined && !this.#isConfigured) {
-      // The library would pass over a missing file.
+      // The library would silently ignore a missing file.
       await access(path, constants.R_OK).catch((error: unknown) => {
         throw mayBeLate(unavailable(`${path} cannot be read: ${codeOf(error)}`, "correct -Djava.security.krb5.conf, or remove it"));
       });
@@ -101,7 +101,7 @@ export class SystemGssapi implements Gssapi {
     return this.#serverLine.run(findRealm);
   }
 
-  /** One call at a time, because two that fill the same cache would empty it for each other. */
+  /** Each ticket source runs one call at a time, because two calls that fill the same cache would empty it for each other. */
   #getClientLine(key: string): CallLine {
     for (const [other, { isIdle }] of this.#clientLines) if (isIdle) this.#clientLines.delete(other);
     const line = this.#clientLines.get(key) ?? this.#makeLine(1);

@@ -7,12 +7,12 @@ import { dirname, resolve } from "node:path";
 import { explainSandbox } from "../base/system/unit-sandbox.ts";
 import { codeOf, mayBeLate, messageOf, mistake } from "../base/trouble.ts";
 
-/** Others than its owner and group learn nothing. */
+/** The file's mode lets only its owner and its group read it. */
 const MODE = 0o640;
 
 export interface AuditFileOptions {
   readonly path: string;
-  /** The ordinary log. */
+  /** Writes a line to the ordinary log. */
   readonly writeElsewhere: (line: string) => void;
   /** Called when writing begins to fail. */
   readonly onFailure: (reason: string) => void;

@@ -543,7 +543,7 @@ export const EVENTS = {
 /** What code may log. The logger adds the older names itself. */
 export type EventName = Exclude<keyof typeof EVENTS, OlderEventName>;
 
-/** Who was rejected what, and who has changed what: those that `audit.log` takes out of the ordinary log. */
+/** The events about denied operations and administrative changes. `audit.log` takes them out of the ordinary log. */
 export const AUDIT_EVENTS: ReadonlySet<string> = new Set<EventName>([
   "acl.refused",
   "acl.would-refuse",

@@ -12,7 +12,7 @@ type Sample = MetricValueWithName<string>;
 class HistogramSeries implements Histogram {
   readonly labels: Labels;
   readonly #bounds: readonly number[];
-  /** Not cumulative. The last one is for values above all bounds. */
+  /** The count of each bucket, not cumulative. The last one is for values above all bounds. */
   readonly counts: Float64Array;
   sum = 0;
 

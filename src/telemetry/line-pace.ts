@@ -8,7 +8,7 @@ import type { EventName } from "./events.ts";
 import type { LogFields } from "./telemetry.ts";
 
 export interface LinePace {
-  /** Written in one window; the others are counted, and the count is written when the window ends. */
+  /** The number of lines that are written in one window. Further ones are counted, and the count is written when the window ends. */
   readonly lines: number;
   readonly windowMs: number;
   readonly isBySubject: boolean;
@@ -18,17 +18,19 @@ export interface LinePace {
 
 const HOUR_MS = 3_600_000;
 const USUAL: LinePace = { lines: 5, windowMs: 10_000, isBySubject: false, maxKinds: 1_000 };
-/** What happens once happens again: a request that fails is sent again, and a busy topic loses old records in each pass of retention. */
+/** The limit for events that keep recurring. A failed request is retried, and a busy topic loses old records in each pass of retention. */
 const ONCE_AN_HOUR: LinePace = { lines: 1, windowMs: HOUR_MS, isBySubject: true, maxKinds: 100 };
 /** Clients cannot invent partitions, and operators need the name of each. */
 const EACH_PARTITION: LinePace = { ...ONCE_AN_HOUR, maxKinds: 1_000 };
-/** Each line is news, but a client can cause it at will. */
+/** The limit for events where each line has new information, but a client can cause them at will. */
 const OFTEN_AN_HOUR: LinePace = { ...ONCE_AN_HOUR, lines: 20 };
 
-/** Each line is news, of many partitions at the same time. */
+/** The limit for events where each line has new information, and many partitions log at the same time. */
 const OFTEN_EACH_PARTITION: LinePace = { ...OFTEN_AN_HOUR, maxKinds: 1_000 };
 
-/** Strangers cause them at will, and whoever looks for the cause wants to see the next try. */
+/**
+ * The limit for events that unauthenticated clients can cause at will. An operator who looks for the cause wants to see the next attempt.
+ */
 const ONCE_A_MINUTE: LinePace = { ...ONCE_AN_HOUR, windowMs: 60_000 };
 
 const REPEATED_EVENTS: readonly EventName[] = [
@@ -84,9 +86,9 @@ const CLIENTS_CHANGES: readonly EventName[] = [
   "transaction.timed-out",
 ];
 
-/** An audit wants to know who, and a client that is refused tries again all the time. */
+/** The limit for denials. An audit needs each principal, and a denied client keeps retrying. */
 const REFUSED: LinePace = { ...ONCE_AN_HOUR, maxKinds: 1_000 };
-/** Each administrative action is news. The bound is for a program that has gone wild. */
+/** The limit for administrative actions, each of which should be logged. It only guards against a runaway program. */
 const ADMINISTRATION: LinePace = { lines: 1_000, windowMs: 60_000, isBySubject: true, maxKinds: 1_000 };
 
 const PACES: ReadonlyMap<string, LinePace> = new Map([
@@ -111,14 +113,17 @@ const PACES: ReadonlyMap<string, LinePace> = new Map([
   ["registry.changed", ADMINISTRATION],
 ]);
 
-/** A client that was sent away before it had named itself counts like one that could not log in. It may speak TLS where none is served. */
+/**
+ * A client that was disconnected before it sent a client id counts like one that could not log in. It may be using TLS on a listener
+ * without TLS.
+ */
 const isStranger = (event: string, { client }: LogFields): boolean => event === "connection.closed-by-broker" && client === null;
 
 export function paceOf(event: string, fields: LogFields = {}): LinePace {
   return isStranger(event, fields) ? ONCE_A_MINUTE : (PACES.get(event) ?? USUAL);
 }
 
-/** Fields that say what a line is about. Lines that differ in others only are repetitions. */
+/** The fields that say what a line is about. Lines that differ only in other fields are repetitions. */
 const SUBJECT_FIELDS = [
   "reason",
   "principal",
@@ -135,7 +140,7 @@ const SUBJECT_FIELDS = [
   "resourceType",
   "resourceName",
 ];
-/** Clients choose these values, and some may be 32 KiB long. */
+/** The maximum length of a subject field's value. Clients choose these values, and some may be 32 KiB long. */
 const SUBJECT_VALUE_MAX = 256;
 
 /** The host stands for a client that has not named itself. */

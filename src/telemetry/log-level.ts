@@ -18,7 +18,7 @@ export interface Requester {
   readonly host: string;
 }
 
-/** Undefined: the text names no level. */
+/** Returns undefined if the text names no level. */
 export function tryParseLogLevel(text: string | undefined): LogLevel | undefined {
   return LOG_LEVELS.find((level) => level === text?.trim());
 }
@@ -41,7 +41,7 @@ export class LiveLogLevel {
     return this.#root === undefined ? this.#setting : KAFKA_LOG_LEVELS[this.#root];
   }
 
-  /** Undefined: the setting decides. */
+  /** The level of the broker logger `root`, or undefined if the setting decides. */
   get root(): KafkaLogLevel | undefined {
     return this.#root;
   }

@@ -17,7 +17,7 @@ export interface LoggerOptions {
   readonly clock: Clock;
   readonly level: LogLevel;
   readonly format: "text" | "json";
-  /** In every line, before the line's own fields. */
+  /** The fields that every line has, before its own. */
   readonly commonFields?: LogFields;
   /** Gets whole lines with their newline. */
   readonly write: (line: string, level: LogLevel) => void;
@@ -36,13 +36,13 @@ interface Repetition {
   readonly subject: LogFields;
 }
 
-/** The kind of all lines beyond the pace's `maxKinds`. */
+/** The shared kind of all lines beyond the rate limit's `maxKinds`. */
 const OTHERS = "";
 
 export class StructuredLogger implements Logger {
   readonly #options: LoggerOptions;
   #leastSevere: number;
-  /** By event, then by what the lines have in common. */
+  /** The repetitions by event, and then by what the lines have in common. */
   readonly #repetitions = new Map<string, Map<string, Repetition>>();
 
   constructor(options: LoggerOptions) {
@@ -86,7 +86,7 @@ export class StructuredLogger implements Logger {
   }
 
   #writeOrCount(level: LogLevel, event: string, message: string, fields: LogFields | undefined): void {
-    // A file for the audit log has all of it, whatever the level of the ordinary log.
+    // A separate audit log file gets every audit event, whatever the level of the ordinary log.
     const isAudited = this.#options.writeAudit !== undefined && AUDIT_EVENTS.has(event);
     // A change of the level is always written, because it explains why other lines are missing.
     if (LOG_LEVELS.indexOf(level) < this.#leastSevere && !isAudited && event !== "log.level-changed") return;

@@ -1,6 +1,6 @@
 /**
  * Measures the busy share of the event loop: the part of the last 10 to 15 s in which its thread ran or waited for a core. For example, a
- * loop that uses up a quota of half a core is 100 % busy. The kernel keeps that count, so a turn of the loop pays nothing for it.
+ * loop that uses up a quota of half a core is 100 % busy. The kernel keeps that count, so an event-loop iteration pays nothing for it.
  */
 import { type PeriodicOptions, PeriodicTasks } from "../base/periodic.ts";
 import type { Metrics } from "./telemetry.ts";
@@ -38,7 +38,7 @@ export class LoopBusy {
     });
   }
 
-  /** From 0 to 1. Undefined: the kernel does not say it, or no time has passed since `start`. */
+  /** Returns a share from 0 to 1. Returns undefined if the kernel does not report it, or if no time has passed since `start`. */
   readShare(): number | undefined {
     const { clock, processor } = this.#options;
     const [oldest] = this.#samples;

@@ -18,20 +18,23 @@ export interface LoopPausesOptions {
 const SAMPLE_MS = 5;
 const BUCKETS_SECONDS = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 5];
 const DEBUG_FROM_MS = 5;
-/** Measured in CPU time. A pause that uses none is caused by the machine, and only its length matters. */
+/**
+ * The CPU time from which a pause is logged at the level info. A pause that uses no CPU is caused by the machine, and only its length
+ * matters.
+ */
 const LOGGED_FROM_MS = 100;
 
 export class LoopPauses {
   readonly #options: LoopPausesOptions;
   readonly #pauses: Histogram;
-  /** Undefined: no timer runs. */
+  /** When the timer is due, or undefined if no timer runs. */
   #dueMs: number | undefined;
   #cpuMs = 0;
-  /** Work was named since the timer was set. */
+  /** Whether `noteWork` was called since the timer was set. */
   #isBusy = false;
   #work = "";
   #workSinceMs = 0;
-  /** Since the timer was set. */
+  /** The longest piece of work since the timer was set. */
   #longestWork = "";
   #longestMs = 0;
 

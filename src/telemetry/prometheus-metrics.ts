@@ -2,7 +2,7 @@
  * Implements Metrics with prom-client: one registry per broker, read by the /metrics endpoint. Declaring the same series again gives the
  * same one.
  *
- * A scrape is rendered in short turns, so its metrics are not all of the same moment. The series of one metric are read together.
+ * A scrape is rendered in short time slices, so its metrics are not all of the same moment. The series of one metric are read together.
  */
 import type * as client from "prom-client";
 import { assert } from "../base/assert.ts";
@@ -29,7 +29,7 @@ interface Samples {
   readonly values: readonly unknown[];
 }
 
-/** Its declarations lack this method. */
+/** The library's type declarations lack this method. */
 type Registry = client.Registry & { getMetricsAsString(metric: { get(): Samples }): Promise<string> };
 
 const SAMPLES_AT_ONCE = 64;
@@ -37,10 +37,13 @@ const SAMPLES_AT_ONCE = 64;
 /** For a sample without `sharedLabels`, the library adds an entry to a WeakMap, which slows the garbage collector. */
 const NO_LABELS: Labels = {};
 
-/** Series of one metric at most: labels come from fixed sets, so more is a bug. */
+/** The maximum number of series of one metric. Labels come from fixed sets, so more would be a bug. */
 const SERIES_MAX = 2000;
 
-/** Counts in a plain number until it is read: the library looks its labels up at each step, and batches are counted one by one. */
+/**
+ * A counter that adds to a plain number until it is read. The library looks up its labels at each increment, and batches are counted one by
+ * one.
+ */
 class GatheringCounter implements Counter {
   readonly #series: client.Counter.Internal;
   #gathered = 0;
@@ -88,7 +91,7 @@ export class PrometheusMetrics implements Metrics {
     }
     for (const read of this.#familyReaders) {
       for (const family of [...(await read(turns))]) {
-        // Names may be the clients' own.
+        // Clients may have chosen these names, so they must not replace an existing metric.
         if (!texts.has(family.name)) texts.set(family.name, await this.#format(await listSamples(family, turns), turns));
       }
     }

@@ -41,7 +41,7 @@ export class RecentLog {
     if (ring.length > RECENT_LINES) ring.shift();
   };
 
-  /** The oldest first. */
+  /** Returns the lines, oldest first. */
   list(): { readonly lines: readonly RecentLine[]; readonly olderCount: number } {
     const entries = [...this.#severe, ...this.#routine].sort((left, right) => left.number - right.number);
     return { lines: entries.map(({ line }) => line), olderCount: this.#count - entries.length };

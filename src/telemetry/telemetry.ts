@@ -27,7 +27,7 @@ export interface Gauge {
 export interface Histogram {
   /** In the unit that the metric's name ends with (seconds, bytes). */
   observe(value: number): void;
-  /** Observations in each bucket, not cumulative. The last is for values above all bounds. Absent: they are not kept. */
+  /** The observations in each bucket, not cumulative. The last is for values above all bounds. The field is absent if they are not kept. */
   readonly counts?: ArrayLike<number>;
 }
 
@@ -56,9 +56,15 @@ export interface Metrics {
   gauge(name: string, help: string, labels?: Readonly<Record<string, string>>): Gauge;
   /** Read when scraped. */
   observedGauge(name: string, help: string, read: () => number, labels?: Readonly<Record<string, string>>): void;
-  /** Series that come and go with what they are about, read when scraped. `read` bounds their number. Gauges, or counters by `_total`. */
+  /**
+   * Declares series that appear and disappear with their subjects, and are read at each scrape. `read` must limit their number. They are
+   * gauges, or counters if the name ends with `_total`.
+   */
   observedSeries(name: string, help: string, labelNames: readonly string[], read: () => Iterable<Series>): void;
-  /** Metrics whose names nobody knows before, or that are collected together. They are read when scraped. `read` bounds their number. */
+  /**
+   * Declares metrics whose names are not known in advance, or that are collected together. They are read at each scrape. `read` must limit
+   * their number.
+   */
   observedFamilies(read: FamilyReader): void;
   histogram(name: string, help: string, buckets: readonly number[], labels?: Readonly<Record<string, string>>): Histogram;
 }

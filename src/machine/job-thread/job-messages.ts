@@ -18,7 +18,7 @@ export type Order =
 export interface StepOrder {
   readonly type: "step";
   readonly job: number;
-  /** Only with a job's first step. */
+  /** This is set only for a job's first step. */
   readonly begin: { readonly kind: string; readonly input: unknown } | undefined;
   readonly step: number;
   readonly name: string;
@@ -44,7 +44,7 @@ export interface SentError {
 
 /** Stands for a part of a lent array. */
 interface LentPart {
-  /** No JSON has this value, so no document of another program can pass for a part. */
+  /** The marker is undefined because JSON has no such value, so another program's document cannot be mistaken for a part. */
   readonly $lent: undefined;
   readonly index: number;
   readonly start: number;
@@ -63,7 +63,7 @@ export function lendArrays(input: unknown, arrays: Uint8Array[]): unknown {
 
 /** As in `StepOrder.lent`. */
 export function listAddresses(arrays: readonly Uint8Array[]): number[] {
-  // Asking for the buffer moves a small array out of the collector's heap. After that its address is fixed.
+  // Reading `buffer` moves a small array out of the garbage collector's heap. After that its address is fixed.
   return arrays.flatMap((bytes) => (bytes.length > 0 && bytes.buffer.byteLength > 0 ? [ptr(bytes), bytes.length] : [0, 0]));
 }
 
@@ -95,7 +95,7 @@ export function giveArrays(result: unknown, borrowed: readonly Uint8Array[], tra
     const bytes = found as Uint8Array;
     const index = borrowed.findIndex(({ buffer }) => buffer === bytes.buffer);
     if (index >= 0) return { $lent: undefined, index, start: bytes.byteOffset, end: bytes.byteOffset + bytes.length };
-    // An empty array may be a constant, and a part would take all of its memory along.
+    // Other arrays are copied, because an empty array may be a constant, and a partial view would transfer its whole buffer.
     const own = bytes.length > 0 && bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
     transfers.push(own.buffer as ArrayBuffer);
     return own;

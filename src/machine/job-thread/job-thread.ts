@@ -16,7 +16,7 @@ import { lendArrays, listAddresses, type Order, type Report, receiveError, resol
 export interface JobThreadOptions {
   /** The location of the module that calls `serveJobs`. */
   readonly entry: string;
-  /** For `serveJobs`. It is asked for when the thread starts. */
+  /** Returns the settings for `serveJobs`. It is called when the thread starts. */
   readonly getSettings: () => unknown;
   /** The thread has failed an assertion, has thrown outside of a step, or has ended. */
   readonly onBug: (error: unknown) => void;

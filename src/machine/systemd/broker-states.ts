@@ -12,7 +12,7 @@ const STATE_LINE = /^weir-state (starting|serving|stopping) (.*)$/;
 export const renderStateLine = ({ phase, status }: ServiceState): string => `weir-state ${phase} ${status.replace(/\s+/g, " ")}`;
 
 interface Watched {
-  /** Undefined: the process has ended. */
+  /** This is undefined if the process has ended. */
   state: ServiceState | undefined;
   hasEverEnded: boolean;
   silentChecks: number;

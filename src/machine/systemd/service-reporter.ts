@@ -1,6 +1,7 @@
 /**
  * Reports the state of `weir start` to whoever supervises it (decision 0058). A timer of the event loop sends the reports, so they also
- * prove that the loop turns. They depend on nothing else, such as the bucket or the device, because a restart does not help against those.
+ * prove that the event loop is running. They depend on nothing else, such as the bucket or the device, because a restart does not help
+ * against those.
  */
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import type { Environment } from "../../base/system/process-environment.ts";
@@ -13,22 +14,22 @@ export interface ServiceState {
   readonly status: string;
 }
 
-/** False: the report was not delivered, and is repeated. */
+/** Returns false if the report was not delivered. It is then repeated. */
 export type SendState = (state: ServiceState) => boolean;
 
 export const CHECK_EVERY_MS = 1_000;
 /**
- * An unchanged state is repeated after this time. Counting checks would not do. A busy loop whose turns take 15 s makes only four checks
- * in the watchdog's minute, and must report at each of them.
+ * An unchanged state is repeated after this time. Counting checks would not do. A busy event loop whose iterations take 15 s makes only
+ * four checks in the watchdog's minute, and must report at each of them.
  */
 const REPEAT_AFTER_MS = 5_000;
-/** systemd drops a message of more than 4096 bytes, and an escaped character takes up to four. */
+/** The maximum length of a status. systemd drops a message of more than 4096 bytes, and an escaped character takes up to four. */
 const STATUS_CHARACTERS = 500;
 const START_EXTENSION_MS = 90_000;
-/** For the end of the process after the deadline of its drain. */
+/** The time that the process gets to exit after the deadline of its drain. */
 const EXIT_MS = 15_000;
 
-/** The unit's `WatchdogSec=`. Undefined: it has no watchdog. */
+/** Returns the unit's `WatchdogSec=` in milliseconds, or undefined if it has no watchdog. */
 export function readWatchdogMs(environment: Environment): number | undefined {
   // WATCHDOG_PID is not compared, because it names the wrapper if `ExecStart=` has one. systemd still expects the reports then.
   const watchdogMs = Number(environment.WATCHDOG_USEC) / 1_000;

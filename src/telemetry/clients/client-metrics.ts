@@ -2,7 +2,7 @@
  * Receives metrics of clients (KIP-714). A client asks which metrics it should push and how often, and then pushes them. The rules are
  * those of Kafka's ClientMetricsManager.
  *
- * Any broker takes the pushes of any client: what it does not know of a client, it finds out from the subscriptions.
+ * Any broker accepts the pushes of any client. It derives what it does not know about a client from the subscriptions.
  */
 
 import type { Clock } from "../../base/clock.ts";
@@ -43,10 +43,10 @@ export interface ClientMetricsOptions {
   readonly decompress: (codec: number, bytes: Uint8Array, maxBytes: number) => Uint8Array;
 }
 
-/** What a client is asked for. */
+/** The metrics that a client is asked to push. */
 export interface RequestedMetrics {
   readonly subscriptionId: number;
-  /** Prefixes of names; "*": all. */
+  /** The prefixes of the metric names. "*" means all metrics. */
   readonly metrics: readonly string[];
   readonly intervalMs: number;
 }
@@ -78,12 +78,15 @@ const DEFAULT_INTERVAL_MS = 300_000;
 const MAX_INSTANCES = 16_384;
 const MIN_EXPIRY_MS = 60_000;
 const MAX_CODEC = 4;
-/** After these a client may ask again at once. */
+/** After these push errors, a client may request its subscription again at once. */
 const ASKS_AGAIN: ReadonlySet<PushOutcome | undefined> = new Set<PushOutcome | undefined>(["unknown-subscription", "unknown-codec"]);
 
 export class ClientMetrics {
   readonly #options: ClientMetricsOptions;
-  /** By id and principal, so that nobody pushes for another user's client. The one that was silent for longest is first. */
+  /**
+   * The client instances by id and principal, so that nobody can push for another user's client. The one that has been silent longest comes
+   * first.
+   */
   readonly #instances = new Map<string, Instance>();
   readonly #table: ClientSeriesTable;
   readonly #pushes: Counter;
@@ -105,7 +108,7 @@ export class ClientMetrics {
     return this.#options.maxBytes;
   }
 
-  /** A client asks what it should push. Undefined: it asks more often than it should. */
+  /** Returns what a client should push, or undefined if it asks more often than it should. */
   subscribe(instanceId: string, client: MetricsClient): RequestedMetrics | undefined {
     const instance = this.#find(instanceId, client);
     const nowMs = this.#options.clock.monotonicMs();
@@ -157,7 +160,7 @@ export class ClientMetrics {
       const requested = this.#request(id, client);
       instance = { requested, token, series, askedMs: never, pushedMs: never, isTerminating: false, refusal: undefined, expiresMs: 0 };
     } else if (instance.token !== token) {
-      // As in Kafka it may ask, or push, at once.
+      // As in Kafka, the client may ask or push at once after the subscriptions have changed.
       const never = Number.NEGATIVE_INFINITY;
       Object.assign(instance, { requested: this.#request(id, client), token, askedMs: never, pushedMs: never, refusal: undefined });
     }
@@ -167,7 +170,7 @@ export class ClientMetrics {
     return instance;
   }
 
-  /** Looks at those that were silent for longest. Another one with a shorter interval may stay until it is its turn. */
+  /** Expires the clients that have been silent longest. One with a shorter interval may stay until it reaches the front of the map. */
   #expire(): void {
     const nowMs = this.#options.clock.monotonicMs();
     for (const [key, { expiresMs, series }] of this.#instances) {
@@ -187,7 +190,7 @@ export class ClientMetrics {
     return token;
   }
 
-  /** All subscriptions that match a client, as one. */
+  /** Combines all subscriptions that match a client into one. */
   #request(id: string, { clientId, connection }: MetricsClient): RequestedMetrics {
     const attributes: Readonly<Record<ClientAttribute, string>> = {
       client_instance_id: id,

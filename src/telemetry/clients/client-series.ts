@@ -69,7 +69,7 @@ export class ClientSeriesTable {
           family = { name, type, help: "Pushed by clients.", labelNames: LABEL_NAMES, series: [] };
           families.set(name, family);
         }
-        // A name has one type. Another client that sees it otherwise is left out.
+        // A metric name has one type. A client that reports another type for it is left out.
         if (family.type === type) family.series.push({ labels, value });
       }
     }

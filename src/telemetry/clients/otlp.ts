@@ -22,7 +22,7 @@ export interface ClientMetric {
   value: number;
 }
 
-/** More names in one push are passed over. */
+/** The maximum number of metric names in one push. Further ones are ignored. */
 const MAX_METRICS = 1_000;
 const DELTA = 1;
 const NO_VALUE_FLAG = 1;
@@ -95,7 +95,7 @@ function combine(type: ClientMetric["type"], left: number, right: number): numbe
   return Number.isNaN(left) || right > left ? right : left;
 }
 
-/** `read` answers false for what it has not taken. */
+/** `read` returns false for a field that it has not consumed, which is then skipped. */
 function readFields(bytes: Uint8Array, read: ReadField): void {
   const reader = new BinaryReader(bytes);
   while (reader.pos < reader.len) {

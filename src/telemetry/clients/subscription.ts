@@ -1,7 +1,7 @@
 /** A subscription to metrics of clients. `config/client-metrics-settings.ts` reads it from its settings. */
 import type { LinearPattern } from "../../base/linear-pattern.ts";
 
-/** What a client can be chosen by. */
+/** The attributes by which a subscription can select clients. */
 export const CLIENT_ATTRIBUTES = [
   "client_instance_id",
   "client_id",
@@ -13,7 +13,7 @@ export const CLIENT_ATTRIBUTES = [
 export type ClientAttribute = (typeof CLIENT_ATTRIBUTES)[number];
 
 export interface ClientMetricsSubscription {
-  /** Prefixes of names; "*": all. */
+  /** The prefixes of the metric names. "*" means all metrics. */
   readonly metrics: readonly string[];
   readonly intervalMs: number;
   /** Each must match its whole attribute. */
