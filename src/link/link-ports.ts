@@ -21,34 +21,34 @@ export interface Sources {
   open(source: SourceAddress): KafkaClient;
 }
 
-/** What the owner of a partition knows of its copy. null: the source has not answered since the partition was opened. */
+/** What the leader of a partition knows of its copy. A null means that the source has not responded since the partition was opened. */
 export interface PartitionCopy extends StreamId {
   readonly logStartOffset: number;
-  /** Durable here. */
+  /** The offset up to which the copy is durable here. */
   readonly endOffset: number;
   readonly sourceEndOffset: number | null;
-  /** In the offsets of the source. Absent: it has told of none. */
+  /** The gaps in the source's offsets. This is absent if the source has reported none. */
   readonly gaps?: readonly Gap[];
   /** The age of the newest fetch whose reported end is durable here. */
   readonly lagMs: number | null;
   readonly bytesLeft: number | null;
   readonly bytesPerSecond: number;
   readonly skippedOffsets: number;
-  /** Since a batch was copied that this broker had not forwarded. null: none was, in `watchedMs`. */
+  /** The time since a batch was copied that this broker had not forwarded. It is null if there was none within `watchedMs`. */
   readonly directWriteAgeMs: number | null;
-  /** For how long this owner has been following. */
+  /** How long this leader has been following the source. */
   readonly watchedMs: number;
-  /** For how long a forwarded batch of its topic may still arrive at the source. Absent: none can. */
+  /** How long a forwarded batch of the topic may still arrive at the source. This is absent if none can. */
   readonly doubtMs?: number;
   readonly hasOpenTransaction: boolean;
-  /** Why it does not advance at present. */
+  /** Why the copy does not advance at present. */
   readonly problem: LinkProblem | null;
 }
 
-/** For a change of the tables of links. */
+/** The timeout for a change of the links in the metadata log. */
 export const EDIT_DEADLINE_MS = 10_000;
 
-/** A partition follows while its lag is below this. */
+/** A partition counts as following (caught up) while its lag is below this time. */
 export const FOLLOWING_LAG_MS = 5_000;
 
 export function isFollowing({ lagMs }: PartitionCopy): boolean {
@@ -58,7 +58,7 @@ export function isFollowing({ lagMs }: PartitionCopy): boolean {
 /** The copies of this broker's partitions. */
 export interface LocalCopies {
   isFollowing(id: StreamId): boolean;
-  /** A batch is sent to the source now. Its copy may arrive before its acknowledgement. */
+  /** Notes that a batch is being sent to the source. Its copy may arrive before its acknowledgement. */
   noteForwarding(id: StreamId): void;
   /** The source has acknowledged a batch that this broker forwarded. It is no direct write, even if it was copied before this call. */
   noteForwarded(id: StreamId, baseOffset: number, endOffset: number): void;
@@ -90,11 +90,11 @@ export interface LinkTask {
   poll(link: Link, source: KafkaClient, signal: AbortSignal): Promise<TaskReport>;
 }
 
-/** What the commands ask of the groups. */
+/** The operations on consumer groups that the link commands need. */
 export interface SwitchedGroups {
-  /** The groups that have members at the source which read one of these topics, by topic name. Rejects with a Trouble. */
+  /** Returns the groups that have members at the source which read one of these topics, by topic name. Rejects with a Trouble. */
   findReaders(source: KafkaClient, topics: readonly string[]): Promise<ReadonlyMap<string, readonly string[]>>;
-  /** Called after the slot of a switch. Without `source` it is a failover. Rejects with a Trouble. */
+  /** Call it after a switch is in the metadata log. Without `source` the switch is a failover. Rejects with a Trouble. */
   afterSwitch(link: Link, source: KafkaClient | undefined, promoted: readonly string[]): Promise<void>;
   /** `weir link return` has written the group's offsets to the source, so they are copied again. Rejects with a Trouble. */
   afterReturn(link: Link, source: KafkaClient, groupId: string): Promise<void>;

@@ -13,9 +13,9 @@ export type PlannedLink = Pick<Link, "name" | "from" | "topics" | "excludes" | "
 export interface LinkCommands {
   /** A Trouble becomes a rejection. */
   answer(question: LinkQuestion): Promise<LinkAnswer>;
-  /** The link for each of these new topics that it is about to copy. Undefined: no link chooses one of them. */
+  /** Returns the link for each of these new topics that a link is about to copy, or undefined if no link matches any of them. */
   findReserved(names: readonly string[]): Promise<ReadonlyMap<string, string>> | undefined;
-  /** Why a link keeps this tenant from being created. */
+  /** Returns why a link keeps this tenant from being created. */
   findTenantObstacle(tenant: string): Promise<LinkProblem | undefined>;
 }
 
@@ -31,7 +31,7 @@ export interface LinkPorts {
   readonly tasks: readonly LinkTask[];
   readonly clusterCopies: ClusterCopies;
   readonly switchedGroups: SwitchedGroups;
-  /** What `create` and `update` would do. Rejects with a Trouble. */
+  /** Returns what `create` and `update` would do. Rejects with a Trouble. */
   plan(link: PlannedLink, isDryRun: boolean): Promise<LinkPlan>;
   /** `patterns` choose among the link's topics. Rejects with a Trouble, which rejects the whole command. */
   resync(link: Link, patterns: readonly string[], acceptsLoss: boolean): Promise<readonly TopicResult[]>;

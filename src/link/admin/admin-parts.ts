@@ -29,16 +29,16 @@ export interface NamedTopic {
   readonly entry: LinkedTopic;
 }
 
-/** For the responses of the link controller and the owners, which do not ask the source for them. */
+/** The timeout for the reports of the link controller and the leaders, which do not query the source for them. */
 export const REPORT_DEADLINE_MS = 1_500;
 
-/** A rejection rejects with a Trouble. */
+/** Writes a change of the links to the metadata log. If the controller refuses it, this rejects with a Trouble. */
 export async function edit({ metadata }: AdminParts, change: LinkEdit): Promise<void> {
   const refused = await metadata.editLinks(change, EDIT_DEADLINE_MS);
   if (refused !== undefined) throw nonRetryable(refused.code, refused.message);
 }
 
-/** In order of name, in all states. */
+/** Lists the link's topics in all states, sorted by name. */
 export function listTopics(image: ImageView, link: Link): NamedTopic[] {
   return [...listLinkedTopics(image, link.name)]
     .flatMap(([topicId, entry]) => {
@@ -48,7 +48,7 @@ export function listTopics(image: ImageView, link: Link): NamedTopic[] {
     .sort((left, right) => (left.name < right.name ? -1 : 1));
 }
 
-/** Throws a Trouble if a pattern matches none of them. */
+/** Returns the topics that match the patterns. Throws a Trouble if a pattern matches none. */
 export function chooseTopics<Topic extends { readonly name: string }>(
   link: Link,
   topics: readonly Topic[],
@@ -60,7 +60,7 @@ export function chooseTopics<Topic extends { readonly name: string }>(
   throw nonRetryable("link-no-match", `no topic of the link ${link.name} matches ${idle}`, remedy);
 }
 
-/** By topic id. During a move two owners can report one partition, and the higher end counts. */
+/** Groups the reports by topic id. During a move two leaders can report one partition, and the higher end offset counts. */
 export function groupCopies(copies: readonly PartitionCopy[]): Map<string, PartitionCopy[]> {
   const newest = new Map(
     copies.toSorted((left, right) => left.endOffset - right.endOffset).map((copy) => [`${copy.topicId} ${copy.partition}`, copy]),
@@ -71,7 +71,9 @@ export function groupCopies(copies: readonly PartitionCopy[]): Map<string, Parti
   );
 }
 
-/** For the slot of a switch. The owners go on deleting what the source has deleted. */
+/**
+ * Returns the log start offsets for the metadata entry of a promotion or failover. The leaders go on deleting what the source has deleted.
+ */
 export function findStarts(image: ImageView, { topicId, partitionCount }: NamedTopic, copies: readonly PartitionCopy[]) {
   const startOffsets = Array.from({ length: partitionCount }, () => 0);
   for (const { partition, logStartOffset } of copies) if (partition < partitionCount) startOffsets[partition] = logStartOffset;

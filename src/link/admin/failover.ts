@@ -30,7 +30,7 @@ export async function failOver(parts: AdminParts, link: Link, patterns: readonly
   return results;
 }
 
-/** The switch is done whatever happens here. Repeating the command repeats this step. */
+/** Moves the groups after the topics are switched. A failure here does not undo the switch. Repeating the command repeats this step. */
 export async function moveGroups(
   { ports, metadata, clock, logger }: AdminParts,
   link: Link,

@@ -22,7 +22,7 @@ import { findCopyProblem } from "./link-status.ts";
 
 const DEFAULTS = { from: null, topics: [], excludes: [], forwards: false, acls: "once" } as const;
 const DELETED_TOGETHER = 500;
-/** A poll that has begun can link further topics during a deletion. */
+/** The maximum number of rounds of a deletion. A poll that is in progress can link further topics meanwhile. */
 const DELETE_ROUNDS = 5;
 
 const FOLLOWING_ENDED: LinkProblem = {
@@ -31,7 +31,7 @@ const FOLLOWING_ENDED: LinkProblem = {
   remedy: "repeat --acls follow after `weir link resync` has made those topics copies again",
 };
 
-/** From 2^44 up to 2^52, far from the ids of any other cluster. */
+/** Draws the lowest producer id between 2^44 and 2^52, far from the ids of any other cluster. */
 export function drawProducerIdFloor(random: Random): number {
   return 2 ** 44 + random.nextInt(2 ** 28 - 2 ** 20) * 2 ** 24;
 }
@@ -109,7 +109,7 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
   const ended = definition.acls === "follow" && !isRenewed ? [FOLLOWING_ENDED] : [];
   const plan = { ...planned, warnings: [...planned.warnings, ...kept, ...ended] };
   if (isDryRun || plan.obstacles.length > 0) return { kind: "plan", plan, isApplied: false };
-  // Another mode has permissions to copy that the former one may have left out.
+  // The new ACL mode has permissions to copy that the former mode may have left out.
   const again = wanted.acls !== "none" && link.acls === "none" ? { hasCopiedRights: false } : {};
   const renewed = isRenewed ? { hasSwitched: false } : {};
   const copiedAgain = (definition.topics ?? []).map((topic) => toLinkPrefix(link) + topic);
@@ -119,18 +119,18 @@ export async function updateLink(parts: AdminParts, link: Link, definition: Link
   return { kind: "plan", plan, isApplied: true };
 }
 
-/** A link controller that misses this polls within 5 s by itself. */
+/** Asks the link controller to poll the source now. If it misses this request, it polls within 5 s anyway. */
 export async function pollNow(parts: AdminParts, link: string, topics: readonly string[] = []) {
   const report = await parts.askLinkController({ op: "poll", link, topics }, POLL_WAIT_MS + REPORT_DEADLINE_MS).catch(ignoreTrouble);
   await readOnBriefly(parts);
   return report;
 }
 
-/** Only copies are deleted with it. Promoted topics stay. */
+/** Deletes a link. Only topics that are still copies are deleted with it. Promoted topics stay. */
 export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: boolean, acceptsLoss: boolean): Promise<TopicResult[]> {
   const { metadata, clock, logger } = parts;
   const { name } = link;
-  /** By name: whether it can be undeleted. */
+  /** Maps the name of each deleted topic to whether it can be undeleted. */
   const deleted = new Map<string, boolean>();
   for (let round = 1; ; round++) {
     const refused = await metadata.editLinks({ op: "delete", name }, EDIT_DEADLINE_MS);
@@ -156,7 +156,7 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
       const edits = some.map(({ topicId, entry }) => ({ topicId, revision: entry.revision, set: { state: "stopped", stop } as const }));
       if ((await metadata.editLinks({ op: "change-topics", edits, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS)) !== undefined) break;
       const topicIds = some.map(({ topicId }) => topicId);
-      // For what was copied since the last upload.
+      // This uploads the records that were copied since the last upload.
       const canUndelete = obstacle === undefined && (await parts.ports.prepareUndelete(topicIds)) === undefined;
       const outcomes = await metadata.deleteTopics(topicIds, EDIT_DEADLINE_MS);
       for (const [index, topic] of some.entries()) if (outcomes[index]?.kind === "done") deleted.set(topic.name, canUndelete);
@@ -167,7 +167,7 @@ export async function deleteLink(parts: AdminParts, link: Link, deletesTopics: b
   return [...deleted].map(([topic, canUndelete]) => ({ topic, outcome: "done", canUndelete }));
 }
 
-/** A copy that advances has only what its source has. Its table may have more. */
+/** Rejects a deletion that would lose data. A copy that advances has only what its source has, but its Iceberg table may have more. */
 async function expectNoLastCopy(parts: AdminParts, link: Link, topics: readonly NamedTopic[], obstacle: string): Promise<void> {
   const reports = await reportCopies(parts, link);
   const losses = topics.flatMap((topic) => {

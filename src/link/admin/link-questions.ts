@@ -9,11 +9,11 @@ import { MAX_STRING_BYTES } from "../../protocol/reader.ts";
 
 type Check = (value: unknown, field: string) => void;
 
-/** A name is part of a file's name. */
+/** A link's name becomes part of a file name. */
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 const REGULAR_EXPRESSION = /[\\^$|()[\]{}+]|^\.\*/;
 const MAX_PATTERNS = 1_000;
-/** The patterns of a link are stored in one value of the metadata log. */
+/** The maximum total length of a link's patterns, because they are stored in one value of the metadata log. */
 const MAX_PATTERN_CHARACTERS = 12_000;
 const MAX_ADDRESS_LENGTH = 2_000;
 

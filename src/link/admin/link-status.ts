@@ -21,7 +21,9 @@ const UNKNOWN: CopyProgress = {
 };
 const UNUSED = { skippedOffsets: 0, directWriteAgeSeconds: null };
 
-/** `partitionCount`: how many reports there should be. A figure is null unless every partition has it. */
+/**
+ * Sums the progress of the partitions. `partitionCount` is the expected number of reports. A figure is null unless every partition has it.
+ */
 export function sumProgress(copies: readonly PartitionCopy[], partitionCount: number): CopyProgress {
   const bytesPerSecond = copies.reduce((sum, copy) => sum + copy.bytesPerSecond, 0);
   if (copies.length === 0 || copies.length < partitionCount) return { ...UNKNOWN, bytesPerSecond };

@@ -36,9 +36,9 @@ export interface PromotionRequest {
 }
 
 const QUIET_MS = 10_000;
-/** For the source's answers and the owners' catching up, before any producer is held. */
+/** The timeout for the source's responses and for the leaders to catch up, before any producer is held. */
 const PREPARE_MS = 4_000;
-/** For step 3. With the two slots, producers wait about 2 s at most. */
+/** The timeout of step 3. Together with the two metadata log writes, producers wait about 2 s at most. */
 const HOLD_MS = 1_500;
 const RECHECK_MS = 500;
 const PROMOTED_TOGETHER = 500;
@@ -119,7 +119,7 @@ export class Promotion {
     });
   }
 
-  /** Step 1, and a rehearsal of step 3. So producers are held only for a promotion that is likely to succeed. */
+  /** Runs step 1, and a rehearsal of step 3. So producers are held only for a promotion that is likely to succeed. */
   async #prepare(source: KafkaClient, chosen: readonly NamedTopic[]): Promise<NamedTopic[]> {
     if (chosen.length === 0) return [];
     const { clock } = this.#parts;
@@ -139,7 +139,7 @@ export class Promotion {
     return this.#sift(ready, (topic) => this.#findObstacle(topic, copies) ?? findUnknownOutcome(copies.get(topic.topicId) ?? []));
   }
 
-  /** An owner that has just begun to follow cannot tell yet that the source is quiet. */
+  /** A leader that has just begun to follow cannot tell yet that nobody writes to the source. */
   #isTooEarly(topics: readonly NamedTopic[], all: ReadonlyMap<string, readonly PartitionCopy[]>): boolean {
     const copies = topics.flatMap(({ topicId }) => all.get(topicId) ?? []);
     return findUnknownOutcome(copies) !== undefined || (!this.#request.isForced && copies.some(({ watchedMs }) => watchedMs < QUIET_MS));
@@ -195,7 +195,7 @@ export class Promotion {
     return { code: "link-source-written", message: "a producer has written to it at the source in the last 10 s", remedy };
   }
 
-  /** Steps 2 to 4. */
+  /** Runs steps 2 to 4. */
   async #switch(topics: readonly NamedTopic[]): Promise<void> {
     const { clock } = this.#parts;
     const change = (some: readonly NamedTopic[], step: number, set: (topic: NamedTopic) => LinkedTopicEdit["set"]) => {
@@ -218,7 +218,8 @@ export class Promotion {
       for (const { name } of ready) this.#results.set(name, { topic: name, outcome: "done", pauseMs });
     } catch (error) {
       const { code, message } = keepTrouble(error);
-      // One by one, because the state of one of them may have changed. The link controller ends what remains.
+      // The topics are reset one by one, because the state of one of them may have changed. The link controller ends the remaining
+      // promotions.
       if (isHeld) await Promise.all(topics.map((topic) => change([topic], 1, () => ({ state: "copying" })).catch(ignoreTrouble)));
       this.#sift(topics, () => ({ code, message, remedy: "check the topic's state with `weir link status`, and repeat the command" }));
     }

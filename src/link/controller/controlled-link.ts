@@ -34,7 +34,7 @@ export class ControlledLink {
   readonly #topics: TaskRunner;
   readonly #others: readonly TaskRunner[];
   #link: Link;
-  /** Codes. */
+  /** The codes of the problems that are already logged. */
   #logged: ReadonlySet<string> = new Set();
 
   constructor(link: Link, options: ControlledLinkOptions) {
@@ -51,7 +51,7 @@ export class ControlledLink {
     for (const runner of [this.#topics, ...this.#others]) this.#tasks.nowAndEvery(POLL_MS, () => runner.run());
   }
 
-  /** False: it is another link, or has another address. */
+  /** Takes the link's new settings. Returns false if it is another link, or has another address. */
   tryFollow(link: Link): boolean {
     const before = this.#link;
     if (link.from !== before.from || link.createdAtMs !== before.createdAtMs) return false;
@@ -71,7 +71,7 @@ export class ControlledLink {
     await withDeadline(this.#options.clock, POLL_WAIT_MS, poll().catch(this.#options.onBug));
   }
 
-  /** If the source does not answer, its last listing counts. */
+  /** Returns the topics among `names` that the source has. If the source does not respond, its last listing counts. */
   async findAtSource(names: readonly string[]): Promise<string[]> {
     const ask = async () => listSourceTopics(this.#topics.source, names);
     const isAsked = this.#topics.report?.problems?.every(({ topic }) => topic !== undefined) ?? true;

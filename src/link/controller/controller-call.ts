@@ -6,10 +6,10 @@ export type LinkControllerRequest =
   | { readonly op: "report"; readonly link: string }
   /** Polls the source now, and then reports. The settings of `topics` are compared in this poll. */
   | { readonly op: "poll"; readonly link: string; readonly topics: readonly string[] }
-  /** Which of these topics the source has. */
+  /** Asks which of these topics the source has. */
   | { readonly op: "find"; readonly link: string; readonly topics: readonly string[] };
 
-/** A topic of the source that the link chooses and does not copy. */
+/** A topic of the source that matches the link's patterns, but is not copied. */
 export interface UnlinkedTopic {
   readonly topic: string;
   readonly partitions: number;
@@ -22,7 +22,7 @@ export interface LinkControllerReport {
   readonly warnings: readonly LinkProblem[];
   readonly groups: readonly LinkedGroupStatus[];
   readonly unlinked: readonly UnlinkedTopic[];
-  /** Only to "find". */
+  /** This is set only in the response to "find". */
   readonly found?: readonly string[];
 }
 

@@ -7,21 +7,21 @@ import { type FormatSource, findTopicFormatError } from "../../metadata/cluster-
 export interface SourceSetting {
   readonly name: string;
   readonly value: string | null;
-  /** False: the topic inherits it from its broker. */
+  /** This is false if the topic inherits the value from its broker. */
   readonly isOwn: boolean;
 }
 
 export interface CopiedSettings {
   readonly configs: ReadonlyMap<string, string>;
   readonly dropped: readonly { readonly name: string; readonly reason: string }[];
-  /** The copy has the source's value, but a lower limit of the broker is in force. */
+  /** The settings for which the copy has the source's value, but a lower limit of the broker is in force. */
   readonly lowered: readonly { readonly name: string; readonly reason: string }[];
 }
 
-/** These describe the source's brokers and disks. */
+/** Matches the settings that describe the source's brokers and disks. */
 const OF_THE_SOURCE = /^(weir\.|remote\.|local\.retention\.|internal\.)|\.throttled\.replicas$/;
 
-/** The link sets and removes such a setting. The others of a copy are left to clients. */
+/** Whether the link sets and removes this setting. The other settings of a copy are left to clients. */
 export function isCopiedSetting(name: string): boolean {
   return !OF_THE_SOURCE.test(name) && getTopicSetting(name) !== undefined;
 }

@@ -29,7 +29,7 @@ export class GoneTopics {
     this.#options = options;
   }
 
-  /** After each listing of the source's topics. Rejects with a Trouble. */
+  /** Call it after each listing of the source's topics. Rejects with a Trouble. */
   async follow(link: string, isListed: (topic: string) => boolean): Promise<void> {
     const { metadata, ports, clock } = this.#options;
     const { image } = metadata;
@@ -53,7 +53,7 @@ export class GoneTopics {
       return gone.has(topicId) ? [{ topicId, revision, set: { state: "stopped", stop: deletedAtSource(link, name) } }] : [];
     });
     for (const some of groupBySize(edits, TOPICS_AT_ONCE, () => 1)) {
-      // It is rejected if a topic has changed its state. The next poll tries again.
+      // The change is rejected if a topic has changed its state. The next poll tries again.
       await metadata.editLinks({ op: "change-topics", edits: some, nowMs: clock.latestWallMs() }, EDIT_DEADLINE_MS);
     }
   }

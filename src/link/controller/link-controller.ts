@@ -19,7 +19,10 @@ export interface LinkControllerOptions extends ControlledLinkOptions {
 
 const STATES = ["waiting", "conflict", "copying", "promoting", "stopped", "promoted", "failed-over"] as const;
 
-/** After a takeover the controller can be a broker that has left, until the next change. The lowest running node id then stands in. */
+/**
+ * After a takeover the controller can be a broker that has left, until the next change. The lowest running node id then acts as the link
+ * controller.
+ */
 function findLinkController(image: ImageView): number {
   const running = image.brokers().flatMap((broker) => (isRunning(broker) ? broker.nodeId : []));
   return running.length === 0 || running.includes(image.controllerNodeId) ? image.controllerNodeId : Math.min(...running);
@@ -29,7 +32,7 @@ export class LinkController {
   readonly #options: LinkControllerOptions;
   readonly #controlled = new Map<string, ControlledLink>();
   #states: StateWatch | undefined;
-  /** Those of the image that was followed last. */
+  /** The change tokens of the last metadata image that was processed. */
   #tokens: { readonly links: object; readonly topics: object } | undefined;
   #isRunning = false;
 

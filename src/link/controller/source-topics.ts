@@ -13,17 +13,17 @@ import type { SourceSetting } from "./copied-settings.ts";
 
 export interface SourceTopic {
   readonly name: string;
-  /** null: the source has no topic ids. */
+  /** The topic id is null if the source has no topic ids. */
   readonly topicId: string | null;
   readonly partitions: readonly { readonly partitionIndex: number; readonly leaderId: number }[];
   readonly replicationFactor: number;
   readonly highestEpoch: number;
 }
 
-/** DescribeConfigsResponse.ConfigSource. */
+/** The value of DescribeConfigsResponse.ConfigSource for a setting of the topic itself. */
 const SET_FOR_TOPIC = 1;
 
-/** null: all. A topic that the source answers with an error is left out. */
+/** Lists the named topics, or all if `names` is null. A topic for which the source returns an error is left out. */
 export async function listSourceTopics(source: KafkaClient, names: readonly string[] | null): Promise<Map<string, SourceTopic>> {
   const found = new Map<string, SourceTopic>();
   for (const { name, topicId, errorCode, partitions } of (await source.metadata(names)).topics) {
@@ -43,7 +43,7 @@ export function toSourceSetting({ name, value, configSource }: DescribeConfigsRe
   return { name, value, isOwn: configSource === SET_FOR_TOPIC };
 }
 
-/** Each name has an entry. */
+/** The result has an entry for each name. */
 export async function readSourceSettings(
   source: KafkaClient,
   names: readonly string[],
@@ -60,7 +60,7 @@ export async function readSourceSettings(
   return new Map(names.map((name) => [name, read(name)]));
 }
 
-/** By topic and partition. A partition without a leader is left out. */
+/** Returns the log end offsets by topic and partition. A partition without a leader is left out. */
 export async function readSourceEnds(source: KafkaClient, topics: readonly SourceTopic[]): Promise<Map<string, Map<number, number>>> {
   const ends = new Map(topics.map(({ name }) => [name, new Map<number, number>()]));
   const all = topics.flatMap(({ name, partitions }) =>

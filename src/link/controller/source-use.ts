@@ -18,7 +18,10 @@ export const SOURCE_IN_USE = "link-source-in-use";
 export class SourceUseTask implements LinkTask {
   readonly #metadata: Pick<ClusterMetadata, "image">;
   readonly #ports: Pick<LinkPorts, "switchedGroups">;
-  /** A failover knows no ends of the source, so the first ones that this link controller sees count. By topic id and partition. */
+  /**
+   * The source's end offsets when this link controller first saw them, by topic id and partition. They are the baseline after a failover,
+   * which knows no end offsets of the source.
+   */
   readonly #firstEnds = new Map<string, Map<number, number>>();
 
   constructor(metadata: Pick<ClusterMetadata, "image">, ports: Pick<LinkPorts, "switchedGroups">) {
@@ -59,7 +62,7 @@ export class SourceUseTask implements LinkTask {
       }
     }
     if (warnings.length === 0) return {};
-    // A copy grows with this cluster's records, and its readers get them.
+    // A topic that the source copies back from this cluster grows with this cluster's records, and its readers get them.
     const copiedBack = await readCopiedBack(source, image.clusterId).catch(ignoreTrouble);
     return { warnings: warnings.filter(({ topic = "" }) => copiedBack?.has(topic) !== true) };
   }

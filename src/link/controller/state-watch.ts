@@ -13,13 +13,16 @@ export interface StateWatchOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** It counts from when this link controller saw the state, by its own clock. The revision makes a late or early end harmless. */
+/**
+ * The maximum duration of a promotion. It counts from when this link controller saw the state, by its own clock. The revision makes a late
+ * or early end harmless.
+ */
 const PROMOTION_LIMIT_MS = 10_000;
 const RETRY_MS = 1_000;
 
 export class StateWatch {
   readonly #options: StateWatchOptions;
-  /** By topic id. Undefined: nothing was seen yet, so nothing counts as a change. */
+  /** The last seen entries, by topic id. This is undefined until the first image, in which nothing counts as a change. */
   #seen: Map<string, LinkedTopic> | undefined;
   readonly #timers = new Map<string, TimerHandle>();
 

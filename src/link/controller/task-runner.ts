@@ -14,7 +14,7 @@ export interface TaskRunnerOptions {
 }
 
 export class TaskRunner {
-  /** Undefined: the first poll has not ended. */
+  /** The report is undefined until the first poll has ended. */
   report: TaskReport | undefined;
   readonly #task: LinkTask;
   readonly #options: TaskRunnerOptions;
@@ -43,7 +43,7 @@ export class TaskRunner {
       source = this.source;
       this.report = await this.#task.poll(getLink(), source, signal);
     } catch (error) {
-      // What was known stays, so that an outage of the source ends no alert.
+      // The previous report is kept, so that an outage of the source does not clear an alert.
       if (!signal.aborted || error !== signal.reason) this.report = { ...this.report, problems: [toProblem(error)] };
       // The next client reads the link's file again.
       this.#disconnect();

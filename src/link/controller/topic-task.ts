@@ -33,15 +33,15 @@ export interface TopicTaskOptions extends GoneTopicsOptions {
   readonly config: Config;
   readonly random: Random;
   readonly metadata: ClusterMetadata & LinkEditor;
-  /** Why a client could not create this topic. */
+  /** Returns why a client could not create this topic. */
   findTopicError(topic: NewTopic): string | undefined;
 }
 
-/** The most topics that are created together. */
+/** The maximum number of topics that are created together. */
 const NEW_TOPICS = 50;
 /** The number of linked topics whose settings are compared in one poll. The polls rotate through the topics. */
 const COMPARED_TOPICS = 500;
-/** Leader epochs have 31 bits, and must have room to rise. */
+/** The highest source leader epoch that can be linked. Leader epochs have 31 bits, and must have room to rise. */
 const MAX_SOURCE_EPOCH = 2 ** 30;
 const MAX_PARTITIONS = 100_000;
 const SHOWN_EXCLUDES = 10;
@@ -49,10 +49,10 @@ const SHOWN_EXCLUDES = 10;
 export class TopicTask implements LinkTask {
   readonly #options: TopicTaskOptions;
   readonly #gone: GoneTopics;
-  /** As the source has listed them last. */
+  /** The source's topics as of the last listing. */
   #listed = new Map<string, SourceTopic>();
   #hasListed = false;
-  /** The source copies these from this cluster. Linking one would bring it back after its deletion here. */
+  /** The source copies these topics from this cluster. Linking one would bring it back after its deletion here. */
   #copiedBack: ReadonlyMap<string, string> = new Map();
   /** Why a topic could not be linked. */
   readonly #refusals = new Map<string, LinkProblem>();
@@ -73,7 +73,7 @@ export class TopicTask implements LinkTask {
     return this.#copiedBack.has(name);
   }
 
-  /** The next poll compares the settings of these topics out of turn. */
+  /** Makes the next poll compare the settings of these topics, ahead of the rotation. */
   compareSoon(names: readonly string[]): void {
     for (const name of names) this.#urgent.add(name);
   }
@@ -92,7 +92,10 @@ export class TopicTask implements LinkTask {
     });
   }
 
-  /** Producers that have moved rely on the source to get all their records. So this ends with the last switch. */
+  /**
+   * Warns of topics that only this cluster has, because producers that have moved rely on the source to get all their records. The warning
+   * ends with the last switch.
+   */
   warnOfOwnTopics(link: Link): LinkProblem[] {
     const { image } = this.#options.metadata;
     if (!link.forwards || !this.#hasListed || (link.hasSwitched && this.#listCopies(link).length === 0)) return [];
@@ -130,7 +133,7 @@ export class TopicTask implements LinkTask {
     return { problems, warnings: this.#listWarnings(link) };
   }
 
-  /** The source is asked only while a topic is not linked. One that may not tell counts as having no links. */
+  /** The source is asked only while a topic is not linked. A source that refuses to tell counts as having no links. */
   async #readCopiedBack(link: Link, source: KafkaClient, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
     const { image } = this.#options.metadata;
     const isLinked = (name: string): boolean => LINKED_TOPICS.get(image, image.getTopic(name)?.topicId ?? "")?.link === link.name;
@@ -227,7 +230,7 @@ export class TopicTask implements LinkTask {
         const sets = copy !== undefined && this.#isFollowed(copy) ? this.#listDifferences(copy, settings.get(name)!) : [];
         return sets.length === 0 ? [] : [{ resource: { kind: "topic", topicId } as const, sets }];
       });
-      // A change that conflicts is tried again at the topic's next turn.
+      // A change that conflicts is retried when the rotation reaches the topic again.
       if (changes.length > 0 && !signal.aborted) await metadata.alterConfigs(changes, EDIT_DEADLINE_MS);
     }
   }

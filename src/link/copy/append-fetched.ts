@@ -11,7 +11,7 @@ import { type GapTurns, getGapEnd, LostMarkers } from "./lost-markers.ts";
 import { compactedAway } from "./stops.ts";
 
 export interface AppendTurns extends GapTurns {
-  /** Awaited after each share of the bytes, so that other work has its turn. */
+  /** This is awaited after each slice of the bytes, so that other work can run on the event loop. */
   pause(): Promise<void>;
   countBytes(bytes: number): void;
   /** As in `Storage.reserve`. */
@@ -20,10 +20,10 @@ export interface AppendTurns extends GapTurns {
 }
 
 const SHARE_BYTES = 1024 * 1024;
-/** A batch counts for a share with at least this size. */
+/** The minimum size with which a batch counts towards such a slice. */
 const LEAST_BATCH_BYTES = 2_048;
 
-/** The offset behind the last whole batch. Nothing is checked, so it holds only if all batches are appended later. */
+/** Returns the offset after the last whole batch. Nothing is checked, so it holds only if all batches are appended later. */
 export function findNextOffset(records: Uint8Array, fetchOffset: number): number {
   let next = fetchOffset;
   for (let at = 0; at + BATCH_HEADER_BYTES <= records.length; ) {
@@ -89,12 +89,12 @@ export async function appendFetched(
   }
 }
 
-/** The `delete.retention.ms` of a compacted topic, if the copy has been behind for longer. */
+/** Returns the `delete.retention.ms` of a compacted topic, if the copy has been behind for longer. */
 function findExceededRetention({ metadata, topicRules, clock }: CopyOptions, copy: CopiedPartition): number | undefined {
   const topic = metadata.image.getTopicById(copy.topicId);
   const rules = topic === undefined ? undefined : topicRules.get(topic);
   if (rules?.isCompacted !== true) return undefined;
-  // No tombstone is missed before a record is here that it could delete.
+  // No tombstone can be missed until this log has a record that the tombstone could delete.
   if (copy.log!.logEndOffset <= (copy.sourceStartOffset ?? 0)) copy.begunAtMs = clock.monotonicMs();
   const { followingAtMs, changedAtMs } = copy.entry;
   const backfillMs = copy.begunAtMs === undefined ? undefined : clock.monotonicMs() - copy.begunAtMs;
@@ -104,7 +104,7 @@ function findExceededRetention({ metadata, topicRules, clock }: CopyOptions, cop
   return behindMs > Math.max(deleteRetentionMs, FOLLOWING_LAG_MS) ? deleteRetentionMs : undefined;
 }
 
-/** While no offset lacks its record, the source has removed nothing. */
+/** Whether the batch shows log compaction at the source. As long as no offset lacks its record, the source has removed nothing. */
 function showsCompaction({ baseOffset, lastOffset, recordCount }: CopiedBatch, { log }: CopiedPartition): boolean {
   return lastOffset >= log!.logEndOffset && (baseOffset > log!.logEndOffset || recordCount <= lastOffset - baseOffset);
 }

@@ -9,7 +9,7 @@ import type { StreamId } from "../../storage/types.ts";
 import { FOLLOWING_LAG_MS, type PartitionCopy } from "../link-ports.ts";
 import { DirectWrites } from "./direct-writes.ts";
 
-/** The source had this end at that time or later. */
+/** An end offset that the source had at `askedAtMs` or later. */
 interface Mark {
   readonly endOffset: number;
   readonly askedAtMs: number;
@@ -32,14 +32,17 @@ export class CopiedPartition implements StreamId {
   readonly directWrites = new DirectWrites();
   entry: LinkedTopic;
   log: PartitionLog | undefined;
-  /** At the source. */
+  /** The partition's leader at the source. */
   leader = { nodeId: -1, epoch: -1 };
-  /** "due": it is checked against the source at `dueAtMs`, and then fetched. "ended": this object is not used any more. */
+  /**
+   * In the phase "due", the partition is compared with the source at `dueAtMs`, and then fetched. In "ended", this object is no longer
+   * used.
+   */
   phase: "due" | "checking" | "fetching" | "stopped" | "ended" = "due";
   dueAtMs = 0;
   failures = 0;
   problem: LinkProblem | null = null;
-  /** This broker has found it. The metadata log may not have it yet. */
+  /** The reason to stop that this broker has found. The metadata log may not have it yet. */
   stop: LinkStop | undefined;
   /** The log's end when a batch was rejected. A second rejection there stops the topic. */
   refusedAtOffset = -1;
@@ -48,14 +51,14 @@ export class CopiedPartition implements StreamId {
   sourceEndOffset: number | undefined;
   sourceGaps: Gaps;
   skippedOffsets = 0;
-  /** Batches below were at the source before this owner looked. */
+  /** Batches below this offset were at the source before this leader began to watch it. */
   watchedFromOffset = Number.POSITIVE_INFINITY;
   /** When the first record was copied into an empty log, by the monotonic clock. */
   begunAtMs: number | undefined;
 
   readonly #clock: Clock;
   readonly #waiters = new Set<Waiter>();
-  /** Their ends are not durable here. */
+  /** The source's reported end offsets that are not durable here yet. */
   readonly #marks: Mark[] = [];
   #currentAtMs: number | undefined;
   #watchedSinceMs: number | undefined;
@@ -77,12 +80,12 @@ export class CopiedPartition implements StreamId {
     return `${this.topic}-${this.partition}`;
   }
 
-  /** By this owner's own fetches. */
+  /** The lag as measured by this leader's own fetches. */
   get ownLagMs(): number | undefined {
     return this.#currentAtMs === undefined ? undefined : this.#clock.monotonicMs() - this.#currentAtMs;
   }
 
-  /** Until this owner has reached an end of the source, the time that the link controller has stored bounds it. */
+  /** Until this leader has reached an end offset of the source, the time that the link controller has stored bounds the lag. */
   get lagMs(): number | undefined {
     const { followingAtMs } = this.entry;
     if (this.#currentAtMs !== undefined || followingAtMs === undefined) return this.ownLagMs;
@@ -98,7 +101,7 @@ export class CopiedPartition implements StreamId {
     return countRecords(endOffset, this.sourceEndOffset ?? 0, this.sourceGaps);
   }
 
-  /** A request that was sent at `askedAtMs` has reported this end. */
+  /** Records the source's end offset, as reported for a request that was sent at `askedAtMs`. */
   noteSourceEnd(endOffset: number, askedAtMs: number): void {
     this.sourceEndOffset = endOffset;
     this.log?.copy?.readersAhead.noteSourceEnd(endOffset, askedAtMs, this.#clock.monotonicMs());
@@ -154,7 +157,7 @@ export class CopiedPartition implements StreamId {
     waiter.resolve(isCopied);
   }
 
-  /** Nothing more is copied. */
+  /** Stops copying the partition. */
   leave(phase: "stopped" | "ended"): void {
     this.phase = phase;
     for (const waiter of this.#waiters) this.#answer(waiter, false);
@@ -167,7 +170,7 @@ export class CopiedPartition implements StreamId {
     const endOffset = log?.highWatermark ?? stored.committedEndOffset;
     const watchedMs = nowMs - (this.#watchedSinceMs ?? nowMs);
     const isSizeKnown = sourceEndOffset !== null && (lagRecords === 0 || this.#copiedOffsets > 0);
-    // A young average has not seen a whole window.
+    // The window is shortened while the moving average has not seen a whole one.
     const windowMs = RATE_WINDOW_MS * (1 - Math.exp(-Math.max(watchedMs, 100) / RATE_WINDOW_MS));
     return {
       ...{ topicId, partition, endOffset, sourceEndOffset, skippedOffsets },

@@ -33,7 +33,7 @@ export interface CopyOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** An offset of the source. Undefined: no log has such an offset. */
+/** Converts an offset of the source to a number. Returns undefined if no log can have such an offset. */
 export function toOffset(value: bigint): number | undefined {
   const offset = Number(value);
   return offset >= 0 && Number.isSafeInteger(offset) ? offset : undefined;

@@ -9,14 +9,14 @@ interface Range {
   readonly copiedAtMs: number;
 }
 
-/** A copied batch is not judged for this long if a forwarded one is unanswered. */
+/** How long a copied batch stays unclassified while a forwarded one is unacknowledged. */
 const ANSWER_GRACE_MS = 2_000;
-/** Beyond these, a batch counts as a direct write, which errs towards refusing a promotion. */
+/** Beyond these two limits, a batch counts as a direct write, which errs towards refusing a promotion. */
 const MAX_UNCLAIMED = 256;
 const MAX_ACKNOWLEDGED = 4_096;
 
 export class DirectWrites {
-  /** Copied and not acknowledged, in the order of offsets. */
+  /** The ranges that are copied but not acknowledged, in offset order. */
   readonly #unclaimed: Range[] = [];
   /** The base offsets that are acknowledged and not copied. */
   readonly #acknowledged = new Set<number>();
@@ -54,7 +54,7 @@ export class DirectWrites {
     this.#unclaimed.splice(index, 1, ...rests.filter((rest) => rest.baseOffset < rest.endOffset));
   }
 
-  /** null: none was seen. */
+  /** Returns the time since the last direct write, or null if none was seen. */
   getAgeMs(nowMs: number): number | null {
     const isUndecided = ({ copiedAtMs }: Range) =>
       nowMs - copiedAtMs < ANSWER_GRACE_MS && copiedAtMs - this.#forwardedAtMs < ANSWER_GRACE_MS;

@@ -5,7 +5,7 @@ import { CLOSING_EPOCH, nextSessionEpoch, OPENING_EPOCH } from "../../protocol/s
 import type { CopiedPartition } from "./copied-partition.ts";
 import type { StableEnds } from "./stable-ends.ts";
 
-/** A partition's place in a fetcher. One that comes back gets a new fetch state. */
+/** A partition's state in a fetcher. A partition that rejoins the fetcher gets a new one. */
 export interface FetchState {
   readonly copy: CopiedPartition;
   readonly stableEnds: StableEnds;
@@ -13,11 +13,11 @@ export interface FetchState {
   position: number;
   /** All that was fetched below this offset is in the log. */
   appendedOffset: number;
-  /** The offset of the last request. -1: there was none. */
+  /** The offset of the last request, or -1 if there was none. */
   askedOffset: number;
-  /** The source's, as it was last reported to this fetch state. */
+  /** The source's high watermark, as it was last reported to this fetch state. */
   highWatermark: number | undefined;
-  /** When it was seated, or last at the source's end. */
+  /** When the partition joined the fetcher, or was last at the source's end offset. */
   levelAtMs: number;
   emptyAnswers: number;
 }
@@ -34,7 +34,7 @@ export class FetchSession {
     this.#isWanted = isWanted;
   }
 
-  /** Before the first request. Each request then names all partitions. */
+  /** Turns the fetch session off, so that each request names all partitions. Call it before the first request. */
   decline(): void {
     this.#isWanted = false;
   }
@@ -43,7 +43,7 @@ export class FetchSession {
     if (this.#isWanted && fetchState.askedOffset >= 0) this.#forgotten.push(fetchState.copy);
   }
 
-  /** The source has lost the session, or has rejected one. */
+  /** Call it when the source has lost or rejected the session. */
   reset(): void {
     this.#epoch = OPENING_EPOCH;
   }
@@ -53,7 +53,7 @@ export class FetchSession {
     this.#epoch = sessionId === 0 ? OPENING_EPOCH : nextSessionEpoch(this.#epoch);
   }
 
-  /** `fetchStates` is by `CopiedPartition.name`. */
+  /** `fetchStates` is keyed by `CopiedPartition.name`. */
   makeRequest(fetchStates: ReadonlyMap<string, FetchState>, { maxWaitMs, maxBytes, partitionMaxBytes }: FetchLimits): FetchRequest {
     const isFull = this.#epoch === OPENING_EPOCH;
     const session = this.#isWanted ? { sessionId: this.#id, sessionEpoch: this.#epoch } : { sessionId: 0, sessionEpoch: CLOSING_EPOCH };

@@ -2,8 +2,8 @@
  * Fetches partitions from one broker of a link's source cluster, on its own connection. The next fetch is sent before the last one's
  * batches are appended, and nothing waits for their durability. So a fetcher holds at most two responses.
  *
- * Invariant: a log takes a gap in offsets for the source's. So a partition whose batches were not all appended leaves the fetcher, and what
- * was fetched behind them is dropped.
+ * Invariant: a log assumes that a gap in the offsets comes from the source. So a partition whose batches were not all appended leaves the
+ * fetcher, and what was fetched after them is dropped.
  */
 
 import { assert } from "../../base/assert.ts";
@@ -44,9 +44,9 @@ export interface FetcherOwner {
   retry(copy: CopiedPartition, problem?: LinkProblem): void;
   refuse(copy: CopiedPartition, stop: LinkStop): void;
   fetchState(copy: CopiedPartition, isBackfill: boolean): void;
-  /** The source has no batch below this offset, and the copy is to go on there. */
+  /** Says that the source has no batch below this offset, so the copy must continue there. */
   skip(copy: CopiedPartition, offset: number): void;
-  /** On another connection. Rejects with a Trouble. */
+  /** Fetches on another connection. Rejects with a Trouble. */
   fetchAt(copy: CopiedPartition, offset: number): Promise<Uint8Array>;
   countBytes(bytes: number): void;
   onEnded(fetcher: Fetcher): void;
@@ -67,13 +67,13 @@ interface Load {
 }
 
 const MEBIBYTE = 1024 * 1024;
-/** The lag of an idle partition is up to twice this. */
+/** The `maxWaitMs` of a fetch. The lag of an idle partition is up to twice this. */
 const MAX_WAIT_MS = 400;
 const MAX_ANSWER_BYTES = 8 * MEBIBYTE;
-/** For one response of each fetcher. */
+/** The total size limit for one response of each fetcher. */
 const ALL_ANSWERS_BYTES = 48 * MEBIBYTE;
 const LEAST_PACED_BYTES = 16 * 1024;
-/** Between fetches that bring nothing, if the source does not wait. */
+/** The pause between empty fetches, if the source does not wait itself. */
 const IDLE_PAUSE_MS = 50;
 const WAL_PAUSE_MS = 10;
 const VERSIONS = { withoutReplicas: 10, withoutTopicIds: 12, withCheckedSessions: 13, highest: 16 };
@@ -86,14 +86,14 @@ export class Fetcher {
   readonly #owner: FetcherOwner;
   readonly #budget: FetcherBudget;
   readonly #session: FetchSession;
-  /** By `CopiedPartition.name`. Those that were served last come last. */
+  /** The fetch states by `CopiedPartition.name`. The most recently served partitions come last. */
   readonly #fetchStates = new Map<string, FetchState>();
-  /** By what a response calls a topic. */
+  /** The topic names, by the identifier that a response uses for a topic. */
   readonly #topicNames = new Map<string, string>();
   readonly #closing = new AbortController();
   #maxVersion: number;
   #askedAtMs: number | undefined;
-  /** The last request has asked the source to wait for records. */
+  /** Whether the last request has asked the source to wait for records. */
   #wasLongPoll = false;
 
   constructor(kind: FetcherKind, client: KafkaClient, owner: FetcherOwner, budget: FetcherBudget, options: CopyOptions) {
@@ -112,7 +112,7 @@ export class Fetcher {
     return [...this.#fetchStates.values()].map(({ copy }) => copy);
   }
 
-  /** For how long the source has owed a response. */
+  /** How long the current request has been waiting for the source's response. */
   get silentMs(): number {
     return this.#askedAtMs === undefined ? 0 : this.#options.clock.monotonicMs() - this.#askedAtMs;
   }
@@ -208,7 +208,7 @@ export class Fetcher {
     return { maxWaitMs: MAX_WAIT_MS, maxBytes, partitionMaxBytes: maxBytes };
   }
 
-  /** Moves the positions, and returns what is to be appended. */
+  /** Advances the fetch positions, and returns the batches to append. */
   #read({ response, version, askedAtMs }: Answer): Load[] {
     if (isSessionError(response.errorCode)) {
       this.#session.reset();
@@ -326,7 +326,7 @@ export class Fetcher {
         this.#owner.countBytes(bytes);
         if (this.kind.isBackfill) this.#options.bandwidth.backgroundPace.spend(bytes);
       },
-      // A backfill that waited among the producers would take itself for them.
+      // A backfill has no sender, because it would otherwise count its own waits as those of producers.
       sender: this.kind.isBackfill ? undefined : this,
       signal: this.#closing.signal,
     };

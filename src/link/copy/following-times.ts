@@ -12,7 +12,7 @@ export interface FollowingTimesOptions extends Pick<CopyOptions, "metadata" | "t
   readonly copies: Pick<ClusterCopies, "report">;
 }
 
-/** A renewal costs a slot of the metadata log. */
+/** The interval at which the stored time is renewed. Each renewal costs a write to the metadata log. */
 const RENEWAL_MS = 10 * 60_000;
 const DEADLINE_MS = 4_000;
 const MAX_CLOCK_ERROR_MS = 10 * 60_000;
@@ -34,7 +34,7 @@ export class FollowingTimes implements LinkTask {
       const { isCompacted, compaction } = topicRules.get(topic);
       const renewalMs = isCompacted ? Math.min(RENEWAL_MS, compaction.deleteRetentionMs / 4) : RENEWAL_MS;
       const dueInMs = (followingAtMs ?? Number.NEGATIVE_INFINITY) + renewalMs - nowMs;
-      // Those that are due soon share the slot.
+      // Topics that are due soon share the same metadata log write.
       return dueInMs <= renewalMs / 2 ? [{ topicId, revision, sourceEnds, partitionCount: topic.partitionCount, isDue: dueInMs <= 0 }] : [];
     });
     if (!topics.some(({ isDue }) => isDue)) return {};
@@ -52,14 +52,14 @@ export class FollowingTimes implements LinkTask {
       return Object.keys(set).length === 0 ? [] : [{ topicId, revision, set }];
     });
     for (let at = 0; at < edits.length; at += TOPICS_AT_ONCE) {
-      // It is rejected if a topic has changed its state. The next poll tries again.
+      // The change is rejected if a topic has changed its state. The next poll tries again.
       await metadata.editLinks({ op: "change-topics", edits: edits.slice(at, at + TOPICS_AT_ONCE), nowMs }, DEADLINE_MS);
     }
     return {};
   }
 }
 
-/** Undefined: none has risen. */
+/** Returns undefined if no end offset has risen. */
 function raiseSourceEnds(stored: readonly number[], partitionCount: number, reports: readonly PartitionCopy[]): number[] | undefined {
   const ends = Array.from({ length: partitionCount }, (_, partition) => stored[partition] ?? 0);
   const risen = reports.filter(({ partition, sourceEndOffset }) => (sourceEndOffset ?? 0) - ends[partition]! >= SOURCE_END_STEP);

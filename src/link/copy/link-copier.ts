@@ -24,10 +24,10 @@ import { recreated, truncated } from "./stops.ts";
 const BACKOFF: Backoff = { firstPauseMs: 20, maxPauseMs: 2_000, shares: [0.8, 1.2] };
 /** Partitions that are due within this time are checked together. */
 const GATHER_MS = 10;
-/** A change of leader takes fewer tries. */
+/** After this number of failures, a problem counts as lasting. A leader change takes fewer retries. */
 const LASTING_FAILURES = 5;
 const OPENED_AT_ONCE = 32;
-/** A lost machine sends no reset. After this silence, the source is asked who leads its partitions now. */
+/** A lost machine sends no TCP reset. After this time without a response, the source is asked who leads its partitions now. */
 const SILENCE_MS = 2_000;
 const STOP_DEADLINE_MS = 10_000;
 const STOP_PAUSE_MS = 1_000;
@@ -41,7 +41,7 @@ export class LinkCopier implements FetcherOwner {
   readonly #budget: FetcherBudget;
   readonly #fetchers = new Map<string, Fetcher>();
   readonly #due = new Set<CopiedPartition>();
-  /** By topic id: stops that the metadata log does not have yet. */
+  /** The stops that the metadata log does not have yet, by topic id. */
   readonly #stops = new Map<string, CopiedPartition>();
   readonly #tasks: PeriodicTasks;
   readonly #checks: PeriodicTask;
@@ -103,12 +103,15 @@ export class LinkCopier implements FetcherOwner {
     if (copy.phase === "due") this.#schedule(copy, 0);
   }
 
-  /** The source's ends at a time after this call. Rejects with a Trouble. */
+  /** Returns the source's end offsets as of some time after this call. Rejects with a Trouble. */
   async readEnds(nodeId: number, copies: readonly CopiedPartition[]): Promise<Answers<number>> {
     return this.#getQuestions().listOffsets(nodeId, copies, LATEST);
   }
 
-  /** A long poll does not return when the source deletes records. Rejects with a Trouble, also if one partition has no response. */
+  /**
+   * Reads the source's log start offsets, because a long poll does not return when the source deletes records. Rejects with a Trouble, also
+   * if one partition has no response.
+   */
   async refreshStarts(nodeId: number, copies: readonly CopiedPartition[]): Promise<void> {
     for (const [copy, start] of await this.#getQuestions().listOffsets(nodeId, copies, EARLIEST)) {
       if (start instanceof Trouble) throw start;
@@ -194,14 +197,14 @@ export class LinkCopier implements FetcherOwner {
     this.#questions = undefined;
   }
 
-  /** Waits for no leader, so that a silent one delays only its own partitions. */
+  /** This does not wait for any source leader, so that an unresponsive one delays only its own partitions. */
   async #checkDue(): Promise<void> {
     const untilMs = this.#options.clock.monotonicMs() + GATHER_MS;
     let copies: CopiedPartition[] = [];
     this.#checkAtMs = Number.POSITIVE_INFINITY;
     const takesFailing = [...this.#due].some(({ dueAtMs, failures }) => dueAtMs <= untilMs && failures > LASTING_FAILURES);
     for (const copy of this.#due) {
-      // Those that have failed often go together, so that an outage costs one request for each pause.
+      // Partitions that have failed often are checked together, so that an outage costs one request for each backoff.
       if (copy.dueAtMs <= untilMs || (takesFailing && copy.failures > LASTING_FAILURES)) copies.push(copy);
       else this.#checkAtMs = Math.min(this.#checkAtMs, copy.dueAtMs);
     }
@@ -262,7 +265,7 @@ export class LinkCopier implements FetcherOwner {
     }
     const starts = await questions.listOffsets(nodeId, copies, EARLIEST);
     const [ends, epochEnds] = await Promise.all([questions.listOffsets(nodeId, copies, LATEST), questions.findEpochEnds(nodeId, epochs)]);
-    // Copying does not wait for a figure.
+    // The gaps only serve the statistics, so copying does not wait for them.
     questions.noteGaps(nodeId, ends).catch(this.#options.onBug);
     for (const copy of copies) {
       if (!isChecking(copy)) continue;
@@ -295,7 +298,10 @@ export class LinkCopier implements FetcherOwner {
     if (isChecking(copy)) this.fetchState(copy, copy.lagMs === undefined && end > log.logEndOffset);
   }
 
-  /** The source has removed the records of all open transactions. False: the partition is tried again, or has left. */
+  /**
+   * Skips to `offset`, below which the source has removed the records of all open transactions. Returns false if the partition is retried,
+   * or has left.
+   */
   async #skipTo(copy: CopiedPartition, offset: number, isLoss = false): Promise<boolean> {
     const { storage, onBug } = this.#options;
     let outcome: ReturnType<NonNullable<CopiedPartition["log"]>["skipCopyTo"]>;

@@ -5,10 +5,10 @@
  *
  * A source keeps a marker as long as a record of its transaction. So a transaction is in doubt only if the source has none of its copied
  * records any more. They are aborted, superseded or deleted there, and an abort is right in each case. Its marker takes an offset of a gap.
- * If the transaction goes on behind that gap, the rest is a new transaction here, and the source's marker decides it.
+ * If the transaction goes on after that gap, the rest is a new transaction here, and the source's marker decides it.
  *
- * Nothing is stored but the markers. A transaction is left open at a gap only if a later one has room before its producer's next batch. So the
- * next owner finds it in time.
+ * Nothing is stored but the markers. A transaction is left open at a gap only if a later one has room before its producer's next batch. So
+ * the next owner finds it in time.
  */
 import type { LinkStop } from "../../metadata/links/link-maps.ts";
 import { readMarker } from "../../partition/batch/control-batch.ts";
@@ -23,26 +23,26 @@ import { markersLost } from "./stops.ts";
 export interface GapTurns {
   /** Appending ends when it returns false. */
   isWanted(): boolean;
-  /** The source's batches from this offset on. Rejects with a Trouble. */
+  /** Fetches the source's batches from this offset on. Rejects with a Trouble. */
   fetchAt(offset: number): Promise<Uint8Array>;
   readonly signal?: AbortSignal;
 }
 
 export type GapOutcome = "done" | "not-owner" | LinkStop;
 
-/** Where the offsets without records end that lie before the batch. An empty batch can stand for a marker. */
+/** Returns the end of the offsets without records that precede the batch. An empty batch can stand for a marker. */
 export function getGapEnd({ baseOffset, lastOffset, recordCount }: CopiedBatch): number {
   return recordCount === 0 && baseOffset === lastOffset ? baseOffset + 1 : baseOffset;
 }
 
-/** For the gaps of one response of the source. Its methods reject with a Trouble, and with `signal.reason`. */
+/** Handles the offset gaps in one response of the source. Its methods reject with a Trouble, and with `signal.reason`. */
 export class LostMarkers {
   readonly #options: CopyOptions;
   readonly #copy: CopiedPartition;
   readonly #turns: GapTurns;
   /** A transaction that begins in the response still had its marker when the response was read. */
   readonly #answerOffset: number;
-  /** Undefined: the source was not asked yet. */
+  /** The open transactions whose records the source has removed. This is undefined until the source has been asked. */
   #removed: OpenTransaction[] | undefined;
 
   constructor(options: CopyOptions, copy: CopiedPartition, turns: GapTurns) {
@@ -52,12 +52,14 @@ export class LostMarkers {
     this.#answerOffset = copy.log!.logEndOffset;
   }
 
-  /** Compaction has removed the records between the log's end and `gapEnd`. Undefined: nothing is to be done. */
+  /**
+   * Handles the records that compaction has removed between the log end offset and `gapEnd`. Returns undefined if there is nothing to do.
+   */
   passGap(gapEnd: number): Promise<GapOutcome> | undefined {
     return gapEnd <= this.#copy.log!.logEndOffset || this.#removed?.length === 0 ? undefined : this.#passGap(gapEnd);
   }
 
-  /** The source has no record of any open transaction below `offset`, where the copy is to go on. */
+  /** Aborts all open transactions. The source has none of their records below `offset`, where the copy continues. */
   async skipTo(offset: number): Promise<GapOutcome> {
     const log = this.#copy.log!;
     const open = log.listOpenTransactions();
@@ -76,7 +78,7 @@ export class LostMarkers {
     return this.#abort(ordered.slice(0, room));
   }
 
-  /** The open transactions of which the source has no copied record. */
+  /** Returns the open transactions of which the source has no copied record. */
   async #findRemoved(): Promise<OpenTransaction[]> {
     const log = this.#copy.log!;
     const { logEndOffset } = log;
@@ -94,7 +96,10 @@ export class LostMarkers {
     }
   }
 
-  /** In the order of their producers' next batches, without those that the source aborts. Undefined: the gaps before one are too short. */
+  /**
+   * Sorts the transactions by their producers' next batches, without those that the source aborts. Returns undefined if the gaps before one
+   * are too short.
+   */
   async #orderByUrgency(removed: readonly OpenTransaction[]): Promise<OpenTransaction[] | undefined> {
     const unseen = new Map(removed.map((open) => [open.producerId, open]));
     const ordered: OpenTransaction[] = [];
@@ -113,7 +118,7 @@ export class LostMarkers {
     return undefined;
   }
 
-  /** At least one batch, each of which ends behind the one before. */
+  /** Reads at least one batch. Each batch ends after the previous one. */
   async #read(offset: number): Promise<CopiedBatch[]> {
     const context = { crc32c: this.#options.crc32c, largestBatchBytes: Number.POSITIVE_INFINITY };
     const records = await this.#turns.fetchAt(offset);

@@ -12,7 +12,7 @@ import { observeCopies } from "./copy-metrics.ts";
 import type { FetcherBudget } from "./fetcher.ts";
 import { LinkCopier } from "./link-copier.ts";
 
-/** Before `catchUp` looks again at partitions that could not be asked for. */
+/** The pause before `catchUp` retries the partitions whose end offsets could not be requested. */
 const CATCH_UP_PAUSE_MS = 25;
 
 export class OwnedCopies implements LocalCopies {
@@ -96,7 +96,7 @@ export class OwnedCopies implements LocalCopies {
     return [...reached].filter(({ phase }) => phase !== "ended" && phase !== "stopped").map((copy) => this.#describe(copy));
   }
 
-  /** Asks for the ends beside the long polls. A poll returns by itself if the source has more. */
+  /** Requests the end offsets alongside the long polls. A long poll returns by itself if the source has more records. */
   async #reachEnds(copies: readonly CopiedPartition[], reached: Set<CopiedPartition>, endMs: number): Promise<void> {
     const { clock } = this.#options;
     const copier = this.#copiers.get(copies[0]!.entry.link);

@@ -27,7 +27,9 @@ interface CatchUpRequest {
 export const LINK_REPORT = peerCall<{ readonly link: string }, readonly PartitionCopy[]>("link-report");
 export const LINK_CATCH_UP = peerCall<CatchUpRequest, readonly PartitionCopy[]>("link-catch-up");
 
-/** The share of a deadline that an owner may use. Its response names the partitions that have caught up, and must still arrive. */
+/**
+ * The fraction of a deadline that a leader may use. Its response names the partitions that have caught up, and must still arrive in time.
+ */
 const OWNER_SHARE = 0.9;
 
 export class PeerCopies implements ClusterCopies {

@@ -14,19 +14,19 @@ import type { CopiedPartition } from "./copied-partition.ts";
 import { invalidAnswer, toOffset } from "./copy-context.ts";
 import { MISSING_AT_SOURCE } from "./stops.ts";
 
-/** Has every partition that was asked for. */
+/** The map has an entry for every requested partition. */
 export type Answers<Value> = Map<CopiedPartition, Value | Trouble>;
 
 export interface SourceLeader {
   readonly nodeId: number;
   readonly epoch: number;
-  /** null: the source has no topic ids. */
+  /** The topic id is null if the source has no topic ids. */
   readonly topicId: string | null;
 }
 
-/** A longer throttle time is taken for a fault of the source. */
+/** The maximum throttle time that is accepted. A longer one is taken for a fault of the source. */
 export const MAX_THROTTLE_MS = 300_000;
-/** A source may have to load the records first. */
+/** The limits of a small fetch. It waits, because a source may have to load the records first. */
 const SMALL_FETCH = { maxWaitMs: 500, maxBytes: 256 * 1024, partitionMaxBytes: 256 * 1024, isCommitted: false };
 
 export function sourceTrouble(errorCode: number, copy: CopiedPartition): Trouble {
@@ -49,7 +49,10 @@ export class SourceQuestions {
     this.#clock = clock;
   }
 
-  /** Only for the figures, so a failure counts as no gaps. A new gap comes with a leader epoch, which makes a copy ask again. */
+  /**
+   * Reads the source's offset gaps. They only serve the statistics, so a failure counts as no gaps. A new gap comes with a leader epoch,
+   * which makes a copy ask again.
+   */
   async noteGaps(nodeId: number, ends: ReadonlyMap<CopiedPartition, number | Trouble>): Promise<void> {
     const long = [...ends].flatMap(([copy, end]) => (typeof end === "number" && end >= GAP_STEP ? [copy] : []));
     for (const [topicId, copies] of Map.groupBy(long, ({ entry }) => entry.sourceTopicId)) {
@@ -86,7 +89,7 @@ export class SourceQuestions {
     return collect(copies, rows, ({ offset }) => toOffset(offset) ?? invalidAnswer(`the offset ${offset}`));
   }
 
-  /** Where each epoch ends at the source. -1: the source does not know. */
+  /** Returns where each leader epoch ends at the source, or -1 if the source does not know. */
   async findEpochEnds(nodeId: number, epochs: ReadonlyMap<CopiedPartition, number>): Promise<Answers<number>> {
     const copies = [...epochs.keys()];
     if (copies.length === 0) return new Map();
@@ -104,7 +107,7 @@ export class SourceQuestions {
     return collect(copies, rows, ({ endOffset }) => toOffset(endOffset) ?? -1);
   }
 
-  /** Some batches from `offset` on, unchecked. */
+  /** Fetches some batches from `offset` on, without validating them. */
   async fetchAt(copy: CopiedPartition, offset: number): Promise<Uint8Array> {
     const ask = { ...SMALL_FETCH, topic: copy.topic, offsets: [[copy.partition, BigInt(offset)] as const] };
     const [row] = (await this.#ask(() => fetchFrom(this.#client, copy.leader.nodeId, ask))).partitions;
@@ -128,7 +131,7 @@ export class SourceQuestions {
   }
 }
 
-/** By `CopiedPartition.name`. */
+/** Indexes the rows by `CopiedPartition.name`. */
 function indexRows<Row>(topics: readonly (readonly [string | null, readonly (readonly [number, Row])[]])[]): Map<string, Row> {
   return new Map(topics.flatMap(([name, rows]) => rows.map(([partition, row]) => [`${name}-${partition}`, row] as const)));
 }

@@ -15,7 +15,7 @@ export class StableEnds {
 
   /** Called once for each response, before its batches are appended. */
   advance(log: Pick<PartitionLog, "logEndOffset" | "settleCopiedBelow">, highWatermark: number): void {
-    // A new leader may report a lower one.
+    // A new leader may report a lower high watermark.
     this.#highestEnd = Math.max(this.#highestEnd, highWatermark);
     if (log.logEndOffset >= this.#waitsForOffset) {
       log.settleCopiedBelow(this.#waiting);

@@ -4,7 +4,7 @@ import type { CopiedPartition } from "./copied-partition.ts";
 
 type CopiedTopic = Pick<CopiedPartition, "entry" | "topic">;
 
-/** The problem of a partition that the source does not know. */
+/** The problem code of a partition that the source does not know. */
 export const MISSING_AT_SOURCE = "source-topic-missing";
 const DELETED_AT_SOURCE = "source-deleted";
 

@@ -27,11 +27,11 @@ export interface FormerOwnersOptions {
 
 interface OutcomesRequest {
   readonly partitions: readonly StreamId[];
-  /** They have another owner in this slot. */
+  /** The metadata log slot in which these partitions have another leader. */
   readonly slot: number;
 }
 
-/** The response says for each partition how many milliseconds a batch may still take to the source. */
+/** The response says for each partition how many milliseconds a batch may still take to reach the source. */
 export const LINK_DOUBTS = peerCall<OutcomesRequest, readonly number[]>("link-doubts");
 
 const ANSWER_WITHIN_MS = 2_000;

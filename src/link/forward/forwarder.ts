@@ -33,30 +33,30 @@ export interface Forward {
   readonly entry: LinkedTopic;
   readonly topicName: string;
   readonly log: PartitionLog;
-  /** Its bytes are not used once the outcome is known. */
+  /** The batch's bytes are not used once the outcome is known. */
   readonly batch: CheckedBatch;
-  /** Asked just before it is sent. */
+  /** This is called just before the batch is sent. */
   isWanted(): boolean;
-  /** Called as soon as it has failed, before a later batch is sent. */
+  /** This is called as soon as the batch has failed, before a later batch is sent. */
   onFailure(): void;
 }
 
 /** The limit for batches that wait for the source or the copy. A request that finds less in use may exceed it. */
 export const MAX_FORWARDED_BYTES = 32 * 1024 * 1024;
 export const MOVE_WAIT_MS = 1_000;
-/** A promotion ends after 10 s. */
+/** The maximum wait for unfinished batches during a promotion, which ends after 10 s. */
 const PROMOTION_WAIT_MS = 10_000;
-/** Also when the producer's time is over, because its retry could be written twice. */
+/** The minimum wait for a batch to be copied back. It applies even after the producer's timeout, because a retry could be written twice. */
 const LEAST_COPY_WAIT_MS = 1_000;
 
 export class Forwarder {
-  /** The cluster has or had a link. Otherwise Produce asks nothing here. */
+  /** Whether the cluster has or had a link. Otherwise Produce does not call the forwarder. */
   isInUse = false;
   readonly #options: ForwarderOptions;
   readonly #routes: SourceRoutes;
   readonly #metrics: ForwardMetrics;
   readonly #unknown = new UnknownOutcomes();
-  /** By topic id: the batches that have no response from the source, or none to the producer. */
+  /** The batches that the source has not acknowledged, or whose producer has no response yet, by topic id. */
   readonly #unfinished = new Map<string, Map<Promise<unknown>, number>>();
   readonly #moving = new Set<StreamKey>();
   #change: PromiseWithResolvers<void> | undefined;
@@ -97,7 +97,10 @@ export class Forwarder {
     return this.#change.promise;
   }
 
-  /** The batches of one request, of partitions that follow. `closed` stands for the client's connection. No outcome rejects. */
+  /**
+   * Forwards the batches of one request, whose partitions are caught up with the source. `closed` stands for the client's connection. No
+   * outcome rejects.
+   */
   forward(forwards: readonly Forward[], closed: AbortSignal, timeoutMs: number): Promise<ForwardOutcome>[] {
     const begun = forwards.map((forward) => this.#begin(forward, timeoutMs));
     for (const [link, ofLink] of Map.groupBy(begun, ({ link }) => link)) {
@@ -107,14 +110,14 @@ export class Forwarder {
     return begun.map(({ outcome }) => outcome);
   }
 
-  /** For a batch that could not be forwarded at all. */
+  /** Counts a batch that could not be forwarded at all. */
   countRefusal(link: string, topicName: string, failure: ForwardFailure): void {
     this.#metrics.count(link, topicName, failure, 0, 0);
   }
 
   /**
-   * Holds new batches of these partitions until the function that it resolves with is called, and waits a short time for the forwarded ones.
-   * A producer without idempotence would repeat those at the next owner. Undefined: none of the partitions is a copy.
+   * Holds new batches of these partitions until the function that it resolves with is called, and waits a short time for the forwarded
+   * ones. A producer without idempotence would repeat those at the next owner. Returns undefined if none of the partitions is a copy.
    */
   holdForMove(partitions: readonly StreamId[]): Promise<() => void> | undefined {
     const { metadata, clock } = this.#options;
@@ -128,7 +131,10 @@ export class Forwarder {
     });
   }
 
-  /** Another process may have forwarded batches of the topic. The result replaces the time for which they may still arrive. */
+  /**
+   * Notes that another process may have forwarded batches of the topic. The returned function corrects the time for which they may still
+   * arrive.
+   */
   inheritUnknownOutcome(topicId: string): (doubtMs: number) => void {
     const key = Symbol();
     const set = (doubtMs: number): void => this.#unknown.set(topicId, key, doubtMs, this.#options.clock.monotonicMs());
@@ -136,7 +142,10 @@ export class Forwarder {
     return set;
   }
 
-  /** For the partition's next owner. An unanswered batch stays on its connection until that times out, and its outcome is unknown from then. */
+  /**
+   * Tells the partition's next leader how long a forwarded batch may still reach the source. An unanswered batch stays on its connection
+   * until that times out, and its outcome is unknown from then.
+   */
   getHandedDoubtMs(id: StreamId): number {
     return this.#listUnfinished(id).length > 0 ? SOURCE_ANSWER_MS + UNKNOWN_OUTCOME_MS : this.#getDoubtMs(id.topicId);
   }
@@ -183,7 +192,7 @@ export class Forwarder {
       answered.resolve(said);
     };
     const leftMs = (): number => Math.max(LEAST_COPY_WAIT_MS, begunMs + timeoutMs - clock.monotonicMs());
-    // A batch that was sent waits for its connection's timeout. Otherwise the source could append it behind the producer's later batches.
+    // A batch that was sent waits for its connection's timeout. Otherwise the source could append it after the producer's later batches.
     const giveUp = (): ForwardOutcome | Promise<ForwardOutcome> => {
       if (isSent) return answered.promise;
       isOver = true;
@@ -223,7 +232,7 @@ export class Forwarder {
     ofTopic.set(done, partition);
   }
 
-  /** `endBefore`: the copy's end when the batch was forwarded. */
+  /** `endBefore` is the copy's log end offset when the batch was forwarded. */
   async #awaitCopy({ log, batch }: Forward, said: ForwardOutcome, endBefore: number, leftMs: number): Promise<ForwardOutcome> {
     if (said.kind !== "written" && said.kind !== "duplicate") return said;
     // A source that has lost records, or has a new topic, assigns offsets at which the copy has other records.

@@ -10,9 +10,9 @@ export interface ForwardFailure {
 
 export type ForwardOutcome =
   | { readonly kind: "written"; readonly baseOffset: number; readonly logAppendTimeMs: bigint }
-  /** The source had it already, and does not say where. */
+  /** The source already had the batch, and does not report its offset. */
   | { readonly kind: "duplicate" }
-  /** It is about the batch or its producer, so the producer receives it. */
+  /** The error concerns the batch or its producer, so the producer receives it. */
   | { readonly kind: "refused"; readonly answer: PartitionProduceResponse }
   | ForwardFailure;
 
@@ -34,7 +34,10 @@ const ABOUT_THE_BATCH: ReadonlySet<number> = new Set([
 
 const LACKS_RIGHT: ReadonlySet<number> = new Set([ErrorCodes.TOPIC_AUTHORIZATION_FAILED, ErrorCodes.CLUSTER_AUTHORIZATION_FAILED]);
 
-/** NOT_LEADER_OR_FOLLOWER is not among them. Kafka also sends it for a batch that a former leader has appended. */
+/**
+ * The errors that prove that the source has not appended the batch. NOT_LEADER_OR_FOLLOWER is not among them. Kafka also sends it for a
+ * batch that a former leader has appended.
+ */
 const BEFORE_THE_APPEND: ReadonlySet<number> = new Set([
   ErrorCodes.NOT_ENOUGH_REPLICAS,
   ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION,
@@ -54,7 +57,7 @@ export const isFailure = (outcome: ForwardOutcome): outcome is ForwardFailure =>
 
 const shorten = (text: string): string => text.slice(0, MAX_MESSAGE_CHARACTERS);
 
-/** Undefined: the source has left the partition out. */
+/** `answer` is undefined if the source has left the partition out. */
 export function readSourceAnswer(answer: PartitionProduceResponse | undefined, recordCount: number): ForwardOutcome {
   if (answer === undefined) return unknown("the source has not responded for this partition");
   const { errorCode, baseOffset, logAppendTimeMs } = answer;

@@ -15,18 +15,20 @@ export interface ChannelBatch {
   readonly sourceTopicId: string | null;
   readonly partition: number;
   readonly recordCount: number;
-  /** Called at the moment of sending, and the bytes are copied at once. Undefined: the batch must not be sent any more. */
+  /**
+   * This is called at the moment of sending, and the bytes are copied at once. It returns undefined if the batch must no longer be sent.
+   */
   takeBytes(): Uint8Array | undefined;
-  /** Called once. `isInTransit`: the source has not responded, so the batch may still arrive there. */
+  /** This is called once. `isInTransit` says that the source has not responded, so the batch may still arrive there. */
   settle(outcome: ForwardOutcome, isInTransit?: boolean): void;
 }
 
-/** For the source's replicas. It is below the time for which the connection waits for a response. */
+/** The Produce timeout, for which the source waits for its replicas. It is below the connection's request timeout. */
 const SOURCE_TIMEOUT_MS = 10_000;
 const FIRST_WITH_TOPIC_IDS = 13;
 
 export class SourceChannel {
-  /** By the monotonic clock. */
+  /** When the channel was last used, by the monotonic clock. */
   usedMs = 0;
   readonly #opening: Promise<ClientConnection | Trouble>;
   #opened: ClientConnection | Trouble | undefined;
@@ -44,7 +46,7 @@ export class SourceChannel {
     return this.#opened !== undefined && (this.#opened instanceof Error || !this.#opened.isOpen);
   }
 
-  /** One request. No two batches are of one partition. Rejects only for a bug. */
+  /** Sends the batches in one request. Each must be for a different partition. Rejects only for a bug. */
   async send(batches: readonly ChannelBatch[]): Promise<void> {
     this.#unanswered++;
     try {

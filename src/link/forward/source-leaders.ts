@@ -5,9 +5,9 @@ import type { KafkaClient } from "../../client/kafka-client.ts";
 import { ErrorCodes, errorInfo } from "../../protocol/error-codes.ts";
 import { ZERO_UUID } from "../../protocol/reader.ts";
 
-/** The source is not asked more often for one topic, however many producers retry. */
+/** The minimum interval between Metadata requests for one topic, however many producers retry. */
 const LEAST_AGE_MS = 100;
-/** A source that is a Weir may name a relay, which need not stay the best way. */
+/** The maximum age of cached leaders. A Weir source may name a relay, which need not stay the best route. */
 const MAX_AGE_MS = 300_000;
 
 interface TopicLeaders {
@@ -32,7 +32,7 @@ export class SourceLeaders {
     this.#clock = clock;
   }
 
-  /** A text says why there is no leader. Rejects with a Trouble. */
+  /** Finds the partition's leader. A string result says why there is none. Rejects with a Trouble. */
   async find(topic: string, sourceTopicId: string | null, partition: number): Promise<Place | string> {
     const { errorCode, topicId, places } = await this.#ask(topic);
     const isOther = sourceTopicId !== null && topicId !== ZERO_UUID && topicId !== sourceTopicId;
@@ -48,7 +48,7 @@ export class SourceLeaders {
     if (asked !== undefined) asked.isStale = true;
   }
 
-  /** The caller closes it. Rejects with a Trouble. */
+  /** Opens a connection, which the caller must close. Rejects with a Trouble. */
   async connect(place: Place): Promise<ClientConnection> {
     const { options } = this.#client;
     return options.openConnection?.(place) ?? ClientConnection.open(place, options);

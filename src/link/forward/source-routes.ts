@@ -20,14 +20,14 @@ export interface SourceRoutesOptions {
   readonly onBug: (error: unknown) => void;
 }
 
-/** The limit for one broker, to all sources. */
+/** The maximum number of connections from one broker to all sources. */
 export const MAX_CHANNELS = 2_000;
 export const IDLE_MS = 30_000;
 const SWEEP_MS = 1_000;
 
 interface Queue {
   turn: Promise<void>;
-  /** Requests that are being routed. */
+  /** The number of requests that are being routed. */
   routing: number;
   readonly channels: Map<string, SourceChannel>;
   readonly pins: Map<string, { readonly channel: SourceChannel; count: number }>;
@@ -35,7 +35,7 @@ interface Queue {
 
 interface Source {
   readonly leaders: SourceLeaders;
-  /** By the signal of the client's connection. */
+  /** The queues, by the abort signal of the client's connection. */
   readonly queues: Map<AbortSignal, Queue>;
   usedMs: number;
 }
@@ -44,7 +44,7 @@ export class SourceRoutes {
   readonly #options: SourceRoutesOptions;
   readonly #tasks: PeriodicTasks;
   readonly #sweeping: PeriodicTask;
-  /** By name and address. One that `weir link update` has replaced stays until it is idle. */
+  /** The sources, by name and address. One that `weir link update` has replaced stays until it is idle. */
   readonly #sources = new Map<string, Source>();
   #channelCount = 0;
 

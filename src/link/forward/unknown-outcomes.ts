@@ -5,18 +5,18 @@
 import type { BatchProducer } from "../../partition/batch/batch-validation.ts";
 import type { StreamId } from "../../storage/types.ts";
 
-/** By then the source has handled or dropped what a closed connection has left there. */
+/** How long a batch's outcome stays unknown. By then the source has handled or dropped what a closed connection has left there. */
 export const UNKNOWN_OUTCOME_MS = 15_000;
 
 const ANSWERED = "answered";
 const WITHOUT_ID = "plain";
 
 export class UnknownOutcomes {
-  /** By topic id, and then by partition and by what ends the wait early. The values are the monotonic times at which they end. */
+  /** The monotonic times at which the waits end. They are keyed by topic id, and then by partition and by what ends the wait early. */
   readonly #topics = new Map<string, Map<string | symbol, number>>();
   #sweepAtMs = 0;
 
-  /** `isInTransit`: the source has not responded. Otherwise it has the batch in its log or never will. */
+  /** `isInTransit` says that the source has not responded. Otherwise the source has the batch in its log, or never will. */
   note({ topicId, partition }: StreamId, batch: BatchProducer, isInTransit: boolean, nowMs: number): void {
     this.set(topicId, `${partition} ${isInTransit ? nameOf(batch) : ANSWERED}`, UNKNOWN_OUTCOME_MS, nowMs);
   }
@@ -42,7 +42,7 @@ export class UnknownOutcomes {
     if (batch.producerId >= 0) entries.delete(`${partition} ${nameOf(batch)}`);
   }
 
-  /** 0: the topic has none. */
+  /** Returns how long a batch of unknown outcome may still arrive, or 0 if the topic has none. */
   getLeftMs(topicId: string, nowMs: number): number {
     const entries = this.#topics.get(topicId);
     let leftMs = 0;

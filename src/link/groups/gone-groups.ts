@@ -16,7 +16,7 @@ export interface GoneGroupsOptions {
   readonly sender: OrderSender;
 }
 
-/** `listed`: all groups of the source. Rejects with a Trouble. */
+/** `listed` has all groups of the source. Rejects with a Trouble. */
 export async function forgetGoneGroups(options: GoneGroupsOptions, link: string, listed: ReadonlyMap<string, unknown>): Promise<void> {
   const { clock, config, metadata, sender } = options;
   const expiredMs = clock.earliestWallMs() - config.getNumber("offsets.retention.minutes") * 60_000;

@@ -5,7 +5,7 @@ import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import type { SourceOffset } from "./source-groups.ts";
 
 export interface CopiedOffset extends SourceOffset {
-  /** The link controller saw the source lower it, or does not know the former offset. */
+  /** Whether the offset may be lowered, because the link controller saw the source lower it, or does not know the former offset. */
   readonly mayLower?: true;
 }
 
@@ -19,7 +19,10 @@ export type GroupOrder = { readonly groupId: string } & (
   | { readonly op: "copy"; readonly revision: number; readonly isShare: boolean; readonly offsets: readonly CopiedOffset[] }
   /** A moved group runs at the source again, with these offsets. Without `topics`, those of the offsets are meant. */
   | { readonly op: "give-back"; readonly isShare: boolean; readonly offsets: readonly SourceOffset[]; readonly topics?: readonly string[] }
-  /** Deletes the copied offsets of these topics, and the group with its entry if nothing is left. Without `topics`: all, if the group is gone. */
+  /**
+   * Deletes the copied offsets of these topics, and the group with its entry if nothing is left. Without `topics`, it deletes all offsets
+   * if the group is gone.
+   */
   | { readonly op: "forget"; readonly topics?: readonly string[] }
   /** Moves the group in the topics that were switched. Only release 0.1.3 sends it. */
   | { readonly op: "release"; readonly topics: readonly string[] }
@@ -29,7 +32,7 @@ export interface OrderResult {
   /** Why the order was not carried out. */
   readonly refusal?: string;
   readonly presence?: GroupPresence;
-  /** A topic was not noted, because the group here is this cluster's own in it. */
+  /** Whether a topic was not recorded, because the local group reads it independently of the link. */
   readonly isTaken?: true;
 }
 
@@ -39,7 +42,7 @@ export interface GroupOrders {
 }
 
 export interface GroupResults {
-  /** In the order of the request. */
+  /** The results, in the order of the request. */
   readonly results: readonly OrderResult[];
   /** The link's groups that this coordinator has held lately, for another reason than their members at the source. */
   readonly holds: readonly LinkProblem[];

@@ -8,7 +8,10 @@ export type GroupMetadata = Pick<ClusterMetadata, "image" | "alterConfigs">;
 const WRITE_MS = 5_000;
 const ENTRIES_PER_CHANGE = 500;
 
-/** Undefined removes an entry. One that is no longer as in `seen` stays as it is, so callers read the image afterwards. Rejects with a Trouble. */
+/**
+ * Writes group entries. An undefined value removes one. An entry that has changed since `seen` stays as it is, so callers read the image
+ * afterwards. Rejects with a Trouble.
+ */
 export async function writeEntries(
   metadata: GroupMetadata,
   seen: ImageView,

@@ -52,7 +52,7 @@ interface Outcome {
   readonly atMs: number;
   /** The token of the linked topics when the attempt began. */
   readonly token: object;
-  /** Undefined: the source has no such group. */
+  /** Why the group is held. It is undefined if the source has no such group. */
   readonly hold: Trouble | undefined;
 }
 
@@ -61,9 +61,9 @@ export class GroupHolds implements GroupGate {
   readonly #writer: GroupWriter;
   readonly #mover: GroupMover;
   readonly #getLinks = LINKS.derive(listLinks);
-  /** By link, group and topics, as the outcomes. */
+  /** The running attempts. Like the outcomes, they are keyed by link, group and topics. */
   readonly #attempts = new Map<string, { readonly token: object; readonly outcome: Promise<Trouble | undefined> }>();
-  /** Oldest first. */
+  /** The recent outcomes, oldest first. */
   readonly #outcomes = new Map<string, Outcome>();
 
   constructor(options: GroupMoverOptions) {
@@ -99,7 +99,7 @@ export class GroupHolds implements GroupGate {
     return use === "commit" ? "unknown-member" : "non-empty-group";
   }
 
-  /** Gives the reason why the group must still wait. */
+  /** Returns the reason why the group must still wait. */
   async #admit(request: Request, local: LocalGroup): Promise<Trouble | undefined> {
     await this.#writer.tryAwaitChanges(request.groupId);
     for (const link of this.#listConcerned(request, local)) {
@@ -111,8 +111,8 @@ export class GroupHolds implements GroupGate {
   }
 
   /**
-   * The links whose source may have offsets or members that the request depends on. Without `local` there may be too many.
-   * `countsUnknown`: also for topics in which the group has no state.
+   * Returns the links whose source may have offsets or members that the request depends on. Without `local` it may return too many. With
+   * `countsUnknown`, topics in which the group has no state count too.
    */
   #listConcerned({ groupId, use, topics }: Request, local?: LocalGroup, countsUnknown = true): readonly Link[] {
     const { image } = this.#options.metadata;

@@ -33,7 +33,7 @@ export interface GroupMoverOptions extends GroupWriterOptions {
 }
 
 export const MEMBERS_AT_SOURCE = "link-group-at-source";
-/** After a switch the source may be off. */
+/** The timeout for reading a group's last offsets. After a switch the source may be shut down. */
 const LAST_COPY_MS = 5_000;
 
 const hold = (code: string, message: string, remedy: string): Trouble => new Trouble({ code, message, remedy, retryable: true });
@@ -48,8 +48,8 @@ export class GroupMover {
   }
 
   /**
-   * `used` may name topics in which the group has moved. False: the source has no such group for the link's topics, so nothing was stored.
-   * Rejects with a Trouble that says why the group must wait.
+   * `used` may name topics in which the group has moved. Returns false, and stores nothing, if the source has no such group for the link's
+   * topics. Rejects with a Trouble that says why the group must wait.
    */
   async move(link: Link, groupId: string, used: UsedTopics): Promise<boolean> {
     const { clock, metadata, pool } = this.#options;
@@ -91,7 +91,7 @@ export class GroupMover {
     return true;
   }
 
-  /** Gives the topics that have caught up. */
+  /** Returns the topics that have caught up. */
   async #awaitReady(link: Link, group: SourceGroup, names: readonly string[]): Promise<ReadonlySet<string>> {
     const { metadata, pool, clusterCopies } = this.#options;
     const { groupId, memberCount, unstableTopics } = group;

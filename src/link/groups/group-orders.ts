@@ -22,7 +22,10 @@ const CALL_MS = 10_000;
 const HOLDS_MS = 1_000;
 const BYTES_PER_CALL = 512 * 1024;
 const FIELD_BYTES = 128;
-/** A shard that nobody has used yet is loaded by the first order, and a coordinator's image can lag behind the link controller's. */
+/**
+ * These refusals are transient. A shard that nobody has used yet is loaded by the first request, and a coordinator's image can lag behind
+ * the link controller's.
+ */
 const PASSING = new Set(["loading", "not-coordinator", "not-available", "moved"]);
 const RETRY_PAUSES_MS = [100, 400];
 
@@ -39,7 +42,7 @@ export class OrderSender {
     this.#options = options;
   }
 
-  /** One order for each group. Every group has a result. */
+  /** Sends the orders, one for each group. Every group gets a result. */
   async send(link: string, orders: readonly GroupOrder[]): Promise<ReadonlyMap<string, OrderResult>> {
     const results = new Map<string, OrderResult>();
     await this.#sendOnce(link, orders, results);

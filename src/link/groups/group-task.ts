@@ -35,7 +35,7 @@ export interface GroupTaskOptions extends GoneGroupsOptions {
 interface Memory {
   readonly revision: number;
   topics: readonly string[];
-  /** As the source had them when they were last copied. */
+  /** The offsets as the source had them when they were last copied. */
   readonly copied: Map<string, SourceOffset>;
   polls: number;
 }
@@ -55,7 +55,7 @@ const MAX_NAMES = 10;
 /** Unchanged offsets are sent again after this number of polls, because a lost WAL removes them here. */
 const POLLS_PER_RENEWAL = 12;
 
-/** One problem for each of the first groups, because the status shows a client only the groups that it may describe. */
+/** Creates one problem for each of the first groups, because the status shows a client only the groups that it may describe. */
 function listProblems(groupIds: readonly string[], { code, message, remedy }: LinkProblem | Trouble): LinkProblem[] {
   const common = { code, ...(remedy === undefined ? {} : { remedy }) };
   const named = groupIds.slice(0, MAX_NAMES).map((group) => ({ ...common, group, message: `Group ${group}: ${message}.` }));
@@ -69,7 +69,7 @@ function describeFailure(trouble: Trouble, subject: string): LinkProblem {
 
 export class GroupTask implements LinkTask, SwitchedGroups {
   readonly #options: GroupTaskOptions;
-  /** By link, and then by group id. */
+  /** What earlier polls have seen, by link and then by group id. */
   readonly #memories = new Map<string, { readonly createdAtMs: number; readonly groups: Map<string, Memory> }>();
 
   constructor(options: GroupTaskOptions) {
@@ -114,7 +114,10 @@ export class GroupTask implements LinkTask, SwitchedGroups {
     return groups.get(groupId)!;
   }
 
-  /** Gives the warnings. Of the switched topics only `promoted` count, because later the source may have its offsets from this cluster. */
+  /**
+   * Records the source's groups, and returns the warnings. Of the switched topics only `promoted` count, because later the source may have
+   * its offsets from this cluster.
+   */
   async #note(link: Link, groups: ReadonlyMap<string, SourceGroup>, promoted: readonly string[]): Promise<LinkProblem[]> {
     const { metadata, sender } = this.#options;
     const { image } = metadata;
@@ -144,7 +147,10 @@ export class GroupTask implements LinkTask, SwitchedGroups {
     );
   }
 
-  /** For groups whose members at the source read topics in which they have moved. Gives the warnings for those that stay so. */
+  /**
+   * Follows the source again for groups whose members there read topics in which they have moved. Returns warnings for the groups that stay
+   * split.
+   */
   async #giveBack(link: Link, groups: ReadonlyMap<string, SourceGroup>): Promise<LinkProblem[]> {
     const { metadata, sender } = this.#options;
     const listSplit = () =>
@@ -169,7 +175,7 @@ export class GroupTask implements LinkTask, SwitchedGroups {
     );
   }
 
-  /** `before`: the entries at the time when `groups` were read. Gives the problems. */
+  /** Copies the offsets, and returns the problems. `before` has the entries from the time when `groups` were read. */
   async #copy(link: Link, groups: ReadonlyMap<string, SourceGroup>, before: ReadonlyMap<string, LinkedGroup>): Promise<LinkProblem[]> {
     const { metadata, sender, clusterCopies } = this.#options;
     const { image } = metadata;
@@ -213,7 +219,7 @@ export class GroupTask implements LinkTask, SwitchedGroups {
     await sender.send(link.name, deletions);
     return [...refused].flatMap(([refusal, groupIds]) => listProblems(groupIds, offsetsRefused(refusal)));
 
-    /** By topic id, because a topic that is linked again has lost its offsets. */
+    /** The key uses the topic id, because a topic that is linked again has lost its offsets. */
     function keyOf({ topic, partition }: SourceOffset): string {
       return `${partition}:${image.getTopic(topic)?.topicId}`;
     }

@@ -47,8 +47,8 @@ export function isOfOtherLink(image: ImageView, entry: LinkedGroup | undefined, 
 type TopicState = LinkedState | "waiting" | undefined;
 
 /**
- * "waiting": the link will create the topic if the source has it. Undefined: it is none of the link's topics. A resync changes the state only
- * when it is finished.
+ * Returns "waiting" if the link will create the topic once the source has it, and undefined if it is not one of the link's topics. A resync
+ * changes the state only when it is finished.
  */
 export function getTopicState(image: ImageView, link: Link, name: string): TopicState {
   const topic = image.getTopic(name);
@@ -63,18 +63,18 @@ export function isCopied(image: ImageView, link: Link, name: string): boolean {
   return state === "copying" || state === "promoting" || state === "stopped";
 }
 
-/** The source may have offsets that the group needs before it reads the topic here. */
+/** Whether the source may have offsets that the group needs before it reads the topic here. */
 export function isOpen(topicState: TopicState, groupState: GroupTopicState | undefined): boolean {
   if (topicState === undefined) return false;
   return topicState === "promoted" || topicState === "failed-over" ? isFollowed(groupState) : groupState !== "moved";
 }
 
-/** Those that the link has created, each once. */
+/** Returns the topics among `names` that the link has created, each once. */
 export function findTopics(image: ImageView, link: Link, names: readonly string[]): TopicView[] {
   return [...new Set(names)].flatMap((name) => (getTopicState(image, link, name) === undefined ? [] : (image.getTopic(name) ?? [])));
 }
 
-/** The link's topics in which the group has one of the chosen states. */
+/** Returns the link's topics in which the group has one of the chosen states. */
 export function listGroupTopics(
   image: ImageView,
   link: Link,
@@ -91,7 +91,7 @@ export function hasCopies(image: ImageView, link: Link): boolean {
   return listLinkedTopics(image, link.name).values().some(hasOnlyCopies);
 }
 
-/** For the status. An entry of release 0.1.3 does not tell its topics. */
+/** Describes a group for the link's status. An entry of release 0.1.3 does not tell its topics. */
 export function describeGroupStates(image: ImageView, link: Link, groupId: string): Partial<LinkedGroupStatus> {
   const entry = findLinkedGroup(image, groupId);
   if (entry?.topics === undefined) return entry === undefined ? {} : { state: entry.state };
@@ -105,7 +105,7 @@ export function isStreamsTopic(groupId: string, name: string): boolean {
 }
 
 /**
- * Waits until every topic that is past its backfill has what the source had before this call, and gives their names. Offsets that were
+ * Waits until every topic that is past its backfill has what the source had before this call, and returns their names. Offsets that were
  * read before then do not run ahead of what their group has written. Rejects with Trouble "link-copy-behind".
  */
 export async function catchUpTopics(image: ImageView, link: Link, copies: ClusterCopies): Promise<ReadonlySet<string>> {
@@ -140,7 +140,10 @@ function countByTopic(copies: readonly PartitionCopy[]): (topicId: string) => nu
   return (topicId) => byTopic.get(topicId)?.length ?? 0;
 }
 
-/** Those of topics that have caught up or are promoted. Beyond a promoted topic's end at the switch, the two logs have different records. */
+/**
+ * Picks the offsets of topics that have caught up or are promoted. Beyond a promoted topic's end at the switch, the two logs have different
+ * records.
+ */
 export function pickOffsets(image: ImageView, link: Link, offsets: readonly SourceOffset[], caughtUp: ReadonlySet<string>): SourceOffset[] {
   return offsets.flatMap((each) => {
     const topic = image.getTopic(each.topic);

@@ -45,27 +45,27 @@ interface Turn {
   readonly image: ImageView;
   readonly entry: LinkedGroup | undefined;
   readonly local: LocalGroup;
-  /** The change edits them, and then stores them. */
+  /** The group's state in each topic. The change edits them, and then stores them. */
   readonly states: Map<string, GroupTopicState>;
-  /** Undefined removes the entry. False: another broker has changed it meanwhile. */
+  /** Stores the entry, or removes it if `fields` is undefined. Returns false if another broker has changed it meanwhile. */
   store(fields: Partial<LinkedGroup> | undefined): Promise<boolean>;
 }
 
 export class GroupWriter {
   readonly #options: GroupWriterOptions;
-  /** By group id: the end of its last change. */
+  /** The promise of each group's last change, by group id. */
   readonly #changes = new Map<string, Promise<unknown>>();
 
   constructor(options: GroupWriterOptions) {
     this.#options = options;
   }
 
-  /** Undefined: no change of the group's entry is under way. */
+  /** Returns undefined if no change of the group's entry is in progress. */
   tryAwaitChanges(groupId: string): Promise<unknown> | undefined {
     return this.#changes.get(groupId);
   }
 
-  /** Gives the reason of a rejection. The offsets of other topics are stored all the same. */
+  /** Commits copied offsets, and returns the reason if any are rejected. The offsets of other topics are stored all the same. */
   copy(link: Link, { groupId, revision, isShare, offsets }: Order<"copy">): Promise<string | undefined> {
     return this.#options.groups.withShard(groupId, async (shard) => {
       const { image } = this.#options.metadata;
@@ -86,8 +86,8 @@ export class GroupWriter {
   }
 
   /**
-   * Begins to follow the source in the copies among `names` that have no state. False: one is left alone, because the group here has begun it by
-   * itself. `isNeeded`: a group without such topics gets an entry too. Rejects with a Trouble.
+   * Begins to follow the source's offsets in the copies among `names` that have no state. Returns false if one is skipped, because the
+   * local group has begun to read it by itself. With `isNeeded`, a group without such topics gets an entry too. Rejects with a Trouble.
    */
   note(link: Link, groupId: string, names: readonly string[], isShare: boolean, isNeeded = false): Promise<boolean> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
@@ -109,7 +109,7 @@ export class GroupWriter {
     });
   }
 
-  /** It does nothing if the group was resynced or returned meanwhile. Rejects with a Trouble. */
+  /** Moves the group to this cluster, unless it was resynced or returned meanwhile. Rejects with a Trouble. */
   move(link: Link, groupId: string, { revision, topics: wanted, isShare, offsets, cause }: Move): Promise<void> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
       if (isOfOtherLink(image, entry, link) || (entry?.revision ?? 0) !== revision) return;
@@ -162,7 +162,7 @@ export class GroupWriter {
     });
   }
 
-  /** The offsets go first, because offsets without a state count as this cluster's own. Rejects with a Trouble. */
+  /** The offsets are deleted first, because offsets without a state count as this cluster's own. Rejects with a Trouble. */
   forget(link: Link, { groupId, topics: names }: Order<"forget">): Promise<void> {
     return this.#change(link, groupId, async ({ image, entry, local, states, store }) => {
       if (entry?.link !== link.name || (names === undefined && entry.goneAtMs === undefined)) return;

@@ -29,12 +29,12 @@ export class LocalGroup {
     return this.#shard.getGroup(this.#groupId)?.kind === "share";
   }
 
-  /** A member subscribes to the topic. */
+  /** Whether a member subscribes to the topic. */
   reads({ name }: NamedTopic): boolean {
     return this.hasMembers && this.#shard.getGroup(this.#groupId)!.isSubscribedTo(name);
   }
 
-  /** The offsets of a consumer group. */
+  /** Returns the offsets of a consumer group. */
   listOffsets({ name: topic, topicId }: NamedTopic): OffsetToCommit[] {
     return [...(this.#shard.offsets.ofGroup(this.#groupId).get(topic) ?? [])].flatMap(([partition, committed]) =>
       committed.topicId === topicId || committed.topicId === ZERO_UUID ? [{ ...committed, topic, topicId, partition }] : [],
@@ -50,8 +50,8 @@ export class LocalGroup {
   }
 
   /**
-   * For a topic in which the group has no state: it has begun to read the topic here, when the source did not have the group.
-   * A moved group gets a state whenever a member is admitted. So its members have subscribed before the topic was linked, and still wait.
+   * Whether the group began to read a topic in which it has no state here, when the source did not have the group. A moved group gets a
+   * state whenever a member is admitted. So its members have subscribed before the topic was linked, and still wait.
    */
   owns(topic: NamedTopic, entry: LinkedGroup | undefined): boolean {
     return this.hasOffsets(topic) || (entry?.state !== "moved" && this.reads(topic));

@@ -29,7 +29,7 @@ interface Positions {
 
 interface Members {
   readonly memberCount: number;
-  /** Empty while a classic group rebalances. */
+  /** The topics that are assigned to its members. This is empty while a classic group rebalances. */
   readonly assignedTopics: readonly string[];
 }
 
@@ -48,12 +48,12 @@ export function listTopicsOf({ offsets, unstableTopics, assignedTopics }: Source
   return [...new Set([...offsets.map(({ topic }) => topic), ...unstableTopics, ...assignedTopics])].sort();
 }
 
-/** It has members that may read anything: it rebalances, or they are no consumers. */
+/** Whether the group has members that may read anything, because it is rebalancing or they are not consumers. */
 export function hasUnknownTopics({ memberCount, assignedTopics }: SourceGroup): boolean {
   return memberCount > 0 && assignedTopics.length === 0;
 }
 
-/** What its members read. */
+/** Returns the topics that the group's members read. */
 export function listReadTopics(group: SourceGroup): readonly string[] {
   return hasUnknownTopics(group) ? listTopicsOf(group) : group.assignedTopics;
 }
@@ -130,7 +130,7 @@ function toMembers(view: GroupView | undefined): Members {
   return { memberCount: view.members.length, assignedTopics: [...topics] };
 }
 
-/** The function that it gives throws the Trouble of one group. */
+/** The returned function throws the Trouble of a single group. */
 async function readPositions(coordinator: ClientConnection, groupIds: string[], isShare: boolean): Promise<(groupId: string) => Positions> {
   if (!isShare) {
     const getAnswer = byGroupId(await fetchOffsets(coordinator, groupIds, true));
@@ -175,7 +175,7 @@ function isOffset(offset: bigint): boolean {
   return offset >= 0n && offset <= BigInt(Number.MAX_SAFE_INTEGER);
 }
 
-/** For `readSourceGroups`, where a part of the groups is of no use. */
+/** A callback for `readSourceGroups`, for callers that cannot use a partial list of groups. */
 export function throwTrouble(trouble: Trouble): never {
   throw trouble;
 }

@@ -14,10 +14,10 @@ import { TENANT_CALL } from "../../protocol/tenants/tenant-call.ts";
 import type { Acl } from "../../security/acl.ts";
 import { listEscaped } from "./source-permissions.ts";
 
-/** The tenant whose member the ACL's principal would be. */
+/** Returns the tenant whose member the ACL's principal would be. */
 export const tryReadMembership = ({ principal }: Acl): string | undefined => tryReadMemberTenant(principal);
 
-/** Those of `wanted` that the source shows to the link. It is not asked without need. Rejects with a Trouble. */
+/** Returns the tenants among `wanted` that the source shows to the link. The source is asked only if necessary. Rejects with a Trouble. */
 export async function readSourceTenants(source: KafkaClient, wanted: readonly (string | undefined)[]): Promise<ReadonlySet<string>> {
   const names = new Set(wanted.filter((name) => name !== undefined && TENANT_NAME.test(name)));
   if (names.size === 0) return new Set();

@@ -32,7 +32,7 @@ export interface PermissionsTaskOptions {
   readonly logger: Logger;
 }
 
-/** An undefined value removes the permission. `isNoteOnly`: somebody else has changed it, so the link only forgets it. */
+/** An undefined value removes the permission. `isNoteOnly` says that somebody else has changed it, so the link only forgets it. */
 interface Edit {
   readonly key: RightKey;
   readonly value: string | undefined;
@@ -51,7 +51,7 @@ function tableOf(type: number): MetadataMap<RightKey, string> {
   return new MetadataMap({ type, resource: (key) => key.resource, name: (key) => key.name, codec: TEXT });
 }
 
-/** It allows what was rejected before. */
+/** Whether the edit allows something that was denied before. */
 function isWidening({ key, value }: Edit): boolean {
   return key.type === OwnResourceType.ACL && (parseEntry(key.name).permission === Permission.ALLOW) === (value !== undefined);
 }
@@ -75,7 +75,7 @@ export class PermissionsTask implements LinkTask {
     const usable = { acls: itemsOf(acls).filter((acl) => !missing.has(tryReadMembership(acl) ?? "")), quotas: itemsOf(quotas) };
     const narrowed = narrowPermissions(usable, link.tenant, listOtherTenants(metadata.image, scope));
     const problems = [...describeMissingTenants(missing), ...narrowed.obstacles];
-    // Later, the permissions of all others must still follow.
+    // Problems block only the first copy. After it, all other permissions must still follow the source.
     if (problems.length > 0 && !link.hasCopiedRights) return { problems };
     // What cannot be listed is not known to be removed.
     const isListed = ({ type }: Right): boolean => typeof (type === OwnResourceType.ACL ? acls : quotas) !== "string";
@@ -96,7 +96,7 @@ export class PermissionsTask implements LinkTask {
     return { warnings, problems: refusal === undefined ? [] : [refusal] };
   }
 
-  /** By the newest image, because a switch or an update may come while the source is being read. */
+  /** This uses the newest image, because a switch or an update may come while the source is being read. */
   #isDue({ name, acls, createdAtMs }: Link): boolean {
     const link = LINKS.get(this.#options.metadata.image, name);
     if (link?.createdAtMs !== createdAtMs || link.acls !== acls) return false;

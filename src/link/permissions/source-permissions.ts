@@ -23,7 +23,7 @@ export interface Quota {
   readonly value: number;
 }
 
-/** "absent": the source has no authorizer, or no API for quotas. "denied": the link may not read them. */
+/** "absent" means that the source has no authorizer, or no API for quotas. "denied" means that the link may not read them. */
 export type Listing<Item> = { readonly items: readonly Item[]; readonly unusable: readonly string[] } | "absent" | "denied";
 
 const MAX_NAME_LENGTH = 4_096;
@@ -75,7 +75,7 @@ export function itemsOf<Item>(listing: Listing<Item>): readonly Item[] {
   return typeof listing === "string" ? [] : listing.items;
 }
 
-/** Why the source's ACLs must not be left to this link. */
+/** Returns why this link cannot copy the source's ACLs. */
 export function findAclObstacle(acls: Listing<Acl>, hasAuthorizer: boolean): LinkProblem | undefined {
   if (acls === "denied") {
     const remedy = "allow the link DESCRIBE on the source's cluster, or use --acls none";

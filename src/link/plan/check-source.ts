@@ -17,7 +17,10 @@ import { listEscaped } from "../permissions/source-permissions.ts";
 import type { Findings } from "./findings.ts";
 
 const TOPICS_PER_REQUEST = 200;
-/** Kafka 2.3 has added the authorized operations of topics, and the list of the cluster's ends with version 10. */
+/**
+ * The Metadata versions with authorized operations. Kafka 2.3 has added those of topics, and version 10 is the last with those of the
+ * cluster.
+ */
 const OPERATIONS_VERSIONS = { min: 8, max: 10 };
 const OPERATIONS_OMITTED = -(2 ** 31);
 
@@ -73,7 +76,7 @@ export async function checkAccess(
   return { warnings, obstacles };
 }
 
-/** `listings`: each group with the node id of its coordinator. */
+/** `listings` has each group with the node id of its coordinator. */
 export async function checkGroupAccess(
   source: KafkaClient,
   listings: readonly { readonly groupId: string; readonly coordinator: number }[],

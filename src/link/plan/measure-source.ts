@@ -17,7 +17,7 @@ export interface ReadSample {
 
 export interface BackfillLimit {
   readonly brokerCount: number;
-  /** For each broker. 0: there is no limit. */
+  /** The backfill rate limit of each broker, or 0 if there is none. */
   readonly bytesPerSecond: number;
 }
 
@@ -26,7 +26,9 @@ const SAMPLE_MS = 1_000;
 const SAMPLE_FETCHES = 8;
 const FETCH_BYTES = 8 * 1024 ** 2;
 
-/** Bytes at the leaders, by topic. A topic is missing if one of its leaders does not tell. Rejects with a Trouble. */
+/**
+ * Returns each topic's size in bytes at its leaders. A topic is missing if one of its leaders does not report it. Rejects with a Trouble.
+ */
 export async function readSizes(source: KafkaClient, topics: readonly TopicInfo[]): Promise<ReadonlyMap<string, number>> {
   const all = topics.flatMap(({ name, partitions }) => partitions.map(({ partition, leaderId }) => ({ topic: name, partition, leaderId })));
   const sizes = new Map<string, number>();
@@ -48,7 +50,7 @@ export async function readSizes(source: KafkaClient, topics: readonly TopicInfo[
   return new Map(totals.filter(([, bytes]) => !Number.isNaN(bytes)));
 }
 
-/** Records by topic. A partition whose offsets are not known counts as empty. */
+/** Counts the records of each topic. A partition whose offsets are not known counts as empty. */
 export async function countTopics(source: KafkaClient, { topics, starts, ends }: Bounds): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>();
   await forEachAtOnce(topics.values(), TOPICS_AT_ONCE, async (topic) => {
@@ -87,7 +89,10 @@ export async function measureRead(source: KafkaClient, { topics, starts, ends }:
   return { bytes, elapsedMs: clock.monotonicMs() - startedMs };
 }
 
-/** The speed is that of one connection, so several brokers may need less. null: a size or the speed is not known. */
+/**
+ * Estimates the copy time from the speed of one connection, so several brokers may need less. Returns null if a size or the speed is
+ * unknown.
+ */
 export function estimateSeconds(topics: readonly PlannedTopic[], sample: ReadSample | undefined, limit: BackfillLimit): number | null {
   const filled = topics.filter(({ records }) => records > 0);
   if (filled.length === 0) return 0;

@@ -27,7 +27,7 @@ export interface PlanOptions extends PermissionsPlanOptions {
   readonly metadata: Pick<ClusterMetadata, "image">;
   readonly sources: Pick<LinkSources, "open" | "refuseFromBesideFile">;
   readonly translate: Translate;
-  /** Has every broker connect to the source. */
+  /** Makes every broker connect to the source. */
   checkReach(link: PlannedLink): Promise<Findings>;
   getBackfillLimit(): BackfillLimit;
 }

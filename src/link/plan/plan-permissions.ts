@@ -18,7 +18,7 @@ import { narrowPermissions } from "../tenants/narrow-permissions.ts";
 import type { Findings } from "./findings.ts";
 
 export interface PermissionsPlanOptions {
-  /** Undefined: this cluster has no authorizer. */
+  /** This is undefined if this cluster has no authorizer. */
   readonly authorizerSettings: AuthorizerSettings | undefined;
   hasUser(name: string): boolean;
 }

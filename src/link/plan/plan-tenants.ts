@@ -20,7 +20,10 @@ export function warnOfOtherTenants(topics: readonly string[]): LinkProblem[] {
   return [{ ...describeOtherTenantsTopic(topics[0]!), message }];
 }
 
-/** For a link with a tenant. An application cannot move with only some of its topics, so the link does not begin. */
+/**
+ * Checks that the topics fit into the link's tenant. An application cannot move with only some of its topics, so otherwise the link does
+ * not begin.
+ */
 export function checkRoom(image: ImageView, topics: readonly TopicInfo[]): Findings {
   const obstacles: LinkProblem[] = [];
   const long = topics.map(({ name }) => name).filter((name) => name.length > MAX_TOPIC_NAME_LENGTH);

@@ -25,7 +25,7 @@ export interface SourcePartition {
   readonly leaderId: number;
 }
 
-/** The result is the border of a batch, or 0. The log takes no appends, and all of it is durable. Rejects with a Trouble. */
+/** The result is a batch boundary, or 0. The log takes no appends, and all of it is durable. Rejects with a Trouble. */
 export async function findCommonEnd(log: PartitionLog, source: SourcePartition): Promise<number> {
   const { logStartOffset } = log;
   for (let end = log.logEndOffset; end > logStartOffset; ) {
@@ -51,8 +51,8 @@ export async function readEpochEnd({ client, topic, partition, leaderId }: Sourc
 }
 
 /**
- * Undefined: the batches that end there differ. Otherwise the end, or the first record of a transaction that spans it and that the source
- * has aborted or not decided. A fork would take that transaction for committed if it was committed here.
+ * Returns undefined if the batches that end at `end` differ. Otherwise it returns `end`, or the first record of a transaction that spans it
+ * and that the source has aborted or not decided. A fork would take that transaction for committed if it was committed here.
  */
 async function checkEnd(log: PartitionLog, source: SourcePartition, end: number): Promise<number | undefined> {
   const own = await readBatchAt(log, end);
@@ -67,14 +67,14 @@ async function checkEnd(log: PartitionLog, source: SourcePartition, end: number)
     const stableEnd = Number(decided.lastStableOffset);
     const first = firstOffsets.reduce((lowest, offset) => Math.min(lowest, offset), Math.min(cut, stableEnd));
     if (first <= log.logStartOffset) return first === 0 ? 0 : undefined;
-    // Behind the stable end the source lists no aborted transactions.
-    // A copy can have offsets without a batch before the transaction, and no range may end with those.
+    // Beyond the last stable offset, the source lists no aborted transactions. A copy can have offsets without a batch before the
+    // transaction, and no range may end with those.
     if (stableEnd >= cut) return first === end || (await readBatchAt(log, first)) !== undefined ? first : undefined;
     cut = first;
   }
 }
 
-/** The batch that ends at `offset`. */
+/** Reads the batch that ends at `offset`. */
 export async function readBatchAt(log: PartitionLog, offset: number): Promise<Uint8Array | undefined> {
   const limits = { endOffset: log.logEndOffset, maxBytes: 1, atLeastOneBatch: true };
   const slice = await log.read(offset - 1, limits);
@@ -88,7 +88,7 @@ export async function readBatchAt(log: PartitionLog, offset: number): Promise<Ui
   }
 }
 
-/** Undefined: the source does not have the offset. */
+/** Returns undefined if the source does not have the offset. */
 export async function fetchAt({ client, topic, partition, leaderId }: SourcePartition, offset: number, isCommitted: boolean) {
   const ask = { topic, offsets: [[partition, BigInt(offset)] as const], maxWaitMs: 0, maxBytes: 1, partitionMaxBytes: 1, isCommitted };
   const [found] = (await fetchFrom(client, leaderId, ask)).partitions;

@@ -13,16 +13,16 @@ import { viewOf } from "../../protocol/big-endian.ts";
 import { BATCH_HEADER_BYTES, CONTROL_BIT, DELETE_HORIZON_BIT, TRANSACTIONAL_BIT } from "../../protocol/record-batch.ts";
 import { fetchAt, readBatchAt, readEpochEnd, type SourcePartition } from "./common-end.ts";
 
-/** It crosses between brokers as JSON. */
+/** Brokers exchange this as JSON. */
 export interface Divergence {
-  /** Below it, both logs have had the same records. It is at or above the common end. */
+  /** The offset below which both logs have had the same records. It is at or above the common end. */
   readonly offset: number;
-  /** Committed records from there on, or of a transaction that spans it, are cut off. In doubt it is true. */
+  /** Whether committed records from `offset` on, or of a transaction that spans it, are cut off. In doubt it is true. */
   readonly cutsRecords: boolean;
-  /** The source has or may get other records at offsets that this log has used. After a failover it has its gap there. */
+  /** Whether the source has or may get other records at offsets that this log has used. After a failover it has its gap there. */
   readonly reusesOffsets: boolean;
   readonly sourceStart: number;
-  /** The source's log compaction may have removed a tombstone that this log has not seen. */
+  /** Whether the source's log compaction may have removed a tombstone that this log has not seen. */
   readonly mayLackTombstones: boolean;
 }
 
@@ -36,8 +36,8 @@ export const FAILOVER_GAP = 2 * MAX_EMPTY_OFFSETS;
 const SCAN_BYTES = 4 * 1024 ** 2;
 
 /**
- * Without `source`, the source lacks the partition. `expiredBeforeMs`: of a compacted topic, older tombstones may be gone. Rejects with a
- * Trouble.
+ * `source` is undefined if the source lacks the partition. In a compacted topic, tombstones older than `expiredBeforeMs` may be gone.
+ * Rejects with a Trouble.
  */
 export async function findDivergence(
   log: PartitionLog,
@@ -91,14 +91,14 @@ async function readSourceBatch(source: SourceLog, offset: number): Promise<Store
   return records instanceof Uint8Array ? readHeader(records) : undefined;
 }
 
-/** The source has no record from `offset` up to the result. Its fetches leave out a failover's gap. */
+/** Returns the offset of the source's next record from `offset` on. The source's fetches leave out a failover's gap. */
 async function findNextRecord(source: SourceLog, offset: number): Promise<number> {
   const next = await readSourceBatch(source, offset);
   if (next === undefined) return offset >= source.end || offset + FAILOVER_GAP === source.end ? source.end : offset;
   return next.recordCount === 0 ? next.lastOffset + 1 : next.baseOffset;
 }
 
-/** A committed transaction shows by its marker. */
+/** Whether the log has committed records from `offset` on. A committed transaction is recognized by its marker. */
 async function hasCommittedFrom(log: PartitionLog, offset: number): Promise<boolean> {
   if (offset >= log.logEndOffset) return false;
   if (offset < log.logStartOffset) return true;
@@ -120,7 +120,10 @@ async function hasCommittedFrom(log: PartitionLog, offset: number): Promise<bool
   return false;
 }
 
-/** Such a tombstone is younger than this log's last common record, and not older than the source's first new one. */
+/**
+ * Whether the source may have removed a tombstone that this log lacks. Such a tombstone is younger than this log's last common record, and
+ * not older than the source's first new one.
+ */
 async function mayLackTombstones(log: PartitionLog, source: SourceLog, offset: number, firstNew: number, expiredBeforeMs: number) {
   if (offset === 0 || source.end <= firstNew) return false;
   const last = offset > log.logStartOffset ? await readBatchAt(log, offset) : undefined;

@@ -33,7 +33,7 @@ export interface ResyncParts extends OwnerParts {
   readonly peers: PeerNetwork;
   readonly random: Random;
   readonly logger: Logger;
-  /** Undefined: the topic has no table. Rejects with a Trouble. */
+  /** Returns undefined if the topic has no table. Rejects with a Trouble. */
   loadTable(topic: TopicView): Promise<ResyncedTable | undefined>;
   /** Whether a broker runs a release whose resync drops tables. Rejects with a Trouble. */
   findsEarlyBroker(): Promise<boolean>;
@@ -55,7 +55,7 @@ const MAX_SOURCE_PARTITIONS = 100_000;
 
 export class Resync implements LinkTask {
   readonly #parts: ResyncParts;
-  /** By link, and then by attempt: when this link controller first saw it. */
+  /** When this link controller first saw each attempt, by link and then by attempt id. */
   readonly #seenMs = new Map<string, Map<string, number>>();
 
   constructor(parts: ResyncParts) {
@@ -91,7 +91,7 @@ export class Resync implements LinkTask {
     }
   }
 
-  /** Cancels what a broker has begun before it failed. */
+  /** Cancels the resyncs that a broker began before it failed. */
   async poll({ name }: Link): Promise<TaskReport> {
     const { metadata, clock } = this.#parts;
     const before = this.#seenMs.get(name);
@@ -119,7 +119,7 @@ export class Resync implements LinkTask {
     try {
       await this.#expectNoCircle(source, name);
       await this.#edit({ op: "begin-resync", link: link.name, topicId, attemptId, nowMs: clock.latestWallMs() });
-      // If both clusters have begun, at least one of them sees it now.
+      // If both clusters have begun a resync from each other, at least one of them sees that now.
       await this.#expectNoCircle(source, name);
       return await this.#exchange(link, topic, attemptId, request);
     } catch (error) {
@@ -161,7 +161,7 @@ export class Resync implements LinkTask {
     return { topic: name, outcome: "done", keptAs, commonEnds, ...ofTable };
   }
 
-  /** Undefined: the topic has no table yet. */
+  /** Returns undefined if the topic has no table yet. */
   async #planTable(
     topic: TopicView,
     ends: readonly PartitionEnds[],
@@ -191,7 +191,7 @@ export class Resync implements LinkTask {
     return planTable({ table, partitions, isCompacted, hasEarlyBroker, acceptsLoss });
   }
 
-  /** In the order of the partitions. */
+  /** Asks the leaders for their end offsets, and returns them in partition order. */
   async #askOwners(topicId: string, attemptId: string, needsParting: boolean): Promise<readonly PartitionEnds[]> {
     const { metadata, peers, nodeId, clock } = this.#parts;
     for (let tries = 1; ; tries++) {
@@ -237,7 +237,7 @@ export class Resync implements LinkTask {
   }
 }
 
-/** The source's groups that read each topic. */
+/** Returns the source's groups that read each topic. */
 async function readGroupsByTopic(
   source: KafkaClient,
   isWanted: (groupId: string) => boolean,

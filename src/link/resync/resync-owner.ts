@@ -24,7 +24,7 @@ export interface EndsRequest {
   /** The slot that has stopped the topic, or a later one. */
   readonly slot: number;
   readonly partitions: readonly number[];
-  /** The topic has a table. */
+  /** Whether the divergence point is needed, because the topic has an Iceberg table. */
   readonly needsParting?: boolean;
 }
 
@@ -32,11 +32,11 @@ export interface PartitionEnds {
   readonly partition: number;
   readonly endOffset: number;
   readonly commonEnd: number;
-  /** Only if it was asked for, or if the topic is compacted. */
+  /** This is set only if it was requested, or if the topic is compacted. */
   readonly parting?: Divergence;
 }
 
-/** A comparison takes three round trips or more. */
+/** The number of partitions that are compared at once. A comparison takes three round trips or more. */
 const COMPARED_AT_ONCE = 16;
 
 export const RESYNC = peerCall<EndsRequest, readonly PartitionEnds[]>("resync");

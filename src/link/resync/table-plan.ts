@@ -13,15 +13,15 @@ import { lossNotAccepted } from "../link-problems.ts";
 import { type Divergence, FAILOVER_GAP } from "./divergence.ts";
 
 export interface ResyncedTable {
-  /** With the namespace. */
+  /** The table's name with its namespace. */
   readonly name: string;
   readonly mode: string;
   readonly isOn: boolean;
   readonly isOutside: boolean;
   readonly rows: number;
-  /** By partition: the table has everything below. */
+  /** For each partition, the offset below which the table has all records. */
   readonly offsets: ReadonlyMap<number, number>;
-  /** A rebuilt table could not type all records again. */
+  /** Whether a rebuilt table might be unable to decode all records again. */
   readonly mayLackSchemas: boolean;
 }
 
@@ -29,22 +29,25 @@ export interface DivergedPartition extends Divergence {
   readonly partition: number;
   readonly logStartOffset: number;
   readonly endOffset: number;
-  /** The copy begins with this cluster's records below it, and fetches the rest from the source. */
+  /** The copy begins with this cluster's records below this offset, and fetches the rest from the source. */
   readonly forkEnd: number;
 }
 
 export interface TableCase {
   readonly table: ResyncedTable;
   readonly partitions: readonly DivergedPartition[];
-  /** The topic is compacted, or was. */
+  /** Whether the topic is compacted, or was. */
   readonly isCompacted: boolean;
-  /** A broker of an earlier release would not let the table continue. */
+  /** Whether a broker runs an earlier release, which would not let the table continue. */
   readonly hasEarlyBroker: boolean;
   readonly acceptsLoss: boolean;
 }
 
 export interface TablePlan extends Required<Pick<TopicResult, "table" | "warnings">> {
-  /** By partition: the table goes on there, unless it is below. Undefined: it stays with the former topic. */
+  /**
+   * For each partition, the offset at which the table continues, unless it is below that. This is undefined if the table stays with the
+   * former topic.
+   */
   readonly endOffsets?: readonly number[];
 }
 
@@ -54,7 +57,7 @@ const SHOWN_PARTITIONS = 5;
 export function planTable(given: TableCase): TablePlan {
   const { table, partitions, hasEarlyBroker } = given;
   const isAppend = table.mode === "append";
-  // A table that is on may get them before the resync ends.
+  // An enabled table may get the cut-off records before the resync ends.
   const cut = partitions.filter(
     ({ cutsRecords, partition, offset }) => cutsRecords && (table.isOn || getOffset(table, partition) > offset),
   );
@@ -112,7 +115,7 @@ function planContinuation({ table, partitions, isCompacted, acceptsLoss }: Table
   return { table: "continued", warnings, endOffsets: partitions.map((each) => (kept.has(each) ? each.endOffset : each.offset)) };
 }
 
-/** Undefined: nothing is lost. */
+/** Returns undefined if a rebuild loses nothing. */
 function describeRebuildLoss({ table, partitions, isCompacted }: TableCase): string | undefined {
   const findStart = ({ logStartOffset, sourceStart, forkEnd }: DivergedPartition) =>
     Math.max(sourceStart, forkEnd > 0 ? logStartOffset : 0);

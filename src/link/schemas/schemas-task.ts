@@ -25,7 +25,9 @@ const toScope = ({ tenant }: Link): string => `:.${tenant}:`;
 
 export class SchemasTask implements LinkTask {
   readonly #options: SchemasTaskOptions;
-  /** By the signal of a link's polls, which ends with the link or with this broker's time as the controller. */
+  /**
+   * The replayed schemas, by the signal of a link's polls. That aborts when the link ends, or when this broker stops being the controller.
+   */
   readonly #sources = new WeakMap<AbortSignal, SourceSchemas>();
 
   constructor(options: SchemasTaskOptions) {
@@ -42,7 +44,7 @@ export class SchemasTask implements LinkTask {
     return this.#finish(link, source, false);
   }
 
-  /** With these, a command does the last step itself, because the link may be deleted before its next poll. */
+  /** Extends the group operations, so that a command does the last step itself. The link may be deleted before its next poll. */
   extend(groups: SwitchedGroups): SwitchedGroups {
     const has = ({ tenant }: Link, topics: readonly string[]) => tenant !== undefined && topics.includes(toTenantSchemasTopic(tenant));
     return {
@@ -65,7 +67,7 @@ export class SchemasTask implements LinkTask {
     return entry?.link === name ? entry : undefined;
   }
 
-  /** `isJustPromoted`: no poll may have begun the import yet. */
+  /** If `isJustPromoted` is set, it is possible that no poll has begun the import yet. */
   async #finish(link: Link, source: KafkaClient | undefined, isJustPromoted: boolean): Promise<TaskReport> {
     const state = this.#findEntry(link)?.state;
     if (state !== "promoted" && state !== "failed-over") return {};

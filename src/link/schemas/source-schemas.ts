@@ -30,7 +30,7 @@ const FETCH_BYTES = 1024 ** 2;
 export class SourceSchemas {
   readonly #options: SourceSchemasOptions;
   readonly #state = new RegistryState();
-  /** The records below it are replayed. */
+  /** The offset below which the records have been replayed. */
   #offset = 0n;
   /** The last import, if it ended without a conflict. */
   #imported: { readonly offset: bigint; readonly plan: ImportPlan } | undefined;

@@ -6,7 +6,7 @@ import { listLiveTenants } from "../../metadata/maps/tenants.ts";
 import type { LinkProblem } from "../../protocol/links/link-reports.ts";
 import { readSourceTenants } from "../permissions/missing-tenants.ts";
 
-/** Undefined: the source has all tenants of this cluster, so its registry is theirs. Rejects with a Trouble. */
+/** Returns undefined if the source has all tenants of this cluster, so that its registry is theirs. Rejects with a Trouble. */
 export async function findRegistryRefusal(source: KafkaClient, image: ResourceSource): Promise<LinkProblem | undefined> {
   const tenants = listLiveTenants(image).map(({ name }) => name);
   const atSource = await readSourceTenants(source, tenants);

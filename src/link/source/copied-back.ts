@@ -5,7 +5,7 @@ import { askLinks } from "../../client/links/ask-links.ts";
 
 const COPY_STATES = ["copying", "following", "promoting", "stopped"];
 
-/** By topic: the name of the source's link. Kafka has no links. Rejects with a Trouble. */
+/** Maps each such topic to the name of the source's link. A Kafka source has no links. Rejects with a Trouble. */
 export async function readCopiedBack(source: KafkaClient, ownClusterId: string): Promise<ReadonlyMap<string, string>> {
   const copied = new Map<string, string>();
   try {

@@ -12,20 +12,20 @@ import type { ProviderWorld } from "../../config/sources/providers.ts";
 
 export interface LinkFilesOptions extends TokenWorld {
   readonly nodeId: number;
-  /** Empty: there is none. */
+  /** The value of `link.dir`. It is empty if there is none. */
   readonly directory: string;
   readonly secrets: ProviderWorld;
 }
 
 interface Parsed {
   readonly settings: ClientSettings;
-  /** By path. */
+  /** The contents of the files, by path. */
   readonly contents: ReadonlyMap<string, Uint8Array>;
 }
 
-/** No such name leads out of the folder. */
+/** A name that matches cannot lead out of the folder. */
 const FILE_NAME = /^[\w.-]+$/;
-/** Dry runs can name any number of links. */
+/** The maximum number of cached files, because dry runs can name any number of links. */
 const MAX_PARSED = 100;
 
 export const SOURCE_ANSWER_MS = 15_000;
@@ -47,7 +47,7 @@ export class LinkFiles {
     return path !== undefined && exists(this.#options.secrets.files, path);
   }
 
-  /** The same object until a file changes. Throws Trouble "link-file-missing" or "link-file-invalid". */
+  /** Returns the same object until a file changes. Throws Trouble "link-file-missing" or "link-file-invalid". */
   read(name: string): ClientSettings {
     const known = this.#parsed.get(name);
     if (known !== undefined && this.#isCurrent(known)) return known.settings;

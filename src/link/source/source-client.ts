@@ -15,14 +15,14 @@ export type SourceSettings = Pick<ClientSettings, "bootstrap" | "tls" | "login" 
 
 export interface SourceClientOptions extends Pick<ConnectionOptions, "transport" | "clock" | "random" | "softwareVersion">, Reacher {
   readonly ownClusterId: string;
-  /** Undefined: that of the first connection. */
+  /** If this is undefined, the cluster id of the first connection is expected. */
   readonly sourceClusterId: string | undefined;
   readonly namePrefix: string;
   /** Throws a Trouble. */
   readSettings(): SourceSettings;
 }
 
-/** Kafka 2.1 has added these versions. They carry leader epochs. */
+/** The minimum API versions. Kafka 2.1 has added them, and they carry leader epochs. */
 const LEAST_VERSIONS = [
   [fetchApi, 10],
   [metadataApi, 7],
@@ -32,7 +32,10 @@ export class SourceClient extends KafkaClient {
   readonly #source: SourceClientOptions;
   readonly #bootstrap: Place[];
   #clusterId: string | undefined;
-  /** Set when the file's address changes. Places that only the former address has named are not in it. */
+  /**
+   * The allowed broker addresses. This is set when the file's address changes, and lacks the brokers that only the former address has
+   * named.
+   */
   #allowed: Set<string> | undefined;
 
   /** Throws the Trouble of `readSettings`. */
@@ -89,16 +92,16 @@ export class SourceClient extends KafkaClient {
     if (allowed?.has(formatPlace(place)) === false) throw connectionTrouble(formatPlace(place), "the link's file has another address now");
     let connection: ClientConnection | undefined;
     try {
-      // With the login of a member, the source is that tenant.
+      // If the link logs in as a member of a tenant, the source is that tenant.
       const own = { softwareVersion, namePrefix, usesShortNames: true, reword: this.#reword };
       connection = await ClientConnection.open(place, { ...settings, transport, clock, random, ...own });
       for (const broker of (await this.#check(connection)).brokers) allowed?.add(formatPlace(broker));
       return connection;
     } catch (error) {
       connection?.close();
-      // A login fails so if it cannot read the source's messages.
+      // A login fails in this way if it cannot parse the source's messages.
       if (!(error instanceof Trouble)) throw connectionTrouble(formatPlace(place), `authentication has failed: ${messageOf(error)}`);
-      // With the client's own code, the next bootstrap server is tried.
+      // With the client's own error code, the next bootstrap server is tried.
       throw error.cause instanceof Trouble && error.cause.code === "broker-unreachable" ? error.cause : error;
     }
   }

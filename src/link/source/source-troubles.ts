@@ -6,13 +6,13 @@ import { ClosedEarly, hasCause, hasTimedOut, TlsFailure } from "../../client/cli
 const LOGIN_CODES = ["sasl-authentication-failed", "unsupported-sasl-mechanism", "illegal-sasl-state", "no-token"];
 const KERBEROS_CODES = ["kerberos-login-failed", "kerberos-unavailable"];
 const CLOSED_HINT = / \(if its listener needs [^)]*\)/g;
-/** A source chooses a part of each message. */
+/** The maximum length of a message, because the source chooses a part of it. */
 const MAX_MESSAGE_LENGTH = 1_000;
 
-/** What the words depend on. */
+/** The facts that the reworded messages mention. */
 export interface Reacher {
   readonly nodeId: number;
-  /** "old.properties in link.dir" */
+  /** The link's file as messages name it, such as "old.properties in link.dir". */
   readonly fileName: string;
 }
 

@@ -16,9 +16,9 @@ export interface Permissions {
 }
 
 export interface NarrowedPermissions extends Permissions {
-  /** These are not added. A link that has added one before keeps it, because applications rely on it. */
+  /** These permissions are not added. A link that has added one before keeps it, because applications rely on it. */
   readonly withheld: Permissions;
-  /** With one of these, the team would not have the permissions that it has at the source. */
+  /** With any of these obstacles, the team would not have the permissions that it has at the source. */
   readonly obstacles: readonly LinkProblem[];
   readonly warnings: readonly LinkProblem[];
 }
@@ -27,7 +27,7 @@ function note(code: string, what: string, items: readonly string[], remedy: stri
   return items.length === 0 ? [] : [{ code, message: `${what}: ${listEscaped(items)}`, remedy }];
 }
 
-/** `others`: the tenants that the link must not change. */
+/** `others` are the tenants that the link must not change. */
 export function narrowPermissions(source: Permissions, tenant: string | undefined, others: readonly string[]): NarrowedPermissions {
   return tenant === undefined ? keepBesideTenants(source, others) : moveIntoTenant(source, tenant);
 }

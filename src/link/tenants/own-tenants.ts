@@ -11,7 +11,9 @@ import { EDIT_DEADLINE_MS } from "../link-ports.ts";
 import type { PlannedLink } from "../link-services.ts";
 import { readSourceTenants } from "../permissions/missing-tenants.ts";
 
-/** Those of `names` that the source has too, or that have topics of the link, as after an adoption. Rejects with a Trouble. */
+/**
+ * Returns the tenants among `names` that the source has too, or that have topics of the link, as after an adoption. Rejects with a Trouble.
+ */
 export async function findOwnTenants(
   image: ImageView,
   link: PlannedLink,
@@ -27,7 +29,7 @@ export async function findOwnTenants(
   return names.filter((name) => linked.has(name) || atSource.has(name));
 }
 
-/** Gives the link with the tenants of now. Rejects with a Trouble. */
+/** Returns the link with its current tenants. Rejects with a Trouble. */
 export async function updateOwnTenants(
   metadata: Pick<ClusterMetadata, "image"> & LinkEditor,
   link: Link,
