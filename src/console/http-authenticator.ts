@@ -18,18 +18,18 @@ import type { TenantView } from "./tenant-scrape.ts";
 const REMEMBERED_MS = 5 * 60_000;
 const MAX_REMEMBERED = 1000;
 const MAX_PENDING = 20;
-/** In the log. */
+/** The listener's name in the log. */
 const LISTENER = "http";
 export const ANONYMOUS = "User:ANONYMOUS";
 
 export interface HttpCaller {
-  /** "127.0.0.1:51234" */
+  /** For example "127.0.0.1:51234". */
   readonly remote: string;
-  /** The header of that name. */
+  /** The Authorization header. */
   readonly authorization?: string | undefined;
   /** The subject of a valid client certificate. */
   readonly peerSubject?: string | undefined;
-  /** It says who it is, rightly or not. */
+  /** Whether the caller presents credentials, valid or not. */
   readonly isNamed: boolean;
 }
 
@@ -56,7 +56,7 @@ export interface HttpAuthenticatorOptions {
   readonly random: Random;
   /** Applies `ssl.principal.mapping.rules`. */
   readonly toName: PrincipalMapping;
-  /** Failed logins of all kinds: logged, counted, and slowed down. */
+  /** Logs, counts and slows down failed logins of all kinds. */
   readonly failures: {
     note(failure: {
       readonly remote: string;
@@ -70,26 +70,26 @@ export interface HttpAuthenticatorOptions {
   readonly takesPasswords?: boolean;
   /** The most distinct passwords that may wait for their check. Requests with the same password share one check. */
   readonly maxPending?: number | undefined;
-  /** A password was checked, and was right. */
+  /** Called after a password was verified. */
   readonly onLogin?: (host: string) => void;
 }
 
-/** What there is once the broker serves. */
+/** The parts that exist once the broker serves. */
 export interface HttpAccessRules {
   readonly authorizer: Authorizer;
-  /** False: without a login nobody is let in, whatever is allowed to those without one. */
+  /** If false, nobody is admitted without a login, whatever anonymous users are allowed to do. */
   readonly takesAnonymous: boolean;
-  /** SASL's PLAIN asks for the same: a name and a password. */
+  /** Starts a SASL PLAIN exchange, which also takes a name and a password. */
   startLogin(): SaslExchange;
-  /** By OAUTHBEARER: one for each listener that takes tokens. */
+  /** Starts one OAUTHBEARER exchange for each listener that accepts tokens. */
   startTokenLogins(): readonly SaslExchange[];
-  /** Why a caller that has proved who it is may not log in. */
+  /** Returns why an authenticated caller may not log in. */
   findObjection?(principal: string): string | undefined;
-  /** Another object after any change of a user. */
+  /** Returns a different object after any change of a user. */
   getUsersToken(): object;
 }
 
-/** `authorization`: the header. */
+/** `authorization` is the value of the header. */
 export function parseBasic(authorization: string): { readonly user: string; readonly password: string } | undefined {
   const [, encoded] = /^Basic +([A-Za-z0-9+/=_-]+) *$/i.exec(authorization) ?? [];
   const text = Buffer.from(encoded ?? "", "base64").toString();
@@ -185,7 +185,7 @@ export class HttpAuthenticator {
     return login === undefined ? WRONG : { kind: "known", by: "password", principal: login.principal };
   }
 
-  /** Checking a signature costs little, so that no token is remembered longer than it is valid. */
+  /** Checking a signature is cheap, so tokens are not cached, and none is accepted longer than it is valid. */
   async #checkToken(remote: string, authorization: string, rules: HttpAccessRules): Promise<Identity | Refused> {
     if (this.#options.failures.isBanned(remote, LISTENER)) return BANNED;
     const message = Buffer.from(`n,,\x01auth=${authorization}\x01\x01`);
@@ -221,7 +221,7 @@ export class HttpAuthenticator {
     if (usersToken !== this.#usersToken) this.#remembered.clear();
     this.#usersToken = usersToken;
     const nowMs = this.#options.clock.monotonicMs();
-    // In the order of their ends.
+    // The entries are in order of expiry.
     for (const [key, { endsMs }] of this.#remembered) {
       if (endsMs > nowMs) break;
       this.#remembered.delete(key);

@@ -16,14 +16,14 @@ export function isForRegistry({ url }: Request, listener: HttpListenerName): boo
 /** Where `http.listener` serves the Iceberg catalog. */
 export const CATALOG_ROOT = "/iceberg";
 
-/** Also the first requests of a reader whose URI lacks that root, so that it learns of its mistake. */
+/** Also matches the first requests of a reader whose URI lacks that root, so that it learns of its mistake. */
 export function isForCatalog({ url }: Request, listener: HttpListenerName): boolean {
   const path = URL.parse(url, "http://localhost")?.pathname;
   return listener === "http" && (`${path}/`.startsWith(`${CATALOG_ROOT}/`) || path === "/v1/config" || path === "/v1/oauth/tokens");
 }
 
 const PROXY_PATHS = /^\/(?:consumers|(?:kafka\/)?v3)(?:\/|$)/;
-/** The console has views at some of these. */
+/** The console has views at some of these paths. */
 const SHARED_PATHS = /^\/(?:brokers|topics(?:\/[^/]+(?:\/partitions(?:\/.*)?)?)?)\/?$/;
 
 /** The HTTP routes of Confluent's REST Proxy are at the root of `http.listener`. A read that accepts HTML is for the console. */
@@ -36,7 +36,7 @@ export function isForRestProxy({ url, method, headers }: Request): boolean {
 /** The request's body is a stream, and its signal aborts when the client disconnects. The response's body is read with backpressure. */
 export type HttpHandler = (request: Request, caller: HttpCaller) => Response | Promise<Response>;
 
-/** Answers for both kinds of listeners. It never rejects. */
+/** Serves the requests of both kinds of listeners. It never rejects. */
 export type ServeHttp = (request: Request, peer: Pick<HttpCaller, "remote" | "peerSubject">) => Promise<Response>;
 
 export interface HttpServer {
@@ -48,11 +48,11 @@ export interface HttpServer {
 }
 
 export interface HttpPlace {
-  /** Undefined: "http". */
+  /** The default is "http". */
   readonly name?: HttpListenerName;
   readonly host: string;
   readonly port: number;
-  /** Undefined: http. */
+  /** Undefined for plain HTTP. */
   readonly tls?: TlsSettings | undefined;
   /** The path of `console.url`. All paths are served below it too. */
   readonly prefix?: string | undefined;

@@ -37,7 +37,7 @@ import { removePrefix } from "./path-prefix.ts";
 import type { TenantView } from "./tenant-scrape.ts";
 
 export interface HttpSources {
-  /** Why clients should go elsewhere for now; empty when ready. */
+  /** Returns why clients should go elsewhere for now. The list is empty when the broker is ready. */
   getReadinessProblems(): readonly string[];
   /** What fails although clients are served, such as uploads. */
   getImpairments(): readonly string[];
@@ -45,16 +45,16 @@ export interface HttpSources {
   getWarnings(): readonly string[];
   /** Why topics of `create.topics` do not exist. These are among the warnings too. */
   getMissingTopics?(): readonly string[];
-  /** With a view, only a tenant's part. */
+  /** With a view, it renders only a tenant's part. */
   renderMetrics(view?: TenantView): Promise<string | ReadableStream<Uint8Array>>;
   readonly metricsContentType: string;
-  /** All other paths. Undefined until the broker serves. */
+  /** Returns the handler of all other paths, or undefined until the broker serves. */
   getConsole(): HttpHandler | undefined;
-  /** Who may read what names topics and groups. Undefined: everybody. */
+  /** Decides who may read the pages that name topics and groups. If undefined, everybody may. */
   readonly authenticator?: { check(caller: HttpCaller): Promise<Access> } | undefined;
 }
 
-/** Above every limit of `access/admission.ts`, whose rejection names the cause. */
+/** The runtime's limit for a body. It is above every limit of `access/admission.ts`, whose rejection names the cause. */
 const MAX_BODY_BYTES = 2 ** 32;
 const TEXT = { "content-type": "text/plain; charset=utf-8" };
 const HIDDEN = "not ready; the log has the reasons, and so has this page for users who may describe the cluster";

@@ -19,7 +19,7 @@ export interface HttpWorld {
   readonly clock: Clock;
 }
 
-/** A connection as the parser takes it. */
+/** A connection in the form that the HTTP parser takes. */
 class SocketStream extends Duplex implements ConnectionEvents {
   readonly #connection: TransportConnection;
   #rest: { readonly bytes: Uint8Array; readonly done: () => void } | undefined;
@@ -32,7 +32,7 @@ class SocketStream extends Duplex implements ConnectionEvents {
     this.#connection = connection;
     this.#clock = clock;
     this.#restartIdle();
-    // What goes wrong ends the connection, and concerns nobody else.
+    // An error ends the connection, and needs no further handling.
     this.on("error", () => {});
   }
 
@@ -144,7 +144,7 @@ async function respond(request: IncomingMessage, response: ServerResponse, serve
     await send(answered, response, gone.signal);
   } finally {
     socket.off("close", abort);
-    // What is left of a rejected body stands before the connection's next request.
+    // The unread rest of a rejected body would block the connection's next request.
     request.removeAllListeners("data").resume();
   }
 }
@@ -154,7 +154,7 @@ function toRequest(request: IncomingMessage, signal: AbortSignal): Request {
   const headers = new Headers();
   for (let at = 0; at < rawHeaders.length; at += 2) headers.append(rawHeaders[at]!, rawHeaders[at + 1]!);
   const hasBody = method !== "GET" && method !== "HEAD" && (headers.has("content-length") || headers.has("transfer-encoding"));
-  // Whoever needs the host reads its header.
+  // Code that needs the real host reads the Host header.
   const whole = url.startsWith("/") ? `https://localhost${url}` : url;
   return new Request(whole, { method, headers, signal, body: hasBody ? streamBody(request, signal) : null });
 }

@@ -12,7 +12,10 @@ import type { StopGate } from "./access/stop-gate.ts";
 import type { ConsoleServices } from "./console-services.ts";
 import type { HttpHandler } from "./http-listener.ts";
 
-/** The requests that a step has delayed need several turns of the event loop and a write of the WAL. They end before the next step. */
+/**
+ * The pause between two steps. The requests that a step has delayed need several event-loop iterations and a WAL write. They finish before
+ * the next step.
+ */
 const REST_MS = 3;
 
 type Step = () => unknown;

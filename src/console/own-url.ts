@@ -2,7 +2,7 @@
 import { parseHost } from "../config/security/console-access.ts";
 import type { ConsoleUrl } from "../config/security/console-url.ts";
 
-/** Without a slash at its end. With https, the request's own URL lacks the host. */
+/** Returns the URL without a trailing slash. With https, the request's own URL lacks the host. */
 export function findOwnUrl(configured: ConsoleUrl | undefined, { url, headers }: Request): string {
   if (configured !== undefined) return configured.origin + configured.prefix;
   const { origin, protocol } = new URL(url);

@@ -2,7 +2,7 @@
  * The schema registry over HTTP, on either listener. `../registry/` answers the requests, and checks the user's permissions. This file
  * loads neither the API nor the pages.
  *
- * A fleet of applications shares one principal, and may start at once. So requests beyond the limit wait for their turn.
+ * A fleet of applications shares one principal, and may start at once. So requests beyond the limit wait in a queue.
  */
 import { hostOf } from "../base/ip-address.ts";
 import { MAX_REGISTRY_REQUEST_BYTES } from "../protocol/registry-request.ts";
@@ -17,7 +17,7 @@ import type { ConsoleServices } from "./console-services.ts";
 import type { HttpCaller } from "./http-authenticator.ts";
 import { type HttpHandler, REGISTRY_ROOTS } from "./http-listener.ts";
 
-/** With the 20 s of the registry, this is less than the 30 s after which Confluent's clients give up. */
+/** The maximum wait in the queue. With the 20 s of the registry, this is less than the 30 s after which Confluent's clients give up. */
 const TURN_WITHIN_MS = 9000;
 const BODIES_BYTES = 32 * MAX_REGISTRY_REQUEST_BYTES;
 

@@ -1,4 +1,4 @@
-/** The body of a response of /metrics. A long one is streamed, so that no turn of the event loop copies all of it. */
+/** The body of a response of /metrics. A long one is streamed, so that no event-loop iteration copies all of it. */
 import type { Clock } from "../base/clock.ts";
 import { Turns } from "../base/turns.ts";
 

@@ -13,7 +13,7 @@ const quote = (text: string): string => JSON.stringify(text.slice(0, 200));
 export class ForeignPages {
   /** The entries of `console.hosts`. */
   readonly #listed: readonly string[];
-  /** The same, and the host of `console.url`. */
+  /** The entries of `console.hosts`, and the host of `console.url`. */
   readonly #hosts: readonly string[];
   readonly #names: ReadonlySet<string | undefined>;
   readonly #isOpen: boolean;
@@ -22,7 +22,7 @@ export class ForeignPages {
   readonly #what: string;
   readonly #hasAssets: boolean;
 
-  /** `what`: for the rejections. */
+  /** `what` names the service in rejection messages. */
   constructor(config: Config, listener: HttpListenerName = "http", what = "the console") {
     this.#what = what;
     this.#hasAssets = listener === "http";
@@ -35,7 +35,7 @@ export class ForeignPages {
     this.#refusesProxies = readAccessSetting(config, listener) === "auto" && this.#hosts.length === 0;
   }
 
-  /** Undefined: the request may pass. */
+  /** Returns undefined if the request may pass. */
   check(request: Request): Refusal | undefined {
     return (this.#isOpen ? this.#checkHost(request) : undefined) ?? this.#checkOrigin(request);
   }
@@ -77,7 +77,7 @@ export class ForeignPages {
     const host = URL.parse(origin ?? "")?.host;
     const isOwnOrigin = origin === null || (!!host && (host === headers.get("host")?.toLowerCase() || this.#hosts.includes(host)));
     if (isLink || (isOwnSite && isOwnOrigin)) return undefined;
-    // No setting is offered for a page that the browser knows to be foreign.
+    // The remedy suggests no setting for a page that the browser knows to be from another site.
     const setting = this.#describeSetting(isOwnSite ? (host ?? "") : "");
     return {
       status: 403,

@@ -18,7 +18,7 @@ export class GrowingBytes {
     this.length = length;
   }
 
-  /** Returns all that was added, and begins anew. */
+  /** Returns everything that was added, and empties the buffer. */
   take(): Buffer {
     const bytes = this.#buffer.subarray(0, this.length);
     this.#buffer = Buffer.alloc(0);

@@ -23,7 +23,7 @@ export interface LoginParts {
   readonly authenticator: Pick<HttpAuthenticator, "identify" | "checkPassword">;
   readonly credentials: CredentialStore;
   readonly listener: HttpListenerName;
-  /** Shared by the listeners, so that a logout holds at both. */
+  /** The listeners share it, so that a logout applies to both. */
   readonly endedSessions: EndedSessions;
 }
 
@@ -39,12 +39,12 @@ const SOME_UNKNOWN =
 
 export class Logins {
   readonly access: ConsoleAccess;
-  /** False: everybody may do everything without one. A proxy's own Authorization header then does no harm. */
+  /** If false, everybody may do everything without a login. A proxy's own Authorization header then does no harm. */
   readonly takesLogins: boolean;
-  /** Also the cookies that stand for them. */
+  /** Whether passwords are accepted, and the session cookies that stand for them. */
   readonly takesPasswords: boolean;
   readonly singleSignOn: SingleSignOn | undefined;
-  /** Browsers do not tell ports apart, so each cluster has its own. */
+  /** Browsers do not separate cookies by port, so each cluster has its own cookie name. */
   readonly cookieName: string;
   readonly #services: ConsoleServices;
   readonly #parts: LoginParts;
@@ -79,7 +79,7 @@ export class Logins {
     return this.#parts.credentials.users().length > 0;
   }
 
-  /** Null: the groups count as they are. */
+  /** Returns a warning if the user's groups do not all take effect, and otherwise null. */
   findGroupsWarning({ groups }: Login): string | null {
     const { authorizer, metadata } = this.#services;
     if (groups === undefined || !authorizer.isEnabled) return null;
@@ -87,7 +87,7 @@ export class Logins {
     return groups.includes(UNKNOWN_GROUPS) ? SOME_UNKNOWN : null;
   }
 
-  /** What somebody without a login can do. */
+  /** The remedy for a caller without a login. */
   get remedy(): string {
     const open = `console.access=open admits everybody who can reach ${HTTP_LISTENER_SETTINGS[this.#parts.listener]}`;
     if (this.singleSignOn !== undefined && !(this.takesPasswords && this.hasUsers)) {
@@ -104,7 +104,7 @@ export class Logins {
     return { ...login, isValid: () => login.isValid() && this.findObjection(login.principal) === undefined };
   }
 
-  /** Why a member of a tenant may not log in. Its sessions do not count either. */
+  /** Returns why a member of a tenant may not log in. Its existing sessions are then invalid too. */
   findObjection(principal: string): string | undefined {
     return findLoginObjection(this.#services.metadata.image, this.#services.authorizer.isEnabled, principal)?.reason;
   }
@@ -138,7 +138,7 @@ export class Logins {
     if (identity.kind === "refused") throw this.#toProblem(request, identity);
   }
 
-  /** Throws an ApiProblem. `cookie`: the value of Set-Cookie. */
+  /** Throws an ApiProblem. `cookie` is the value of Set-Cookie. */
   async logIn(request: Request, caller: HttpCaller, user: string, password: string): Promise<{ login: Login; cookie: string }> {
     const { config, clock } = this.#services;
     if (!this.takesLogins) throw new ApiProblem(409, "no-login", `the console is open, and has no login (${this.access.reason})`);
@@ -149,13 +149,13 @@ export class Logins {
     return { login, cookie: this.#formatCookie(request, value, lastsMs) };
   }
 
-  /** Throws an ApiProblem. `url`: the provider's login page. */
+  /** Throws an ApiProblem. `url` is the provider's login page. */
   async beginSingleSignOn(request: Request, caller: HttpCaller): Promise<{ url: string; cookie: string }> {
     const { url, cookie } = await this.#needSingleSignOn().begin(hostOf(caller.remote));
     return { url, cookie: this.#formatCookie(request, cookie, ATTEMPT_MS) };
   }
 
-  /** As `logIn`. `query`: with which the provider has sent the browser back. */
+  /** Works like `logIn`. `query` is the query string with which the provider has redirected the browser back. */
   async finishSingleSignOn(request: Request, caller: HttpCaller, query: string): Promise<{ login: Login; cookie: string }> {
     const { config, clock } = this.#services;
     const singleSignOn = this.#needSingleSignOn();
@@ -202,7 +202,7 @@ export class Logins {
   }
 
   #formatCookie({ headers }: Request, value: string, lastsMs: number): string {
-    // Only the origin shows what the browser sees. A proxy may have ended TLS, or begun it, and removed the prefix.
+    // Only the origin shows what the browser sees. A proxy may have terminated or added TLS, and removed the prefix.
     const origin = headers.get("origin");
     const secure = origin === null ? this.#services.config.httpListener?.tls !== undefined : origin.startsWith("https:");
     const path = origin === this.#url?.origin ? `${this.#url.prefix}/` : "/";

@@ -1,12 +1,14 @@
-/** Parsing a large body cannot be interrupted. If 24 requests each did that in the same turn of the event loop, their pauses would add up. */
+/** Parsing a large body cannot be interrupted. If 24 requests each did that in the same event-loop iteration, their pauses would add up. */
 import type { Clock } from "../../base/clock.ts";
 
-/** Parsing less takes a few milliseconds at most, so it need not wait behind large bodies. */
+/**
+ * The size from which a step waits in the queue. Parsing less takes a few milliseconds at most, so it need not wait behind large bodies.
+ */
 const LONG_STEP_BYTES = 32 * 1024;
-/** Steps share a turn up to this size, so that a busy broker still takes many requests a second. */
+/** The bytes up to which steps share one event-loop iteration, so that a busy broker still serves many requests a second. */
 const TURN_BYTES = 256 * 1024;
 
-/** For each broker: a promise of the bytes in the turn of the last step. */
+/** For each broker, the tail of the queue. It resolves with the bytes used in the event-loop iteration of the last step. */
 const lastInLine = new WeakMap<Clock, Promise<number>>();
 
 /** Await it before a step that works on `bytes` at once. The long steps of a broker run in order, and the event loop runs between them. */

@@ -14,7 +14,7 @@ export interface Refusal {
   readonly remedy: string;
 }
 
-/** For programs. */
+/** A rejection for programs, without an HTML page. */
 type PlainRefusal = Pick<Refusal, "status" | "message"> & { readonly remedy?: string | undefined; readonly headers?: HeaderValues };
 
 export type Refuse = (request: Request, refusal: Refusal) => Response;
@@ -74,7 +74,7 @@ export function answerRefusal(request: Request, { status, code, title, message, 
 
 const REGISTRY_CODES: Readonly<Record<number, number>> = { 403: RegistryErrorCodes.FORBIDDEN, 429: RegistryErrorCodes.TOO_MANY_REQUESTS };
 
-/** In the form that the registry's clients read. Java's asks for text/html by default, so there is no page. */
+/** Responds in the format that schema registry clients read. Java's client asks for text/html by default, so there is no HTML page. */
 export function answerRegistryRefusal(_request: Request, { status, message, remedy, headers }: PlainRefusal): Response {
   const answer = answerError(REGISTRY_CODES[status] ?? status, remedy === undefined ? message : `${message}: ${remedy}`);
   return toRegistryResponse(answer, headers);
@@ -85,7 +85,7 @@ export function toRegistryResponse({ status, body }: RegistryAnswer, headers: He
   return protect(new Response(body, { status, headers: { ...retry, ...headers, "content-type": REGISTRY_CONTENT_TYPE } }));
 }
 
-/** Iceberg's names, by the code of a rejection or by its status. */
+/** Iceberg's exception names, by the code of a rejection or by its status. */
 const CATALOG_ERRORS: Readonly<Record<string, string>> = {
   "no-such-namespace": "NoSuchNamespaceException",
   "no-such-table": "NoSuchTableException",
@@ -97,7 +97,7 @@ const CATALOG_ERRORS: Readonly<Record<string, string>> = {
   503: "ServiceUnavailableException",
 };
 
-/** In the form that Iceberg's clients read. */
+/** Responds in the format that Iceberg's clients read. */
 export function answerCatalogRefusal(_request: Request, refusal: PlainRefusal & { readonly code?: string }): Response {
   const { status, code = "", message, remedy, headers } = refusal;
   const type = CATALOG_ERRORS[code] ?? CATALOG_ERRORS[status] ?? "BadRequestException";

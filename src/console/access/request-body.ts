@@ -9,7 +9,7 @@ const GRACE_MS = 10_000;
 const BYTES_PER_SECOND = 64 * 1024;
 export const READS_OF_A_TURN = 256;
 
-/** The largest body that has records. In JSON they may be base64. */
+/** Returns the maximum size of a body with records. In JSON they may be base64. */
 export const getRecordsBodyBytes = ({ sizeLimits }: Config): number => Math.ceil((sizeLimits.largestBatchBytes * 4) / 3) + 1024 ** 2;
 
 export interface BodyBounds {
@@ -28,7 +28,7 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
     if (bytes > charged) charge(bytes - charged);
     charged = Math.max(charged, bytes);
   };
-  // All at once, so that large bodies do not each get a part and all fail.
+  // The declared length is charged at once, so that large bodies do not each get a part of the memory and all fail.
   admit(Number(headers.get("content-length")) || 0);
 
   const reader = body.getReader();
@@ -50,7 +50,8 @@ export async function readBody({ body, headers }: Request, { clock, maxBytes, ch
       size += read.value.length;
       admit(size);
       bytes.add(read.value);
-      // While no read is open, the runtime joins the chunks that arrive. Otherwise it delivers a million tiny ones in one turn.
+      // While no read is pending, the runtime joins the chunks that arrive. Otherwise it delivers a million tiny ones in one event-loop
+      // iteration.
       if (++reads % READS_OF_A_TURN === 0) await new Promise<void>((resolve) => clock.defer(resolve));
     }
   } catch (error) {

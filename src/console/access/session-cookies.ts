@@ -24,11 +24,11 @@ const TAG_BYTES = 16;
 
 export interface Session {
   readonly user: string;
-  /** Only of single sign-on. */
+  /** Set only for single sign-on. */
   readonly groups?: readonly string[] | undefined;
   readonly endsAtMs: number;
   isValid(): boolean;
-  /** At the brokers that run now. */
+  /** Ends the session at the brokers that are running now. */
   end(): Promise<void>;
 }
 
@@ -39,7 +39,7 @@ export interface SessionCookiesOptions {
   readonly hasher: PasswordHasher;
   /** A session's id is its nonce. */
   readonly ended: Pick<EndedSessions, "has" | "end">;
-  /** Absent: the console's cookies. */
+  /** Absent for the console's cookies. */
   readonly purpose?: string;
 }
 
@@ -56,7 +56,10 @@ export class SessionCookies {
     this.#options = options;
   }
 
-  /** The caller has checked the password. With another one, `tryOpen` rejects the cookie. Undefined: the user is gone. */
+  /**
+   * The caller has checked the password. With a wrong password, `tryOpen` rejects the cookie. Returns undefined if the user no longer
+   * exists.
+   */
   async seal(user: string, password: string, endsAtMs: number): Promise<string | undefined> {
     const { credentials, hasher } = this.#options;
     const [key, stored] = [credentials.deriveKey(user), this.#find(user)];
@@ -69,7 +72,7 @@ export class SessionCookies {
     return this.#tryOpen(value)?.session;
   }
 
-  /** A new value for the same credentials. Undefined: `value` is not valid. */
+  /** Returns a new value for the same credentials, or undefined if `value` is not valid. */
   tryRenew(value: string, endsAtMs: number): string | undefined {
     const opened = this.#tryOpen(value);
     return opened && this.#encrypt(opened.proof, endsAtMs);
@@ -119,7 +122,7 @@ export function tryDecrypt(key: Uint8Array, sealed: Buffer, purpose?: string): B
   try {
     return Buffer.concat([content, decipher.final()]);
   } catch {
-    // The tag does not fit.
+    // The authentication tag does not match.
     return undefined;
   }
 }

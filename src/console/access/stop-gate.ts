@@ -4,7 +4,7 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import { answerRefusal, type Refuse, STOPPING } from "./refusal.ts";
 
 export class StopGate {
-  /** Aborts when no more requests are taken. */
+  /** Aborts when no more requests are accepted. */
   readonly closed: AbortSignal;
   readonly #clock: Clock;
   readonly #closing = new AbortController();
@@ -32,7 +32,7 @@ export class StopGate {
     }
   }
 
-  /** For a change that goes on after its response has begun. `close` waits until the returned function is called. */
+  /** Registers a change that continues after its response has begun. `close` waits until the returned function is called. */
   hold(): () => void {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.#changes.add(promise);

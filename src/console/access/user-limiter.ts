@@ -8,17 +8,17 @@ export class UserLimiter {
   readonly #what: string;
   readonly #most: { readonly each: number; readonly all: number };
   readonly #held = new Map<string, number>();
-  /** By user. The one that was served last is at the end. */
+  /** The waiting requests by user. The user that was served last is at the end. */
   readonly #waiting = new Map<string, Set<() => void>>();
   #total = 0;
 
-  /** `what`: a plural, for the rejection. */
+  /** `what` is a plural noun for the rejection message. */
   constructor(what: string, most: { readonly each: number; readonly all: number }) {
     this.#what = what;
     this.#most = most;
   }
 
-  /** Throws an ApiProblem. The caller gives the places back once, by the returned function. */
+  /** Throws an ApiProblem at the limit. The caller releases the slots by calling the returned function once. */
   take(user: string, count = 1): () => void {
     const { each, all } = this.#most;
     if ((this.#held.get(user) ?? 0) + count > each) {
@@ -33,7 +33,7 @@ export class UserLimiter {
     };
   }
 
-  /** As `take` of one place, but it waits up to `withinMs` for it. The caller bounds how many wait. */
+  /** Takes one slot like `take`, but waits up to `withinMs` for it. The caller limits how many requests wait. */
   async wait(user: string, clock: Clock, withinMs: number): Promise<() => void> {
     if (this.#hasRoom(user)) return this.take(user);
     const taken = Promise.withResolvers<() => void>();

@@ -1,14 +1,17 @@
 /** Forwards a stream of server-sent events, adds heartbeats, and ends it when the login expires or the broker stops. */
 import type { Clock } from "../../base/clock.ts";
 
-/** Longer than the pause of a route that checks the login itself, and tells its reader why it ends. */
+/**
+ * The interval between login checks. It is longer than that of a route that checks the login itself and tells its reader why the stream
+ * ends.
+ */
 const CHECK_MS = 5000;
 const CHECKS_PER_HEARTBEAT = 3;
 const NEWLINE = 0x0a;
 
 export interface StreamWatch {
   readonly clock: Clock;
-  /** The reader has gone, or the broker stops. */
+  /** Aborts when the reader has disconnected, or the broker stops. */
   readonly signal: AbortSignal;
   isValid(): boolean;
   /** Called once. */

@@ -13,16 +13,16 @@ export interface ApiEnv {
   readonly Variables: {
     readonly services: ConsoleServices;
     readonly user: HttpUser;
-    /** Acts as the user. It is closed when the route returns. */
+    /** A Kafka client that acts as the user. It is closed when the route returns. */
     readonly kafka: KafkaClient;
-    /** For a response that is streamed after the route has returned. The client is closed when `signal` aborts. */
+    /** Opens a client for a response that is streamed after the route has returned. The client is closed when `signal` aborts. */
     readonly openKafka: (signal: AbortSignal) => KafkaClient;
   };
 }
 
 export type ApiRouter = OpenAPIHono<ApiEnv>;
 
-/** Zod's own words for limits are for programmers. A schema's own message is kept. */
+/** Rewords Zod's messages about limits, which are written for programmers. A schema's own message is kept. */
 function describeIssue(issue: z.core.$ZodIssue): string {
   if (issue.code === "invalid_type" && issue.expected === "int") return "it must be a whole number";
   if ((issue.code !== "too_small" && issue.code !== "too_big") || !/^Too (small|big):/.test(issue.message)) return issue.message;
@@ -80,7 +80,10 @@ export const TopicName = z
   .openapi({ example: "orders" });
 export const TopicPath = z.object({ topic: TopicName });
 
-/** In a path, a query or a header. `z.coerce` would take empty text for 0, and the document would call the parameter optional. */
+/**
+ * An integer in a path, a query or a header. `z.coerce` would read empty text as 0, and the OpenAPI document would call the parameter
+ * optional.
+ */
 export function wholeNumber(min: number, max: number) {
   return z.preprocess((text) => (/^-?\d+$/.test(String(text)) ? Number(text) : text), z.number().int().min(min).max(max));
 }

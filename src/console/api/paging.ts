@@ -6,7 +6,7 @@ import type { PageQuery } from "./api-router.ts";
 
 type Key = string | number | bigint | null;
 
-/** Stable. Null comes last in both orders. */
+/** The sort is stable. Null comes last in both orders. */
 export async function sortBy<Item>(
   turns: Turns,
   items: Iterable<Item>,
@@ -30,7 +30,7 @@ export function takePage<Item>(items: readonly Item[], { skip, limit }: { readon
   return items.slice(skip, skip + limit);
 }
 
-/** One page of a list that is read whole. `textsOf`: what is searched, and what the rows are sorted by. */
+/** Returns one page of a list that is read completely. `textsOf` returns the texts that are searched, and that the rows are sorted by. */
 export async function searchPage<Row>(turns: Turns, rows: Iterable<Row>, query: PageQuery, textsOf: (row: Row) => readonly string[]) {
   const keyOf = (row: Row): string => textsOf(row).join("\0").toLowerCase();
   const isFound = matches(query.search);

@@ -47,7 +47,7 @@ const STATUSES: Statuses = [
   [/^throttling-quota-exceeded$/, 429],
 ];
 
-/** Other remedies of the client name options of the command line. */
+/** Only a plain remedy is used, because the client's other remedies name command-line options. */
 export function remedyOf(trouble: Trouble): { readonly remedy?: string } {
   return trouble instanceof KafkaTrouble && trouble.plainRemedy !== undefined ? { remedy: trouble.plainRemedy } : {};
 }
@@ -76,7 +76,7 @@ function toUsualProblem(error: unknown, { logger, onBug }: Pick<ConsoleServices,
     return new ApiProblem(error.status, "invalid-request", error.message, remedy);
   }
   if (error instanceof Trouble && error.code === "broker-unreachable") {
-    // The client's own words suspect the settings of a listener, which a user does not use.
+    // The client's own message blames the settings of a listener, which an HTTP user does not use.
     const who = /\bbroker \d+/.exec(nameAddressedBrokers(error.message))?.[0] ?? "a broker";
     if (hasCause(error, CutOff))
       return new ApiProblem(503, error.code, `${who} ${CUT_OFF}`, { remedy: "the cluster's health has the object store's error" });

@@ -9,7 +9,7 @@ import { isObject, tryParseJson } from "../../base/text/json.ts";
 import { findMistypedKey } from "../../config/sources/nearest-key.ts";
 import { ApiProblem } from "./problems.ts";
 
-/** A record's own headers, which only the routes with `Weir-` headers take. */
+/** The prefix of a record's own headers, which only the routes with `Weir-` headers accept. */
 const RECORD_HEADER_PREFIX = "weir-header-";
 const SHOWN_NAME_LENGTH = 100;
 
@@ -48,13 +48,13 @@ function checkQuery({ search, searchParams }: URL, known: readonly string[], bod
   }
 }
 
-/** Gives the body without the fields that are ignored. Without a schema, the route takes no body. */
+/** Returns the body without the fields that are ignored. Without a schema, the route takes no body. */
 function checkBody(bytes: Uint8Array, schema: z.ZodType | undefined): string | null {
   if (bytes.length === 0) return null;
   if (!isUtf8(bytes)) throw new ApiProblem(400, "invalid-request", "the body is not UTF-8");
   const text = new TextDecoder().decode(bytes);
   const value = tryParseJson(text);
-  // The router words this error where it expects JSON.
+  // If the route expects JSON, the router reports this error.
   if (value === undefined && (schema !== undefined || text.trim() === "")) return text;
   if (schema !== undefined) return dropIgnoredFields(schema, value) ? stringify(value) : text;
   // Some clients send an empty object with every request.

@@ -19,7 +19,7 @@ import { answerRoute } from "./catalog-routes.ts";
 
 const TOKENS_PATH = "/v1/oauth/tokens";
 const FORM_BYTES = 16 * 1024;
-/** A body is read only to be dropped, so that its sender gets the response. */
+/** The maximum size of a body. A body is read only to be discarded, so that its sender gets the response. */
 const BODY_BYTES = 1024 ** 2;
 const TURN_WITHIN_MS = 9000;
 
@@ -31,7 +31,7 @@ export function makeCatalogApp(services: ConsoleServices, parts: LoginParts): Ht
   // Unauthenticated requests have their own limit, so that they cannot crowd out users.
   const forms = new UserLimiter("open requests for tokens", { each: 256, all: 1024 });
   const open = new UserLimiter("open requests to the Iceberg catalog", { each: 2048, all: 4096 });
-  // Each holds a table's metadata, which may have megabytes.
+  // Each running request holds a table's metadata, which may have megabytes.
   const running = new UserLimiter("running requests to the Iceberg catalog", { each: 32, all: 64 });
 
   function readPath(request: Request): string {

@@ -12,7 +12,7 @@ import { ApiProblem } from "../api/problems.ts";
 import type { ConsoleServices } from "../console-services.ts";
 import { type HttpCaller, parseBasic } from "../http-authenticator.ts";
 
-/** It tells these tokens from those of an OAuth provider. */
+/** This prefix distinguishes these tokens from those of an OAuth provider. */
 const TOKEN_START = "weir_";
 const EXCHANGE = "urn:ietf:params:oauth:grant-type:token-exchange";
 const ACCESS_TOKEN = "urn:ietf:params:oauth:token-type:access_token";
@@ -48,7 +48,7 @@ export class CatalogLogins {
     throw new ApiProblem(401, "login-failed", objection ?? ENDED, { remedy: "log in again", headers });
   }
 
-  /** Answers in OAuth's form. Throws an ApiProblem if the caller should try again. */
+  /** Responds in OAuth's format. Throws an ApiProblem if the caller should try again. */
   async issueToken(request: Request, caller: HttpCaller, form: URLSearchParams): Promise<Response> {
     const { config, clock } = this.#services;
     const lastsMs = config.getNumber("console.session.ms");

@@ -25,7 +25,7 @@ interface Call {
 
 type Route = (call: Call) => Response | Promise<Response>;
 
-/** In the log of a denial. */
+/** The request's name in the log entry of a denial. */
 const REQUEST_NAME = "Iceberg catalog";
 
 const NAMESPACES = "/v1/{prefix}/namespaces";
@@ -74,7 +74,7 @@ export async function answerRoute(services: ConsoleServices, who: Who, request: 
     const remedy = "set weir.table on a topic to create a table, produce records to change it, and use `weir table drop` to drop it";
     throw new ApiProblem(403, "read-only", "Weir's Iceberg catalog is read-only", { remedy });
   }
-  // Clients that look for a table expect to hear about the table.
+  // Clients that look for a table expect an error about the table.
   if (namespace !== undefined) checkNamespace(services, namespace, pattern.includes("/tables/") ? "no-such-table" : "no-such-namespace");
   return route({ services, who, request, table, query: new URL(request.url).searchParams });
 }

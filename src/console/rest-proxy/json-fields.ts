@@ -11,12 +11,12 @@ import { MAX_STRUCTURE_BYTES } from "../api/records/parse-records.ts";
 import { invalid, ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
 const MAX_INT = 2 ** 31 - 1;
-/** More names and values than any valid body has. */
+/** The maximum number of names and values in a body. No valid body has as many. */
 const MAX_BODY_PIECES = 32;
-/** Beside its records, a body has at most two schemas. The registry takes 2 MiB for each. */
+/** The maximum size of a body apart from its records. It has at most two schemas, and the registry accepts 2 MiB for each. */
 const MAX_OTHER_BYTES = 5 * 1024 ** 2;
 
-/** `name` begins the errors: "record 3". */
+/** `name` starts the error messages, for example "record 3". */
 export function parseJson(json: Buffer, name: string): ExactJson {
   if (json.length > MAX_STRUCTURE_BYTES && measureStructure(json, MAX_STRUCTURE_BYTES) > MAX_STRUCTURE_BYTES)
     throw new ProxyError(ProxyCodes.TOO_LARGE, `${name} has more than 4 MiB of JSON outside its strings`);
@@ -75,7 +75,7 @@ export class Fields {
     return json instanceof ExactNumber && Number(json.text) <= 0 ? undefined : this.getInt(field);
   }
 
-  /** In any case. */
+  /** The choice is case-insensitive. */
   getChoice<Choice extends string>(field: string, choices: readonly Choice[]): Choice | undefined {
     const text = this.getText(field)?.toUpperCase();
     const choice = choices.find((each) => each === text);
@@ -92,7 +92,7 @@ export class Fields {
   }
 }
 
-/** The first `most` pieces. */
+/** Returns the first `most` pieces. */
 export async function takePieces(clock: Clock, steps: Iterable<Buffer | undefined>, most: number): Promise<Buffer[]> {
   const turns = new Turns(clock, "an import");
   const pieces: Buffer[] = [];
@@ -103,7 +103,7 @@ export async function takePieces(clock: Clock, steps: Iterable<Buffer | undefine
   return pieces;
 }
 
-/** The items of the array `list` stay unparsed, so that the event loop gets turns between them. `others`: the other fields of the body. */
+/** The items of the array `list` stay unparsed, so that the event loop can run between them. `others` are the other fields of the body. */
 export async function splitBody(
   clock: Clock,
   whole: Buffer,

@@ -5,7 +5,10 @@
 import { type ExactJson, ExactNumber, parseExactJson, printExactJson } from "../../schema/exact-json.ts";
 import { toJavaNumber } from "../../schema/numbers.ts";
 
-/** A longer key stays as it was sent, because rewriting it would block the event loop. A topic rejects it by default. */
+/**
+ * The maximum length of a key that is rewritten. A longer key stays as it was sent, because rewriting it would block the event loop. A
+ * topic rejects it by default.
+ */
 const MAX_REWRITTEN_CHARACTERS = 1024 ** 2;
 /** An escaped backslash is matched too, so that the text after it is not taken for an escape. */
 const SPECIAL = /\\\\|\\u[\da-f]{4}|[\ud800-\udfff]/g;
@@ -19,7 +22,7 @@ export function printKey(key: ExactJson): string {
   });
 }
 
-/** For a key that a JSON Schema has accepted. */
+/** Rewrites a key that a JSON Schema has accepted. */
 export function rewriteKey(json: Uint8Array): Uint8Array {
   return json.length > 3 * MAX_REWRITTEN_CHARACTERS ? json : Buffer.from(printKey(parseExactJson(new TextDecoder().decode(json))));
 }

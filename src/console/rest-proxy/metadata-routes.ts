@@ -34,7 +34,7 @@ async function listTopics(call: ProxyCall) {
   }));
 }
 
-/** As `Response.json`. */
+/** Works like `Response.json`, but yields to the event loop while it encodes. */
 async function respondInTurns(turns: Turns, value: object): Promise<Response> {
   return new Response(await encodeJsonInTurns(turns, value), { headers: { "content-type": "application/json;charset=utf-8" } });
 }

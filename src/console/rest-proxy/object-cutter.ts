@@ -14,12 +14,12 @@ export class ObjectCutter {
   #isInString = false;
   #isEscaped = false;
 
-  /** The size of the object that has begun. */
+  /** The size of the incomplete object so far. */
   get heldBytes(): number {
     return this.#held.length;
   }
 
-  /** As `cut`. It also yields undefined after each STEP_BYTES, so that the caller can let the event loop run. */
+  /** Works like `cut`. It also yields undefined after each STEP_BYTES, so that the caller can let the event loop run. */
   *cutInSteps(bytes: Buffer): Generator<Buffer | undefined> {
     for (let at = 0; at < bytes.length; at += STEP_BYTES) {
       if (at > 0) yield undefined;

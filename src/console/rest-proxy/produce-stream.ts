@@ -18,15 +18,15 @@ const RECORDS_OF_A_WRITE = 2000;
 
 export interface StreamBounds {
   readonly maxRecordBytes: number;
-  /** The client has gone, or the broker stops. */
+  /** Aborts when the client has disconnected, or the broker stops. */
   readonly signal: AbortSignal;
-  /** Gives back all that was charged. */
+  /** Releases all memory that was charged. */
   release(): void;
   /** May be called more than once. */
   onEnd(): void;
 }
 
-/** Reads on while records are written. */
+/** Keeps reading the body while records are written. */
 class ReadAhead {
   readonly #reader: { read(): Promise<{ readonly value?: Uint8Array | undefined }>; cancel(): Promise<void> };
   readonly #clock: Clock;
@@ -40,7 +40,7 @@ class ReadAhead {
     this.#reader = body.getReader();
   }
 
-  /** Undefined: the body has ended, or has broken off. */
+  /** Returns undefined if the body has ended, or has broken off. */
   async take(): Promise<Buffer | undefined> {
     while (this.#bytes.length === 0 && !this.#isOver) await this.#read();
     const taken = this.#bytes.length === 0 ? undefined : this.#bytes.take();
@@ -121,7 +121,7 @@ async function* listReports(call: ProxyCall, target: Target, input: ReadAhead, b
           else if (objects.push(object) === RECORDS_OF_A_WRITE) yield await write(objects.splice(0));
         }
       } finally {
-        // Also the records before a syntax error get their reports.
+        // The records before a syntax error get their reports too.
         if (objects.length > 0) yield await write(objects.splice(0));
       }
       if (cutter.heldBytes > bounds.maxRecordBytes)

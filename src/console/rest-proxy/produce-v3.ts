@@ -35,7 +35,7 @@ const Timestamp = z.iso.datetime({ offset: true });
 const MAX_TIME_MS = 8.64e15;
 
 export interface Target extends NamedTopic {
-  /** It is not checked, so that producers keep the id of their former cluster. */
+  /** The id is not checked, so that producers can keep the id of their former cluster. */
   readonly clusterId: string;
 }
 
@@ -57,7 +57,7 @@ type Report = ReturnType<typeof toReport> | ProxyError;
 export const printReports = (reports: readonly Report[]): string =>
   reports.map((report) => `${JSON.stringify(report instanceof ProxyError ? report : { error_code: 200, ...report })}\r\n`).join("");
 
-/** For a body with a length. */
+/** Handles a body with a Content-Length. */
 export async function produceV3(call: ProxyCall, target: Target, body: Buffer): Promise<Response> {
   const cutter = new ObjectCutter();
   const objects = await takePieces(call.services.clock, cutter.cutInSteps(body), MAX_BODY_RECORDS + 1);
@@ -99,7 +99,7 @@ export async function produceBatch(call: ProxyCall, target: Target, body: Buffer
   for (const json of items) {
     if (turns.isOver) await turns.next();
     const name = `entry ${entries.size + 1}`;
-    // It cannot fail alone, because its id is not known.
+    // This entry cannot fail alone, because its id is not known.
     if (json.length > maxJsonBytes) throw tooMuchJson(name, json);
     await waitBeforeStep(clock, json.length);
     const fields = new Fields(parseJson(json, name), name, ["id", ...RECORD_FIELDS]);
@@ -185,7 +185,7 @@ async function encodeParts(call: ProxyCall, topic: NamedTopic, part: RecordPart,
   }
 }
 
-/** A number counts seconds. NaN: it is no time. */
+/** A number is read as seconds. Returns NaN if the value is not a time. */
 function parseTimeMs(time: ExactJson): number {
   const seconds = time instanceof ExactNumber && time.text.length < 64 ? trySplitDecimal(time.text) : undefined;
   // Multiplying the double would lose a millisecond of 1.001.

@@ -2,7 +2,7 @@
  * The produce routes of Confluent's REST Proxy, by its public API reference. They are at the root of `http.listener`, because many clients
  * take only a host and a port. `isForRestProxy` tells them from the console's pages.
  *
- * A fleet of producers shares one principal. So requests beyond the limit wait for their turn, as at the registry.
+ * A fleet of producers shares one principal. So requests beyond the limit wait in a queue, as at the registry.
  */
 import { type Context, Hono } from "hono";
 import { hostOf } from "../../base/ip-address.ts";
@@ -32,9 +32,9 @@ const NO_CONSUMERS =
 const NO_ROUTE =
   "Weir serves only the REST Proxy's routes that produce, and those that list clusters, topics and partitions: /api/v1 has the rest";
 
-/** What a route takes of the limits. All is given back when its response ends. */
+/** A route's share of the limits. It is all released when its response ends. */
 interface Admission {
-  /** Waits for the request's turn too. */
+  /** Also waits for the request's place in the queue. */
   readBody(): Promise<Buffer>;
   openStream(): StreamBounds;
 }

@@ -17,7 +17,7 @@ export interface ProxyCall {
   readonly limits: RecordLimits;
   readonly user: HttpUser;
   readonly mode: ProxyMode;
-  /** Acts as the user. */
+  /** A Kafka client that acts as the user. */
   readonly kafka: KafkaClient;
   /** Counts memory until the request ends. Throws an ApiProblem beyond the limit. */
   charge(bytes: number): void;
@@ -37,12 +37,15 @@ export interface Stored {
   readonly timestampMs: number;
 }
 
-/** In a body with a length. The REST Proxy has no such limit, so it is higher than that of Weir's own API. */
+/**
+ * The maximum number of records in a body with a Content-Length. The REST Proxy has no such limit, so it is higher than that of Weir's own
+ * API.
+ */
 export const MAX_BODY_RECORDS = 100_000;
 /** An estimate for the objects of one record and its report. */
 const BYTES_OF_A_RECORD = 400;
 
-/** Small records take far more memory than their text. `reportBytes`: what each report repeats of the request. */
+/** Small records take far more memory than their text. `reportBytes` is the size of the request data that each report repeats. */
 export function chargeRecords(call: ProxyCall, count: number, reportBytes = 0): void {
   if (count > MAX_RECORDS) call.charge((count - MAX_RECORDS) * (BYTES_OF_A_RECORD + reportBytes));
 }

@@ -7,7 +7,7 @@ import { printKey, rewriteKey } from "./key-json.ts";
 import { ProxyCodes, ProxyError } from "./proxy-errors.ts";
 
 export interface ProxyMode {
-  /** Undefined: records are read in Weir's own notation. */
+  /** If undefined, records are read in Weir's own notation. */
   readonly dialect: Dialect | undefined;
   /** Writes a key in the format JSON. */
   printKey(key: ExactJson): string;

@@ -16,13 +16,13 @@ import type { NamedTopic } from "./topic-names.ts";
 export const SCHEMA_FORMATS: Readonly<Record<string, SchemaType>> = { AVRO: "AVRO", PROTOBUF: "PROTOBUF", JSONSCHEMA: "JSON" };
 export const STRATEGIES = ["TOPIC_NAME", "RECORD_NAME", "TOPIC_RECORD_NAME"] as const;
 
-/** This keeps a call far below the decoder's limits for time and output. */
+/** The maximum number of characters in one call. It keeps a call far below the decoder's limits for time and output. */
 const CHARACTERS_AT_ONCE = 2 * 1024 ** 2;
 
 /** The first of `id`, `text` and `version` counts. Without them, it is the subject's latest version. */
 export interface NamedSchema {
   readonly part: RecordPart;
-  /** `text` needs it. */
+  /** Required with `text`. */
   readonly type: SchemaType | undefined;
   readonly id: number | undefined;
   readonly text: string | undefined;
@@ -34,7 +34,7 @@ export interface NamedSchema {
 export interface FoundSchema {
   readonly part: RecordPart;
   readonly subject: string;
-  /** Undefined: the request has named an id. */
+  /** Undefined if the request has named an id. */
   readonly version: number | undefined;
   readonly id: number;
   readonly source: SchemaSource;
@@ -72,7 +72,7 @@ export class ProxySchemas {
     }
   }
 
-  /** Undefined: the subject does not have the schema. */
+  /** Returns undefined if the subject does not have the schema. */
   async findVersion({ subject, version, id }: FoundSchema): Promise<number | undefined> {
     return version ?? (await this.#registry.lookUp(subject, await this.#registry.readSchema(id, subject)))?.version;
   }

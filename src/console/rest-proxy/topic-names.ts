@@ -11,12 +11,12 @@ import type { ProxyCall } from "./proxy-call.ts";
 import { invalid } from "./proxy-errors.ts";
 
 export interface NamedTopic {
-  /** As the request has it. Responses repeat it. */
+  /** The name as in the request. Responses repeat it. */
   readonly topic: string;
   readonly storedName: string;
 }
 
-/** Empty: the user knows topics only by their stored names. */
+/** Returns "" if the user knows topics only by their stored names. */
 function getPrefix({ services, user, mode }: ProxyCall): string {
   const tenant = mode.hasShortNames ? services.authorizer.findTenant(toWho(user)) : undefined;
   return tenant === undefined ? "" : toTenantPrefix(tenant.name);
@@ -35,7 +35,7 @@ export function readTopicName(scope: ProxyCall, topic: string): NamedTopic {
   throw invalid(`${topic} is the stored name of one topic, and the short name of another. ${remedy}`);
 }
 
-/** For a list: the short name, unless `readTopicName` would take it for another topic. */
+/** Returns the name for a list. It is the short name, unless `readTopicName` would read that as another topic. */
 export function showTopicName(scope: ProxyCall, storedName: string): string {
   const prefix = getPrefix(scope);
   const short = toShortName(prefix, storedName);

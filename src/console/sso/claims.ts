@@ -3,8 +3,8 @@
 export type Claims = Readonly<Record<string, unknown>>;
 
 /**
- * Undefined: the provider does not say. Microsoft Entra ID never sends `email_verified`. Its optional claim `xms_edov` says that the owner
- * of the address's domain has verified it. Some providers send a flag as text.
+ * Returns undefined if the provider does not say. Microsoft Entra ID never sends `email_verified`. Its optional claim `xms_edov` says that
+ * the owner of the address's domain has verified it. Some providers send a flag as text.
  */
 export function isEmailVerified(claims: Claims): boolean | undefined {
   const flag = claims.email_verified ?? claims.xms_edov;

@@ -21,9 +21,9 @@ export interface Attempt {
 }
 
 export interface Account {
-  /** They name the user. */
+  /** The claims that name the user. */
   readonly claims: Claims;
-  /** Each may have groups. */
+  /** The sets of claims that may contain groups. */
   readonly sources: readonly Claims[];
 }
 
@@ -47,7 +47,7 @@ export class OpenIdProvider {
     });
   }
 
-  /** `query`: with which the browser has come back. */
+  /** `query` is the query string with which the browser was redirected back. */
   finish({ state, nonce, verifier }: Attempt, query: string): Promise<Account> {
     return this.#withClient(async (client) => {
       const { redirectUrl, userClaim } = this.#settings;
@@ -63,7 +63,7 @@ export class OpenIdProvider {
     });
   }
 
-  /** For `weir doctor`. It checks the signing keys and the client's secret too. */
+  /** Checks the provider for `weir doctor`. It checks the signing keys and the client's secret too. */
   check(): Promise<void> {
     return this.#withClient(async (client) => {
       const answer = await this.#fetch(client.serverMetadata().jwks_uri ?? "", { method: "GET", headers: {}, body: undefined });
@@ -189,7 +189,7 @@ function readAccessToken(token: string, { iss, sub }: Claims): Claims {
 
 const toBasic = (id: string, secret: string): string => btoa(`${encodeURIComponent(id)}:${encodeURIComponent(secret)}`);
 
-/** The library's own also escapes "-", "_" and ".", which a provider that does not decode them would reject. */
+/** The library's own Basic authentication also escapes "-", "_" and ".", which a provider that does not decode them would reject. */
 function sendBasic(id: string, secret: string): openid.ClientAuth {
   return (_server, _client, _body, headers) => headers.set("authorization", `Basic ${toBasic(id, secret)}`);
 }

@@ -5,12 +5,12 @@ import { readAcls } from "../../security/acl-store.ts";
 import { GROUP_PREFIX, type TokenGroups } from "../../security/sasl/token-groups.ts";
 
 /**
- * For the user's name and the groups, as JSON. The cookie is a third longer. Browsers drop one of more than 4 KiB, and nginx by default
- * rejects a response whose headers together exceed that. About 50 object ids of Microsoft Entra ID fit.
+ * The space for the user's name and the groups, as JSON. The cookie is a third longer. Browsers drop one of more than 4 KiB, and nginx by
+ * default rejects a response whose headers together exceed that. About 50 object ids of Microsoft Entra ID fit.
  */
 const ROOM_BYTES = 2000;
 
-/** If not all fit, those come first that an ACL, a tenant or `configured` names. */
+/** If not all groups fit, those that an ACL, a tenant or `configured` names come first. */
 export function fitGroups(user: string, groups: TokenGroups, image: MapSource, configured: readonly string[]): TokenGroups {
   const measure = (text: string): number => Buffer.byteLength(JSON.stringify(text)) + 1;
   const measureGroup = (group: string): number => measure(group) - GROUP_PREFIX.length;

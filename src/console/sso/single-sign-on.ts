@@ -48,7 +48,7 @@ export class SingleSignOn {
     );
   }
 
-  /** Returns the provider's login page, and the cookie that `finish` needs. Throws an ApiProblem. `host`: of the user. */
+  /** Returns the provider's login page, and the cookie that `finish` needs. Throws an ApiProblem. `host` is the user's address. */
   begin(host: string): Promise<{ url: string; cookie: string }> {
     return this.#logRefusal(host, async () => {
       const { random, clock } = this.#parts;
@@ -59,7 +59,7 @@ export class SingleSignOn {
     });
   }
 
-  /** Returns the cookie of the session. Throws an ApiProblem. `query`: with which the provider has sent the browser back. */
+  /** Returns the cookie of the session. Throws an ApiProblem. `query` is the query string of the provider's redirect. */
   finish(host: string, cookie: string, query: string, endsAtMs: number): Promise<string> {
     return this.#logRefusal(host, async () => {
       const attempt = this.#cookies.tryOpen(cookie)?.attempt;
@@ -85,7 +85,7 @@ export class SingleSignOn {
     const { clock, ended } = this.#parts;
     const content = this.#cookies.tryOpen(cookie);
     if (content?.user === undefined) return undefined;
-    // An earlier release has not read the groups.
+    // A cookie of an earlier release has no groups, so they count as unknown.
     const { user, endsAtMs, id, groups: names = [], hasUnknownGroups = true } = content;
     const all = [...names.map((name) => GROUP_PREFIX + name), ...(hasUnknownGroups ? [UNKNOWN_GROUPS] : [])];
     const groups = all.length === 0 ? undefined : all;

@@ -16,7 +16,7 @@ export interface SsoCookie {
   readonly endsAtMs: number;
   readonly attempt?: Attempt;
   readonly user?: string;
-  /** Without "Group:". Absent in the cookies of releases before 0.2.0. */
+  /** The group names without "Group:". Absent in the cookies of releases before 0.2.0. */
   readonly groups?: readonly string[];
   readonly hasUnknownGroups?: boolean;
 }
@@ -41,7 +41,7 @@ export class SsoCookies {
     return `~${Buffer.concat([nonce, cipher.update(JSON.stringify(content)), cipher.final(), cipher.getAuthTag()]).toString("base64url")}`;
   }
 
-  /** Undefined: it is not ours, or has expired. */
+  /** Returns undefined if the cookie is not ours, or has expired. */
   tryOpen(value: string): (SsoCookie & { readonly id: string }) | undefined {
     if (!value.startsWith("~")) return undefined;
     const sealed = Buffer.from(value.slice(1), "base64url");

@@ -3,20 +3,20 @@ import { hostOf } from "../../base/ip-address.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 import type { Who } from "../../security/authorizer.ts";
 
-/** "V". The streams of relays and of WAL replicas begin with other bytes. */
+/** The first byte of a user stream, "V". The streams of relays and of WAL replicas begin with other bytes. */
 export const USER_STREAM_BYTE = 0x56;
 
 export interface HttpUser {
   /** "User:alice", or "User:ANONYMOUS" where the console is open. */
   readonly principal: string;
   readonly groups?: Who["groups"];
-  /** "127.0.0.1:51234" */
+  /** For example "127.0.0.1:51234". */
   readonly remoteAddress: string;
-  /** False once the login has expired or its user has changed. Whatever runs for long asks again and again. */
+  /** False once the login has expired or its user has changed. Long-running requests check it repeatedly. */
   isValid(): boolean;
 }
 
-/** For calls of the authorizer. */
+/** Converts a user for calls of the authorizer. */
 export const toWho = ({ principal, groups, remoteAddress }: HttpUser): Who => ({ principal, groups, host: hostOf(remoteAddress) });
 
 /** Serves Kafka's protocol to `principal`, who has logged in elsewhere. */

@@ -1,5 +1,6 @@
 /**
- * An in-memory connection between an HTTP user's Kafka client and this broker. Written bytes are copied, and delivered in a later turn.
+ * An in-memory connection between an HTTP user's Kafka client and this broker. Written bytes are copied, and delivered in a later
+ * event-loop iteration.
  *
  * A write is always taken whole. So the pipe is only for protocols in which each end bounds what it sends without a response.
  */
@@ -8,10 +9,10 @@ import type { Clock } from "../../base/clock.ts";
 import { copyBytes } from "../../base/copy-bytes.ts";
 import type { ConnectionEvents, TransportConnection } from "../../base/transport.ts";
 
-/** The receiver copies a chunk, and producers wait meanwhile. */
+/** The maximum bytes that are delivered in one event-loop iteration. The receiver copies a chunk, and producers wait meanwhile. */
 const TURN_BYTES = 128 * 1024;
 const MIN_POOLED_BYTES = 16 * 1024;
-/** The chunks of one Fetch response. */
+/** The pool retains enough memory for the chunks of one Fetch response. */
 const POOL = { retainedBytes: 2 * 1024 * 1024, idleMs: 500 };
 
 class PipeEnd implements TransportConnection {
@@ -20,9 +21,9 @@ class PipeEnd implements TransportConnection {
   events!: ConnectionEvents;
   readonly #clock: Clock;
   readonly #arrived: Uint8Array[] = [];
-  /** Each end has its own, so memory never passes from one user to another. */
+  /** Each end has its own pool, so memory never passes from one user to another. */
   readonly #pool: BufferPool;
-  /** By chunk. */
+  /** Maps each chunk to its pooled buffer. */
   readonly #pooled = new WeakMap<Uint8Array, Uint8Array>();
   #state: "open" | "closing" | "ended" = "open";
   #isPaused = false;

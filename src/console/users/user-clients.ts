@@ -12,7 +12,7 @@ import type { AcceptHttpUser, HttpUser } from "./http-user.ts";
 import { openPipe } from "./memory-pipe.ts";
 import { UserStream } from "./user-stream.ts";
 
-/** In quotas and the audit log. */
+/** The client id in quotas and the audit log. */
 export const CLIENT_ID = "weir-http";
 const CONNECT_MS = 3_000;
 const REQUEST_MS = 15_000;

@@ -22,7 +22,7 @@ const MOVES_MAX = 50;
 const NAMED_PARTITIONS = 5;
 const STATES: readonly PartitionMove["state"][] = ["running", "waiting", "planned", "done"];
 
-/** `openKafka`: the planner may be slow, and the requests of one connection are answered in order. */
+/** It uses `openKafka` because the planner may be slow, and the requests of one connection are answered in order. */
 export async function readBrokers({ kafka, openKafka, services, user }: ApiEnv["Variables"]): Promise<BrokerList> {
   const { clock, config, metadata } = services;
   const reported = await describeBrokers(kafka);

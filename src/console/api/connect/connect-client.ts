@@ -11,9 +11,9 @@ import type { ConnectSettings } from "../../../config/security/connect-settings.
 import { loadTrusted } from "../../../security/certificates.ts";
 
 const WORKER_TIMEOUT_MS = 5000;
-/** No further worker is tried after this time. */
+/** The time after which no further worker is tried. */
 const FAILOVER_MS = 9000;
-/** A response is parsed on the broker's event loop. */
+/** The maximum size of a response, which is parsed on the broker's event loop. */
 const MAX_RESPONSE_MIB = 16;
 const MAX_RESPONSE_BYTES = MAX_RESPONSE_MIB * 1024 ** 2;
 const CHECK_WORKERS = "check the workers and console.connect.urls";
@@ -26,7 +26,7 @@ const Expanded = z.object({
   info: z.object({ config: z.record(z.string(), z.string().nullable()) }),
 });
 
-/** As Connect describes it, with its secrets. Only `connector-views.ts` turns it into a response. */
+/** A connector as Connect describes it, with its secrets. Only `connector-views.ts` turns it into a response. */
 export type RawConnector = z.infer<typeof Expanded> & { readonly name: string };
 
 /** The failure of one worker. `isUnsent`: it has certainly not received the request. */
@@ -52,7 +52,7 @@ export class ConnectClient {
     this.#world = world;
   }
 
-  /** Calls at the same time share one request. Unlike its routes for one connector, Connect serves this one during a rebalance. */
+  /** Concurrent calls share one request. Unlike its routes for one connector, Connect serves this one during a rebalance. */
   readConnectors(): Promise<readonly RawConnector[]> {
     this.#reading ??= this.#atAnyWorker(true, async (url) => {
       const connectors = tryParseConnectors(await this.#send(url, "GET", "/connectors?expand=status&expand=info"));
@@ -109,7 +109,7 @@ export class ConnectClient {
     throw explainStatus(url, status, method !== "GET");
   }
 
-  /** For each request, so that a renewed file needs no restart. */
+  /** The trust store is read for each request, so that a renewed file needs no restart. */
   #readTrusted(): string | undefined {
     try {
       return loadTrusted(this.#settings);
@@ -127,7 +127,7 @@ function tryParseConnectors(body: Uint8Array): readonly RawConnector[] | undefin
     if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) return undefined;
     return Object.entries(parsed).map(([name, each]) => ({ name, ...Expanded.parse(each) }));
   } catch {
-    // The parser's message quotes the text.
+    // The error is dropped, because the parser's message quotes the text.
     return undefined;
   }
 }

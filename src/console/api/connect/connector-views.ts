@@ -20,7 +20,7 @@ function findGroup({ name, status, info }: RawConnector): string | undefined {
   return status.type === "sink" ? (info.config["consumer.override.group.id"]?.trim() ?? `connect-${name}`) : undefined;
 }
 
-/** By group. Connectors are shown without their lag while a broker is unavailable. */
+/** Returns the lags by group. Connectors are shown without their lag while a broker is unavailable. */
 async function readSinkLags(scope: Scope, connectors: readonly RawConnector[]): Promise<ReadonlyMap<string | undefined, GroupLag>> {
   const wanted = new Set(connectors.map(findGroup).filter((group) => group !== undefined && mayOnGroup(scope, Operation.DESCRIBE, group)));
   if (wanted.size === 0) return new Map();

@@ -4,7 +4,7 @@ export type RawSettings = Readonly<Record<string, string | null>>;
 
 export interface ShownSetting {
   readonly name: string;
-  /** Null: hidden. */
+  /** Null if the value is hidden. */
   readonly value: string | null;
 }
 
@@ -55,7 +55,7 @@ function isPlainName(name: string, value: string | null | undefined): boolean {
   return /^[a-z][\w.-]{0,199}$/i.test(name) && (name.includes(".") || /\w/.test(value ?? ""));
 }
 
-/** By name. */
+/** Returns the settings, sorted by name. */
 export function showSettings(settings: RawSettings): ShownSetting[] {
   return Object.keys(settings)
     .filter((name) => name !== "name")

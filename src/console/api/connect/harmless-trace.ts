@@ -52,7 +52,7 @@ const MAX_WORD_LENGTH = 300;
 
 const splitWords = (text: string): string[] => [/[^a-z]+/, /\D+/, /[^\w.]+/].flatMap((gap) => text.toLowerCase().split(gap));
 
-/** Only the classes. The last is the root cause. */
+/** Lists only the exception classes. The last is the root cause. */
 export const listExceptions = (trace: string): string[] => [...trace.matchAll(CAUSE)].slice(-MAX_CAUSES).map(([, type]) => type!);
 
 /** Returns the function that reduces a trace of this connector. The last line that is not indented is the root cause. */

@@ -27,23 +27,23 @@ import { FETCH_WAIT_MS, LetterSources, notReadYet, type Return, type Skip } from
 
 const STEP_LETTERS_MAX = 500;
 export const STEP_BYTES_MAX = 4 * 1024 * 1024;
-/** For reading, and again for writing. */
+/** The time limit of a step for reading, and again for writing. */
 const STEP_MS = 3_000;
-/** A step that is slower sends nothing, because its lock expires after 45 s. */
+/** The time after which a step no longer sends anything, because its lock expires after 45 s. */
 const LAST_SEND_MS = 20_000;
-/** A hundred years. With the usual seven days, older letters would be sent again. */
+/** The retention of the progress offsets, a hundred years. With the usual seven days, older letters would be sent again. */
 const PROGRESS_RETENTION_MS = 3_155_760_000_000n;
 
 const progressGroupOf = (groupId: string): string => `${groupId}.dead-letters`;
 
-/** A step ends at the first response of a quota. */
+/** A step ends at the first response that a quota has throttled. */
 export interface ReturnScope extends Scope {
-  /** For fetches and writes. A quota pauses their connections, and must not hold up the commit or the lock. */
+  /** The client for fetches and writes. A quota pauses their connections, and must not hold up the commit or the lock. */
   readonly records: KafkaClient;
   onThrottle(throttleMs: number): void;
 }
 
-/** The letters of one partition that wait. */
+/** The dead letters of one partition that have not been sent back yet. */
 interface Span {
   readonly gaps: Gaps;
   readonly partition: number;
@@ -53,9 +53,9 @@ interface Span {
 
 interface Letter {
   readonly span: Span;
-  /** Where the span goes on after this letter. */
+  /** The offset at which the span continues after this letter. */
   readonly next: bigint;
-  /** Undefined: offsets without a record. */
+  /** Undefined for offsets without a record. */
   readonly outcome: Return | Skip | undefined;
 }
 
@@ -65,7 +65,7 @@ export async function readDeadLetters(scope: Scope, groupId: string): Promise<Om
   return { topic: topic ?? null, progressGroup: progressGroupOf(groupId), waiting: String(countWaiting(spans)) };
 }
 
-/** For what the page offers. It logs no denial. */
+/** Finds which actions the page may offer. It logs no denial. */
 export function findLetterPermissions(scope: Scope, { topic, progressGroup }: Omit<DeadLetters, "allowed">): DeadLetters["allowed"] {
   const read = topic !== null && mayOnTopic(scope, Operation.READ, topic);
   const mayCommit = [progressGroup, `${progressGroup}.lock`].every((group) => mayOnGroup(scope, Operation.READ, group));
@@ -160,7 +160,7 @@ async function runStep(scope: ReturnScope, groupId: string, topic: string, reque
   };
 }
 
-/** Those of one step, in the order of their partitions and offsets. */
+/** Reads the letters of one step, ordered by partition and offset. */
 async function readLetters(scope: Scope, groupId: string, topic: TopicInfo, spans: readonly Span[]): Promise<readonly Letter[]> {
   const { kafka, services } = scope;
   const starts = await kafka.retrying(() => readShareStarts(kafka, groupId));
@@ -193,7 +193,7 @@ function countBytes({ key, value, headers = [] }: RecordInput): number {
   return headers.reduce((sum, header) => sum + header.key.length + (header.value?.length ?? 0), (key?.length ?? 0) + (value?.length ?? 0));
 }
 
-/** One batch at a time and in order, so that after a rejection exactly the letters that were passed are written. */
+/** Sends one batch at a time and in order, so that after a rejection exactly the letters that were passed are written. */
 async function send(scope: ReturnScope, letters: readonly Letter[], pass: (letters: readonly Letter[]) => void): Promise<void> {
   const { records: kafka } = scope;
   const { clock, blockCodecs: blocks, crc32c } = scope.services;

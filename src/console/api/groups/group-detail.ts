@@ -139,7 +139,7 @@ async function readVisibleGroup(scope: Scope, groupId: string): Promise<VisibleG
       ...member,
       assigned: member.assigned.filter(({ topic }) => mayOnTopic(scope, Operation.DESCRIBE, topic)),
     }));
-    // The sentence would count the partitions of hidden topics.
+    // The explanation of idle members would count the partitions of hidden topics.
     const hidesTopics = members.some(({ assigned }, index) => assigned.length < group.members[index]!.assigned.length);
     return { ...group, members, areMembersHidden: false, idleMembers: hidesTopics ? null : explainIdleMembers(group) };
   } catch (error) {
@@ -157,7 +157,7 @@ async function readPartitions(scope: Scope, group: GroupView, wantsAges: boolean
     isComplete = false;
   };
   const positions = await readPositions(scope, group, wantsAges, onMissing);
-  // The lag in records is whole also if a broker without any of the group's partitions has not responded.
+  // The lag in records is complete even if a broker without any of the group's partitions has not responded.
   const { partitions, ...times } = await explainLag(scope.kafka, group.group, positions, () => {});
   const holders = partitions.flatMap(({ transaction }) => transaction ?? []);
   const rows = positions.map((position, index): Row => ({ ...position, ...partitions[index]! }));

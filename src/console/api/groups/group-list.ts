@@ -51,7 +51,7 @@ export async function listGroups(scope: Scope, query: GroupQuery): Promise<Omit<
 
 export const typeOf = ({ groupType }: Listing): GroupType => groupType.toLowerCase() as GroupType;
 
-/** Kafka rejects to describe a group that is assigned a hidden topic, and the members of a classic group can store any bytes. */
+/** Kafka refuses to describe a group that is assigned a hidden topic, and the members of a classic group can store any bytes. */
 export function hidesMembers(error: unknown): boolean {
   return error instanceof DecodeError || (error instanceof Trouble && error.code === "topic-authorization-failed");
 }

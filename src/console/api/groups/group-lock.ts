@@ -12,7 +12,7 @@ import { consumerGroupHeartbeatApi, newConsumerGroupHeartbeatRequest } from "../
 const JOIN = { memberEpoch: 0, rebalanceTimeoutMs: 30_000, subscribedTopicNames: [], topicPartitions: [] };
 const LEAVE = { memberEpoch: -1 };
 
-/** Undefined: somebody else has the lock, and `work` has not run. */
+/** Returns undefined if somebody else holds the lock, and then `work` has not run. */
 export async function tryWithLock<Result>(kafka: KafkaClient, groupId: string, work: () => Promise<Result>): Promise<Result | undefined> {
   const memberId = Buffer.from(kafka.options.random.fillBytes(new Uint8Array(16))).toString("base64url");
   const heartbeat = (fields: typeof JOIN | typeof LEAVE) =>
@@ -30,7 +30,7 @@ export async function tryWithLock<Result>(kafka: KafkaClient, groupId: string, w
     await heartbeat(LEAVE)
       .then(() => deleteGroup(kafka, groupId))
       .catch((error: unknown) => {
-        // Otherwise the member expires, and then the empty group.
+        // If leaving fails, the member expires, and then the empty group does.
         if (!(error instanceof Trouble)) throw error;
       });
   }

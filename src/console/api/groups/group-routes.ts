@@ -271,7 +271,7 @@ function addDeadLetters(api: ApiRouter, limits: RecordLimits): void {
       if (throttleMs > 0) throw throttled(throttleMs);
       using claim = new Claim(limits.reads);
       if (!claim.tryGrow(STEP_BYTES_MAX)) throw busy("too many requests are reading dead letters");
-      // A step must store its progress, also if the user has left.
+      // A step must store its progress, even if the user has disconnected.
       const ended = new AbortController();
       const scope = {
         ...context.var,

@@ -3,7 +3,7 @@ import { z } from "@hono/zod-openapi";
 import { Count, Int64, Int64OrNull, Order, PageQuery, pageOf, TopicName } from "../api-router.ts";
 import { NamedApplication, NamedApplications } from "../cluster/cluster-schemas.ts";
 
-/** With three bytes for each, the id and a suffix still fit into a string of Kafka's protocol. */
+/** The maximum length of a group id. At three bytes for each character, the id and a suffix still fit into a string of Kafka's protocol. */
 export const GROUP_ID_CHARACTERS_MAX = 10_000;
 
 const isComplete = z.boolean().describe("Whether all brokers responded. If not, some data is missing.");

@@ -39,7 +39,7 @@ export class LetterSources {
     this.#ownTopics = ownTopics;
   }
 
-  /** Rejects with a Trouble if the user may not see the source, so that the letter is not passed over. */
+  /** Rejects with a Trouble if the user may not see the source, so that the letter is not skipped. */
   async resolve(letter: DecodedRecord): Promise<Return | Skip> {
     const origin = readLetterOrigin(letter, this.#groupId, this.#scope.services.metadata.image);
     const { topic: name, partition: partitionText, offset: offsetText } = origin;
@@ -59,7 +59,7 @@ export class LetterSources {
       found !== undefined && (!hasCopy || (isSame(found.key, letter.key) && isSame(found.value, letter.value))) ? found : undefined;
     if (original === undefined && !hasCopy) return "gone";
     const { key, value, headers } = original ?? { ...letter, headers: [] };
-    // Copies, so that a record does not hold its whole batch in memory.
+    // The bytes are copied, so that a record does not hold its whole batch in memory.
     const record = {
       key: copy(key),
       value: copy(value),

@@ -5,7 +5,10 @@ import { type AnswerTo, askLinks } from "../../../client/links/ask-links.ts";
 import type { LinkQuestion } from "../../../protocol/links/link-call.ts";
 import { ApiProblem, findStatus, type Statuses } from "../problems.ts";
 
-/** By the code of a rejection. The first match counts. The rest are failures of this cluster, such as those of its object store. */
+/**
+ * HTTP statuses by the code of a rejection. The first match applies. All other codes are failures of this cluster, such as those of its
+ * object store.
+ */
 const STATUSES: Statuses = [
   [/authorization-failed$/, 403],
   [/^link-unknown$/, 404],
@@ -24,7 +27,7 @@ function explainRefusal(error: unknown): unknown {
   return new ApiProblem(status, code, message, status === 403 ? {} : { remedy });
 }
 
-/** Only a status is retried, because a change without a response may have taken effect. */
+/** Only a status request is retried, because a change without a response may have taken effect. */
 export function ask<Question extends LinkQuestion>(kafka: KafkaClient, question: Question): Promise<AnswerTo<Question["verb"]>> {
   const once = () => askLinks(kafka, question);
   return (question.verb === "status" ? kafka.retrying(once) : once()).catch((error: unknown) => Promise.reject(explainRefusal(error)));

@@ -48,7 +48,7 @@ export function listNotes({ problems, warnings, topics }: Report.LinkStatus): Li
 }
 
 function judge({ topics }: Report.LinkStatus, problems: number): LinkRow["state"] {
-  // A source that is gone is no problem once nothing is copied from it.
+  // An unreachable source is no problem once nothing is copied from it.
   if (topics.length > 0 && topics.every(isSwitched)) return "switched";
   if (problems > 0) return "problem";
   if (topics.length === 0) return "waiting";

@@ -22,7 +22,10 @@ import type { AclChange, AclRow } from "./permission-schemas.ts";
 /** Stored ACLs have only known numbers. */
 export const toRow = (acl: Acl): AclRow => rowOf(acl) as AclRow;
 
-/** What the handler stores for an administrator of these tenants. It rejects the same ACLs, but a dry run does not reach it. */
+/**
+ * Returns the ACL that the handler would store for an administrator of these tenants. The handler rejects the same ACLs, but a dry run does
+ * not reach it.
+ */
 function keepInside(administered: readonly Tenant[], kind: "add" | "remove", given: Acl): Acl {
   const tenants = administered.map(({ name }) => name);
   const tenant = tenants.find((name) => name === findPrincipalTenant(administered, given.principal));
@@ -47,7 +50,7 @@ export async function changeAcls(
   const before = await filterInTurns(startListing(scope.services), present, (acl) => mayDecideLoss(acl, changed));
   const after = kind === "add" ? [...before, ...changed] : before.filter((acl) => !changed.some((gone) => matchesAcl(gone, acl)));
   const settings = readAuthorizerSettings(scope.services.config);
-  // No ACL takes anything from a tenant's administrator.
+  // No ACL can remove a permission from a tenant's administrator.
   const ownLoss =
     settings === undefined || tenants.length > 0 ? "none" : findOwnLoss(toWho(scope.user), settings, { before, after, changed });
   const warnings = (kind === "add" ? changed : [])

@@ -10,7 +10,7 @@ const OPERATIONS = Object.values(Operation).filter((operation) => operation !== 
 export interface AclStep {
   readonly before: readonly Acl[];
   readonly after: readonly Acl[];
-  /** Added or removed. */
+  /** The ACLs that are added or removed. */
   readonly changed: readonly Acl[];
 }
 

@@ -14,7 +14,7 @@ import { searchPage } from "../paging.ts";
 import { ApiProblem } from "../problems.ts";
 import { NewQuota, Quota, QuotaRemoval } from "./permission-schemas.ts";
 
-/** The API's names, and Kafka's. */
+/** Pairs of the API's name and Kafka's name for each entity type. */
 const ENTITY_TYPES = [
   ["user", "user"],
   ["clientId", "client-id"],

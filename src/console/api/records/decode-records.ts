@@ -23,9 +23,9 @@ import type { OneRecordQuery } from "./record-schemas.ts";
 export const RECORDS_AT_ONCE = 500;
 const REGISTRY_WITHIN_MS = 2000;
 const DECODED_WITHIN_MS = 5000;
-/** A stream then reads its schemas again, because permissions may have changed. */
+/** How long schemas are cached. A stream then reads them again, because permissions may have changed. */
 const SCHEMAS_KEPT_MS = 10_000;
-/** The limit for one call. A few bytes can decode to megabytes. */
+/** The maximum output of one call. A few bytes can decode to megabytes. */
 const MAX_CHARACTERS = 32 * 1024 ** 2;
 
 export interface DecodedParts {
@@ -96,7 +96,7 @@ export class RecordDecoding {
     return this.#choices[part] !== undefined;
   }
 
-  /** A result for each record. It does not reject. */
+  /** Returns a result for each record. It does not reject. */
   async decode(records: readonly CodedRecord[]): Promise<DecodedParts[]> {
     const { clock } = this.#scope.services;
     const { codec, chosen } = this.#open();

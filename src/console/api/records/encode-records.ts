@@ -11,7 +11,7 @@ import type { UserScope } from "../scope.ts";
 import { RECORDS_AT_ONCE } from "./decode-records.ts";
 import type { ProduceQuery } from "./produce-schemas.ts";
 
-/** Beyond the size of the JSON. A schema's defaults can make a record far larger than its text. */
+/** How much larger than their JSON the encoded records may be. A schema's defaults can make a record far larger than its text. */
 const MAX_GROWTH_BYTES = 16 * 1024 ** 2;
 
 export function openCodec(scope: UserScope): RecordCodec {
@@ -19,7 +19,7 @@ export function openCodec(scope: UserScope): RecordCodec {
   return new RecordCodec(new RegistryClient(askAsUser(scope)), () => services.getSchemaDecoder(), services.clock);
 }
 
-/** `sharedKey`: of the records that name none. */
+/** `sharedKey` is the key of the records that have none of their own. */
 export async function encodeRecords(
   scope: UserScope,
   query: ProduceQuery,
@@ -33,7 +33,7 @@ export async function encodeRecords(
   return records.map((record, index) => ({ ...record, key: keys?.[index] ?? record.key, value: values?.[index] ?? record.value }));
 }
 
-/** Undefined: the query names no subject for this part. A null stays null. */
+/** Returns undefined if the query names no subject for this part. A null stays null. */
 async function encodePart(scope: UserScope, query: ProduceQuery, part: RecordPart, given: readonly GivenRecord["key"][]) {
   const [subject, version, messageName] = [query[`${part}Subject`], query[`${part}Version`], query[`${part}Message`]];
   const id = query[`${part}SchemaId`];

@@ -25,7 +25,7 @@ const PAGE_RECORDS = 5000;
 const HELD_BYTES = 2;
 /** The interval at which a search without matches sends a blank. Otherwise a proxy would close its connection. */
 const QUIET_MS = 20_000;
-/** Pages in a row without progress. Each has waited for records. */
+/** The maximum number of consecutive pages without progress. Each has waited for records. */
 const MAX_STUCK_PAGES = 10;
 const LAST_LINE_MS = 200;
 
@@ -89,7 +89,7 @@ function endsBeforeStart({ offset = "0", endOffset, time = 0, endTime }: Selecti
   return BigInt(endOffset ?? offset) < BigInt(offset) || (endTime ?? time) < time;
 }
 
-/** They are fixed at the start, or the export of a busy topic would never end. */
+/** The end offsets are fixed at the start, or the export of a busy topic would never end. */
 function findEnds({ kafka, topic: name }: Reading, { isolation, endOffset, endTime }: Selection): Promise<ReadonlyMap<number, bigint>> {
   return kafka.retrying(async () => {
     const topic = (await kafka.topics([name]))[0]!;
@@ -167,7 +167,7 @@ function streamFile(
   let held = Buffer.from(isCsv ? CSV_HEAD : "");
   let failure: ApiProblem | undefined;
 
-  /** Undefined: only `held` is left. */
+  /** Returns undefined if only `held` is left. */
   const readPiece = async (): Promise<Uint8Array | undefined> => {
     for (const sinceMs = clock.monotonicMs(); clock.monotonicMs() - sinceMs < QUIET_MS; ) {
       const next = records ?? (await pages.next()).value;

@@ -19,13 +19,13 @@ interface Place {
   readonly partition: number;
   readonly start: bigint;
   readonly end: bigint;
-  /** Beyond `end` while a transaction is open. */
+  /** The log end offset. It is beyond `end` while a transaction is open. */
   readonly logEnd: bigint;
   readonly position: bigint;
 }
 
 export interface ReadStart {
-  /** With only the partitions that are read. */
+  /** The topic, with only the partitions that are read. */
   readonly topic: TopicInfo;
   readonly isOfAll: boolean;
   readonly places: readonly Place[];
@@ -41,7 +41,8 @@ export async function findStart(kafka: KafkaClient, name: string, query: ReadQue
   const isCommitted = query.isolation === "read_committed";
   const [starts, logEnds, ends, byTime] = await Promise.all([
     readOffsets(kafka, topic, EARLIEST),
-    // Before the stable offsets, or records that arrive in between would seem to wait for a transaction.
+    // The log end offsets are requested before the stable offsets. Otherwise records that arrive in between would seem to wait for a
+    // transaction.
     isCommitted ? readOffsets(kafka, topic, LATEST) : undefined,
     readOffsets(kafka, topic, LATEST, isCommitted),
     cursor === undefined && query.time !== undefined ? readOffsets(kafka, topic, BigInt(query.time), isCommitted) : undefined,
@@ -58,7 +59,7 @@ export async function findStart(kafka: KafkaClient, name: string, query: ReadQue
   if (isOfOtherTopic)
     throw new GoneProblem("cursor-of-other-topic", `the cursor belongs to another topic, or to an earlier ${name}`, places);
   for (const { partition, start, end, logEnd, position } of places) {
-    // Whoever reads backwards, or allows skipping, has no use for the deleted records.
+    // A reader that goes backwards, or allows skipping, does not need the deleted records.
     const isBelow = position < start && query.order === "oldest" && query.maxLag === undefined;
     // A cursor of a read_uncommitted reader can lie beyond the last stable offset.
     if (!isBelow && position <= logEnd) continue;

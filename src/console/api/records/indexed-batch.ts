@@ -5,7 +5,7 @@ import { MAX_RECORD_HEADERS } from "./record-schemas.ts";
 
 const MAX_BATCH_HEADERS = 1_000_000;
 
-/** Everything throws a DecodeError for a damaged batch. */
+/** All methods throw a DecodeError for a damaged batch. */
 export class IndexedBatch {
   readonly count: number;
   readonly #open: OpenBatch;

@@ -6,9 +6,9 @@ import { Operation } from "../../../security/authorizer.ts";
 import { ApiProblem } from "../problems.ts";
 import { mayOnTopic, type UserScope } from "../scope.ts";
 
-/** The longest escape has six characters, and stands for one byte. */
+/** The maximum JSON bytes for one byte of a record. The longest escape has six characters, and stands for one byte. */
 const JSON_BYTES_OF_A_BYTE = 6;
-/** For names, white space and the text of a schema. */
+/** The allowance for names, white space and the text of a schema. */
 const OTHER_BYTES = 1024 ** 2;
 
 /** The most JSON that one record may have. With a schema, far more JSON can fit, because the names of its fields are not stored. */

@@ -15,24 +15,27 @@ export const LINES_TYPE = "application/x-ndjson";
 export const ARRAY_TYPE = "application/vnd.weir.records+json";
 
 const NEWLINE = 0x0a;
-/** Parsing a record is one step on the event loop, and its structure takes many times its size in memory. */
+/**
+ * The maximum size of a record's JSON outside its strings. Parsing a record is one step on the event loop, and its structure takes many
+ * times its size in memory.
+ */
 export const MAX_STRUCTURE_BYTES = 4 * 1024 * 1024;
 
 const invalid = (message: string): ApiProblem => new ApiProblem(400, "invalid-record", message);
 
 export interface NamedRecord extends GivenRecord {
-  /** For errors: "record 3" or "line 17". */
+  /** The record's name in errors, such as "record 3" or "line 17". */
   readonly name?: string;
 }
 
 export interface Parsing {
   readonly type: typeof LINES_TYPE | typeof ARRAY_TYPE;
   readonly clock: Clock;
-  /** Of one record. */
+  /** The maximum JSON size of one record. */
   readonly maxJsonBytes: number;
   /** The parts that a schema will encode. */
   readonly encoded: readonly RecordPart[];
-  /** The body is a piece of a file, and begins with this line. */
+  /** If the body is a piece of a file, the number of its first line. */
   readonly firstLine: number | undefined;
 }
 

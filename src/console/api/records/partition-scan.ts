@@ -28,7 +28,7 @@ const MAX_PIECES_WHEN_LATE = 1000;
 const KEYS_IN_A_RUN = 1000;
 /** The limit for decompressed batches whose records wait for the decoder. */
 const MAX_WAITING_BYTES = 1024 * 1024;
-/** Less is not worth a step of the job. */
+/** The minimum size that is sent to the search job. Less is not worth a step of the job. */
 const MIN_SKIMMED_BYTES = 64 * 1024;
 const HEADER_OBJECT_BYTES = 100;
 const RECORD_OBJECT_BYTES = 300;
@@ -38,17 +38,17 @@ export interface ScanRules {
   readonly isBackwards: boolean;
   readonly limit: number;
   readonly filter: RecordFilter | undefined;
-  /** Undefined: the filter sees the bytes. */
+  /** If undefined, the filter sees the raw bytes. */
   readonly decode: ((records: readonly RecordBody[]) => Promise<readonly DecodedParts[]>) | undefined;
   /** Records that name no schema are decoded too: those of the coordinators' topics, and those with a chosen subject. */
   readonly decodesAll: boolean;
-  /** Undefined: every record is looked at here. */
+  /** If undefined, every record is examined on the event loop. */
   readonly job: RunningJob<SearchJob> | undefined;
   readonly turns: Turns;
   readonly expand: Decompress;
   readonly scanned: RecordPage["scanned"];
   readonly skipped: RecordPage["skipped"];
-  /** Called when a position has moved. A read that has not moved goes on beyond its budget. */
+  /** Called when a position has moved. A read that has not moved continues beyond its budget. */
   noteProgress(): void;
   /** Charges memory. */
   hold(bytes: number): void;
@@ -93,7 +93,7 @@ export class PartitionScan {
     return laterOf(0n, this.#rules.isBackwards ? this.position - this.start : this.end - this.position);
   }
 
-  /** Without gaps. It is 0 only at the end, because clients stop there. */
+  /** Counts the remaining offsets, without gaps. The count is 0 only at the end, because clients stop there. */
   countRemaining(gaps: Gaps): bigint {
     const [from, to] = this.#rules.isBackwards ? [this.start, this.position] : [this.position, this.end];
     return from < to ? laterOf(1n, countBigRecords(from, to, gaps)) : 0n;
@@ -143,12 +143,12 @@ export class PartitionScan {
     return this.found.length < this.#rules.limit && !this.#rules.isLate();
   }
 
-  /** False, here and below: the scan has stopped before the end. */
+  /** This method and those below return false if the scan has stopped before the end. */
   async #scanBatches(batches: readonly FetchedBatch[]): Promise<boolean> {
     const { isBackwards, skipped, scanned, turns, isSpent, expand } = this.#rules;
     const getFarEnd = (batch: FetchedBatch): bigint => (isBackwards ? batch.baseOffset : batch.nextOffset);
     let bytesBefore = scanned.bytes;
-    // Where matches are close together, the job would look at everything twice.
+    // Where matches are close together, using the job would examine everything twice.
     let skimsFrom = 0;
     for (let at = 0; at < batches.length; at++) {
       const batch = batches[at]!;
@@ -206,7 +206,7 @@ export class PartitionScan {
     return skimmed.batches;
   }
 
-  /** The hot loop of a search. It awaits only at the end of a turn, and for a record that is long or has a schema. */
+  /** The hot loop of a search. It awaits only when it yields to the event loop, and for a record that is long or has a schema. */
   async #scanRecords(batch: IndexedBatch): Promise<boolean> {
     const { isBackwards, decodesAll, turns, filter, decode, scanned } = this.#rules;
     const next = batch.findIndex(this.#scanned);
@@ -215,7 +215,7 @@ export class PartitionScan {
     const mayBeKey = filter === undefined || (decodes && decodesAll) ? undefined : tryMakeKeyTest(filter, batch, decodes);
     for (let index = first; index !== end; index += step) {
       if (mayBeKey !== undefined && this.#waiting.length === 0) {
-        // The last record of a run takes the usual way, which ends turns and moves the position.
+        // The last record of a run takes the normal path, which yields to the event loop and moves the position.
         const found = batch.findKey(index, index + step * (Math.min(KEYS_IN_A_RUN, Math.abs(end - index)) - 1), mayBeKey);
         scanned.records += Math.abs(found - index);
         index = found;
@@ -284,7 +284,7 @@ export class PartitionScan {
 
   async #lookOn(look: Generator<void, Verdict>): Promise<Verdict> {
     const { turns, isLate } = this.#rules;
-    // Countless headers must not outlast the budget.
+    // A record with very many headers must not exceed the time budget.
     for (let pieces = 0; pieces < MAX_PIECES_WHEN_LATE || !isLate(); pieces++) {
       if (turns.isOver) await turns.next();
       const step = look.next();

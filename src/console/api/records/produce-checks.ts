@@ -29,7 +29,7 @@ import { readSample } from "./search-records.ts";
 
 type Scope = ApiEnv["Variables"];
 
-/** A slow bucket must not hold up a write. */
+/** The timeout of the key sampling. A slow bucket must not delay a write. */
 const SAMPLE_WITHIN_MS = 3000;
 const MAX_SAMPLES = 1000;
 
@@ -45,7 +45,7 @@ const REMEDIES: Readonly<Record<WarningCode, string>> = {
 export const addRemedies = (warnings: readonly WriteWarning[]): Produced["warnings"] =>
   warnings.length === 0 ? undefined : warnings.map((warning) => ({ ...warning, remedy: REMEDIES[warning.code] }));
 
-/** For a body that is the value of one record. `type` is its content type, in lower case. Throws an ApiProblem. */
+/** Checks a body that is the value of one record. `type` is its content type, in lower case. Throws an ApiProblem. */
 export function checkRawBody(body: Buffer, type = ""): WriteWarning[] {
   if (type.startsWith("application/vnd.kafka."))
     throw new ApiProblem(415, "unsupported-content-type", "this route does not take the bodies of Confluent's REST Proxy", {
@@ -56,7 +56,9 @@ export function checkRawBody(body: Buffer, type = ""): WriteWarning[] {
   return [{ code: "several-records", message: "the body seems to hold records, and is taken as the value of one" }];
 }
 
-/** A few keys are soon outnumbered. After a failure, most writes must not wait for the next one. */
+/**
+ * Chooses how long a sample is cached. A sample of few keys is soon outdated. After a failure, most writes must not wait for the next one.
+ */
 function chooseKeptMs(sample: readonly SampledKey[] | undefined): number {
   if (sample === undefined) return 30_000;
   return sample.length === 0 ? 0 : sample.length < 100 ? 5000 : 60_000;
@@ -64,7 +66,7 @@ function chooseKeptMs(sample: readonly SampledKey[] | undefined): number {
 
 export class ProduceChecks {
   readonly #limits: RecordLimits;
-  /** By topic id, number of partitions and principal. Without it, each write would read the bucket. */
+  /** Caches samples by topic id, number of partitions and principal. Without it, each write would read the bucket. */
   readonly #samples = new Map<string, { readonly keys: Promise<TopicKeys>; endMs: number }>();
 
   constructor(limits: RecordLimits) {
@@ -111,7 +113,7 @@ export class ProduceChecks {
     return entry.keys;
   }
 
-  /** Undefined: it has failed, or taken too long. */
+  /** Returns undefined if the sampling has failed or timed out. */
   async #sample(scope: Scope, topic: string): Promise<readonly SampledKey[] | undefined> {
     const { services, openKafka } = scope;
     const ended = new AbortController();

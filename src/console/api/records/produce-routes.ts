@@ -149,7 +149,7 @@ function readSequence({ "weir-producer-id": producerId, "weir-sequence": baseSeq
   return { producerId: BigInt(producerId), producerEpoch: 0, baseSequence };
 }
 
-/** With the shared key, and without the fields that the query ignores. */
+/** Adds the shared key, and removes the fields that the query ignores. */
 function keepFields(given: readonly NamedRecord[], shared: Shared): NamedRecord[] {
   return given.map((record) => ({
     ...record,

@@ -1,7 +1,7 @@
 /**
- * One read: it fetches in rounds, and merges the partitions by time, until the answer is full, the partitions end or a budget is spent.
- * If it takes a record while another partition may have one that comes first, the answer names that partition as `incomplete`.
- * It keeps nothing for the next read. Every read sends at least one Fetch, so the permission to read is always checked.
+ * Runs one read. It fetches repeatedly and merges the partitions by time, until the response is full, the partitions end or a budget is
+ * spent. If it takes a record while another partition may have an earlier one, the response names that partition as `incomplete`. It keeps
+ * nothing for the next read. Every read sends at least one Fetch, so the permission to read is always checked.
  */
 
 import { stepBack } from "../../../base/collections/offset-gaps.ts";
@@ -40,17 +40,20 @@ const FIRST_PARTITION_BYTES = 32 * 1024;
  * skims. Windows of 32 KiB in each of 100 partitions would be searched on the event loop.
  */
 const SEARCHED_PARTITIONS = 16;
-/** A partition whose records were not ready is asked again first. If they never come, the others still get their turn. */
+/**
+ * The weight of a fetch that returns no records. A partition whose records were not ready is fetched again first. If they never come, the
+ * other partitions are still fetched.
+ */
 const EMPTY_VISIT = 1 / 8;
-/** For records that are known to exist, and may have to come from the object store. */
+/** The fetch wait for records that are known to exist, and may have to come from the object store. */
 const FETCH_WAIT_MS = 500;
-/** Beyond its budget, for a read that has not moved yet. */
+/** The extra time beyond its budget for a read that has made no progress yet. */
 const GRACE_MS = 10_000;
-/** Beyond its budget, for a read that keeps the order and does not know its first record yet. */
+/** The extra time beyond its budget for a read that keeps the order and does not know its first record yet. */
 const ORDER_GRACE_MS = 2_000;
 
 export interface SearchFilter extends RecordFilter {
-  /** What it was compiled from. */
+  /** The search that the filter was compiled from. */
   readonly search: RecordSearch;
 }
 
@@ -59,7 +62,7 @@ export interface Reading {
   readonly limits: RecordLimits;
   readonly kafka: KafkaClient;
   readonly openKafka: (signal: AbortSignal) => KafkaClient;
-  /** Aborts when nobody waits for the answer any more. */
+  /** Aborts when nobody waits for the response any more. */
   readonly signal: AbortSignal;
   readonly topic: string;
   readonly filter: SearchFilter | undefined;
@@ -70,9 +73,9 @@ export type RawPage = Omit<RecordPage, "records"> & { readonly records: readonly
 
 interface MergeRules {
   readonly maxAnswerBytes?: number;
-  /** When the budget is spent, the answer ends before the first record that may be out of order, unless it would be empty. */
+  /** When the budget is spent, the response ends before the first record that may be out of order, unless it would be empty. */
   readonly keepsOrder?: boolean;
-  /** An answer that is short because of the budget is incomplete too. */
+  /** If true, a response that is short because of the budget is incomplete too. */
   readonly needsLimit?: boolean;
 }
 
@@ -101,7 +104,7 @@ export async function readRecords(reading: Reading, query: ReadQuery, merge: Mer
   const waitEndMs = reading.services.clock.monotonicMs() + query.waitMs;
   let start: ReadStart | undefined;
   return reading.kafka.retrying(async () => {
-    // A second try must not move on to a later end.
+    // A retry must not move on to a later end offset.
     const cursor = start === undefined ? query.cursor : cursorAt(start, start.places);
     start = await findStart(reading.kafka, reading.topic, { ...query, cursor });
     const ends = new Map(start.places.map(({ partition, logEnd }) => [partition, logEnd]));
@@ -125,9 +128,9 @@ class RecordRead {
   readonly #merge: MergeRules;
   readonly #rules: ScanRules;
   readonly #scans = new Map<number, PartitionScan>();
-  /** By partition: the broker that an answer has named to read from (KIP-392). */
+  /** The preferred read replica of each partition (KIP-392). */
   readonly #replicas = new Map<number, number>();
-  /** By partition: how often it was fetched. */
+  /** How often each partition was fetched. */
   readonly #visits = new Map<number, number>();
   readonly #records: ConsumedRecord[] = [];
   readonly #incomplete = new Set<number>();
@@ -278,7 +281,7 @@ class RecordRead {
     await this.#take([first]);
   }
 
-  /** An answer fills with its first partitions, so the first one is chosen at random. */
+  /** A fetch response fills up with its first partitions, so the first one is chosen at random. */
   #choosePartitions(wanted: readonly number[]): number[] {
     const first = this.#reading.services.random.nextInt(wanted.length);
     const rotated = [...wanted.slice(first), ...wanted.slice(0, first)];
@@ -315,7 +318,7 @@ class RecordRead {
     this.#throttleMs = Math.max(this.#throttleMs, throttleTimeMs);
     for (const { partitionIndex, errorCode, preferredReadReplica } of partitions) {
       const subject = `partition ${this.#start.topic.name}-${partitionIndex}`;
-      // The next try finds the present range.
+      // The retry finds the current offset range.
       if (errorCode === ErrorCodes.OFFSET_OUT_OF_RANGE)
         throw new Trouble({ code: "range-changed", message: `${subject}: its records were deleted during the read`, retryable: true });
       expectNone(errorCode, reading(this.#start.topic.name, partitionIndex));
@@ -335,7 +338,7 @@ class RecordRead {
         await this.#scans.get(data.partitionIndex)!.take(batches, this.#getRoomBytes(partitions.length));
         this.#count(batches.reduce((sum, { bytes }) => sum + bytes.length, 0));
       }
-      // Found records are views of the answer. So are those that a late decoder still has.
+      // Found records are views of the response's buffer. So are those that a late decoder still has.
       if (this.#hasDecoded || partitions.some(({ partitionIndex }) => this.#scans.get(partitionIndex)!.found.length > 0)) continue;
       for (const { records } of partitions) if (records instanceof Uint8Array) freeAnswer(records);
     }

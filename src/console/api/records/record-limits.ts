@@ -23,7 +23,7 @@ export class Claim {
     this.#budget = budget;
   }
 
-  /** Claims anew, because the budget lets a single claim exceed it. */
+  /** Releases the claim and claims the new total, because the budget lets a single claim exceed it. */
   tryGrow(bytes: number): boolean {
     this.#budget.release(this.#bytes);
     const hasGrown = this.#budget.tryClaim(this.#bytes + bytes);
@@ -39,10 +39,10 @@ export class Claim {
 }
 
 export class RecordLimits {
-  /** A read that finds it used up answers with what it has. */
+  /** The memory budget of reads. A read that finds it used up responds with what it has. */
   readonly reads: ByteBudget;
   readonly #clock: Clock;
-  /** By principal. A paused connection throttles nobody here, because each request has its own. */
+  /** The end of each principal's throttle time. Pausing a connection throttles nobody here, because each request has its own. */
   readonly #throttleEndsMs = new Map<string, number>();
 
   constructor(clock: Clock, memoryBytes: number) {

@@ -10,9 +10,9 @@ import { type Reading, readPage } from "./read-records.ts";
 import type { ReadQuery, RecordPage } from "./record-schemas.ts";
 
 const HEARTBEAT_MS = 5000;
-/** Between pages that reach the end, so that a steady trickle of records does not cost a read for each. */
+/** The pause between pages that reach the end, so that a steady trickle of records does not cost a read for each. */
 const GATHER_MS = 20;
-/** The same for a reader that allows skipping. It is a person. */
+/** The same pause for a reader that allows skipping, which is a person. */
 const WATCH_MS = 250;
 
 const toEvent = (page: RecordPage): string => `id: ${page.cursor}\ndata: ${JSON.stringify(page)}\n\n`;

@@ -7,7 +7,10 @@ import type { IndexedBatch } from "./indexed-batch.ts";
 
 type KeyTest = (bytes: Uint8Array, start: number, end: number) => boolean;
 
-/** For `findKey` of this batch. Undefined: the bytes of a key do not decide. `decodes`: a key with a schema may be the wanted one. */
+/**
+ * Makes the test for `findKey` of this batch. Returns undefined if the bytes of a key cannot decide. With `decodes`, a key with a schema
+ * may be the wanted one.
+ */
 export function tryMakeKeyTest({ keyForms }: RecordFilter, batch: IndexedBatch, decodes: boolean): KeyTest | undefined {
   if (keyForms === undefined || (decodes && batch.contains(SCHEMA_ID_HEADERS.key))) return undefined;
   return (bytes, start, end) => isOneOf(keyForms, bytes, start, end) || (decodes && Boolean(readSchemaId(bytes, start, end)));

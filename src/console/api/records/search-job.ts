@@ -27,11 +27,11 @@ export interface SearchTools {
 export interface Skimmed {
   readonly batches: number;
   readonly records: number;
-  /** What decompression has produced. */
+  /** The number of decompressed bytes. */
   readonly contentBytes: number;
 }
 
-/** A step ends soon after one of these, so that the read keeps to its budgets. */
+/** A step ends soon after one of these limits, so that the read keeps to its budgets. */
 const STEP = { ms: 50, contentBytes: 2 * 1024 * 1024 };
 const MAX_CONTENT_BYTES = 16 * 1024 * 1024;
 
@@ -48,7 +48,7 @@ export class SearchJob implements JobSteps {
     this.#tools = tools;
   }
 
-  /** Each batch is `bytes[start, end)`, and `spans` has those two numbers in turn. */
+  /** Each batch is `bytes[start, end)`, and `spans` holds those two numbers for each batch. */
   async skim({ bytes, spans }: { readonly bytes: Uint8Array; readonly spans: readonly number[] }): Promise<Skimmed> {
     const { clock, blockCodecs } = this.#tools;
     const [turns, endMs] = [new Turns(clock, "a search"), clock.monotonicMs() + STEP.ms];
@@ -76,7 +76,7 @@ export class SearchJob implements JobSteps {
 
   close(): void {}
 
-  /** False also if that is not known at `endMs`. */
+  /** Also returns false if the result is not known by `endMs`. */
   async #hasNothing(batch: IndexedBatch, turns: Turns, endMs: number): Promise<boolean> {
     const filter = this.#filter;
     const mayBeKey = tryMakeKeyTest(filter, batch, this.#decodes);

@@ -32,7 +32,7 @@ export async function searchPage(reading: Reading, query: ReadQuery): Promise<Re
   return { ...page, keySearch };
 }
 
-/** The oldest and the newest records. */
+/** Reads the oldest and the newest records. */
 export async function readSample(reading: Reading, isolation: ReadQuery["isolation"]): Promise<readonly ConsumedRecord[]> {
   const read = async (order: ReadQuery["order"]) =>
     (await readRecords({ ...reading, filter: undefined }, ReadQuery.parse({ ...SAMPLE, isolation, order }))).records;

@@ -68,7 +68,7 @@ function showBytes(bytes: Uint8Array | null, maxBytes: number): Bytes | null {
   return { encoding: isText ? "text" : "base64", data, bytes: bytes.length, isCut: end < bytes.length };
 }
 
-/** About the size of what `showRecord` gives. */
+/** Estimates the size of the result of `showRecord`. */
 export function measureShown({ key, value, headers }: ConsumedRecord, isCut: boolean): number {
   const headerBytes = headers.reduce((sum, header) => sum + 64 + header.key.length + (header.value?.length ?? 0), 0);
   return [key?.length ?? 0, value?.length ?? 0, headerBytes].reduce((sum, bytes) => sum + (isCut ? Math.min(bytes, CUT_BYTES) : bytes), 0);

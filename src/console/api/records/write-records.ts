@@ -20,7 +20,7 @@ import type { ApiProblem } from "../problems.ts";
 import type { RecordOutcome } from "./produce-schemas.ts";
 import { type RecordLimits, throttled } from "./record-limits.ts";
 
-/** Below the client's own deadline, so that the broker's response arrives. */
+/** The Produce timeout. It is below the client's own deadline, so that the broker's response arrives. */
 const TIMEOUT_MS = 10_000;
 const MAX_THROTTLE_WAIT_MS = 2000;
 const PARTITIONS_AT_ONCE = 16;
@@ -28,7 +28,7 @@ const PARTITIONS_AT_ONCE = 16;
 const MAX_RESENDS = 16;
 
 export interface PlacedRecord extends RecordInput {
-  /** In the request. */
+  /** The record's index in the request. */
   readonly index: number;
   readonly partition: number;
 }
@@ -45,7 +45,7 @@ export interface WriteOrder {
   readonly kafka: KafkaClient;
   readonly principal: string;
   readonly topic: TopicInfo;
-  /** With it, all records are of one partition and become one batch. */
+  /** If set, all records belong to one partition and form one batch. */
   readonly sequence: Sequence | undefined;
   /** A record that is too large or invalid fails alone, and does not stop the others. */
   readonly skipsRejected?: boolean;
@@ -60,11 +60,11 @@ interface Attempts {
 
 export class RecordWriter {
   readonly outcomes: RecordOutcome[] = [];
-  /** The first one. */
+  /** The first failure. */
   failure: Trouble | ApiProblem | undefined;
-  /** By index. A record that was not sent has none. */
+  /** The failures by record index. A record that was not sent has none. */
   readonly failures = new Map<number, Trouble | ApiProblem>();
-  /** By index, if the topic uses LogAppendTime. */
+  /** The timestamps by record index, if the topic uses LogAppendTime. */
   readonly logAppendTimes = new Map<number, bigint>();
   readonly #order: WriteOrder;
   readonly #turns: Turns;

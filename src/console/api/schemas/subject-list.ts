@@ -53,7 +53,7 @@ export async function listSubjects(scope: UserScope, query: SubjectQuery): Promi
   const rows = items.filter(({ subject }) => !/^\.{0,2}$/.test(subject));
   const permissions = makePermissions(scope);
   await forEachAtOnce(rows, ROWS_AT_ONCE, async (row) => {
-    // A rejection would be a line in the audit log.
+    // The permission is checked first, because a denial would add a line to the audit log.
     const latest = permissions.may("read", row.subject)
       ? await unlessRefused(registry.readVersion(row.subject, "latest", query.deleted === "true"), 403, 404)
       : undefined;
@@ -63,7 +63,7 @@ export async function listSubjects(scope: UserScope, query: SubjectQuery): Promi
   return { items, total };
 }
 
-/** Null: the scope has none of its own. `inherited`: the one in force. */
+/** Returns null if the scope has no level of its own. With `inherited`, it returns the effective level. */
 export async function readLevel(registry: RegistryClient, scope: string, inherited: boolean): Promise<string | null> {
   const level = (await registry.readConfig(scope, inherited))?.compatibilityLevel;
   return typeof level === "string" ? level : null;

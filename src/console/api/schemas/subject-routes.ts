@@ -114,7 +114,7 @@ export function addSubjectRoutes(api: ApiRouter, { metadata }: ConsoleServices):
     const registry = openRegistry(context.var);
     const found = await registry.readVersion(path.subject, path.version, true);
     const { subject, version, id, schemaType: type } = found;
-    // The registry has named them for a member already.
+    // For a member of a tenant, the registry has already qualified the references.
     const isForMember = isMember(context.var.services.authorizer, context.var.user);
     const references = found.references.map((each) => (isForMember ? each : { ...each, subject: qualifyReference(subject, each.subject) }));
     return context.json(

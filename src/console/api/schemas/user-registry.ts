@@ -5,14 +5,14 @@ import { type Action, RegistryPermissions } from "../../../registry/registry-per
 import { toWho } from "../../users/http-user.ts";
 import type { UserScope } from "../scope.ts";
 
-/** For what a page offers. The registry checks each request itself. */
+/** These checks decide what a page offers. The registry checks each request itself. */
 export function makePermissions({ services, user }: UserScope) {
   const permissions = new RegistryPermissions(services.authorizer, services.metadata.image, toWho(user), true);
   const { names } = permissions;
   return {
     may: (action: Action, subject: string): boolean => permissions.may(action, names.read(subject)),
     administersContext: (): boolean => permissions.administers(names.read("")),
-    /** Undefined: the subject has no topic that the user may know of. */
+    /** Returns undefined if the subject has no topic that the user may know of. */
     findTopic: (subject: string): string | undefined =>
       names.isOutside(names.read(subject)) ? undefined : services.metadata.image.getTopic(names.toResourceName(names.read(subject)))?.name,
   };

@@ -4,11 +4,11 @@ import { estimateLatency, round } from "./add-stats.ts";
 import type { History } from "./stats-schemas.ts";
 
 const RATE_COUNT = 4;
-/** A day has points of five minutes. */
+/** The steps in each point of a day's chart, whose points are five minutes long. */
 const STEPS_IN_COARSE_POINT = 30;
 
 interface Step {
-  /** Its part of its cell's counts. */
+  /** The step's share of its cell's counts. */
   readonly counts: readonly number[];
   readonly isPartial: boolean;
 }
@@ -34,7 +34,7 @@ export function addHistories(reports: readonly StatsReport[], span: HistorySpan,
     const counts = steps.reduce<number[]>((sum, step) => addTo(sum, step.counts), []);
     return { counts, seconds: (steps.length * STEP_MS) / 1000, isPartial: steps.some(({ isPartial }) => isPartial) };
   });
-  // If the brokers that remember have counted nothing, all traffic may have been at the one that has forgotten.
+  // If the brokers that have history for this time counted nothing, all traffic may have been at the broker that has lost its history.
   const rateOf = (at: number) =>
     points.map(({ counts, seconds, isPartial }) =>
       seconds === 0 || (isPartial && !counts[at]) ? null : round((counts[at] ?? 0) / seconds),
@@ -53,7 +53,9 @@ export function addHistories(reports: readonly StatsReport[], span: HistorySpan,
   };
 }
 
-/** By step. A step that no broker has counted is left out. The other steps of its cell share the cell's counts evenly. */
+/**
+ * Returns the counts by step. A step that no broker has counted is left out. The other steps of its cell share the cell's counts evenly.
+ */
 function spreadCells(histories: readonly HistoryFields[], span: HistorySpan, isOfTopic: boolean): Map<number, Step> {
   const borders = histories[0]?.borders ?? [];
   const shares = findShares(histories, borders[0] ?? span.endStep, span.endStep, isOfTopic);
@@ -71,13 +73,16 @@ function spreadCells(histories: readonly HistoryFields[], span: HistorySpan, isO
   return known;
 }
 
-/** By step: whether the brokers that remember it owned all of the partitions or some. Steps in which they owned none are left out. */
+/**
+ * For each step, finds whether the brokers that have its history owned all of the partitions or only some. Steps in which they owned none
+ * are left out.
+ */
 function findShares(histories: readonly HistoryFields[], firstStep: number, endStep: number, isOfTopic: boolean) {
   const shares = new Map<number, "all" | "some">();
   // Both walk back from the present. In the step of a move, both of its brokers count as owners.
   let partitions = histories[0]?.ownership?.partitions ?? 0;
   const brokers = histories.map(({ firstStep, ownership }) => ({
-    // An earlier release does not say what it owned, so it is taken to have the rest.
+    // An earlier release does not say what it owned, so it is assumed to own the rest.
     owned: ownership?.owned ?? Number.POSITIVE_INFINITY,
     firstStep: ownership === undefined ? Math.max(firstStep, endStep - HISTORY_STEPS) : firstStep,
     changes: new Map(ownership?.changes.map(([step, gained, created]) => [step, { gained, created }])),

@@ -12,7 +12,7 @@ export function nameRates(rates: RateFields): Rates {
   return { producedBytes, producedRecords, fetchedBytes, fetchedRecords };
 }
 
-/** By name. Every broker knows all that is uploaded, and only its own tails. */
+/** Returns the stats by topic name. Every broker knows all uploaded data, but only its own records that are not uploaded yet. */
 export async function addTopics(turns: Turns, reports: Iterable<StatsReport>): Promise<Map<string, TopicStats>> {
   const rows = Iterator.from(reports).flatMap(({ topics }) => topics);
   const topics = new Map<string, TopicStats>();
@@ -24,7 +24,7 @@ export async function addTopics(turns: Turns, reports: Iterable<StatsReport>): P
   return topics;
 }
 
-/** Interpolates within a bucket, as Prometheus does. Null without requests. */
+/** Interpolates within a bucket, as Prometheus does. Returns null without requests. */
 export function estimateLatency(boundsMs: readonly number[], counts: readonly number[]): Latency | null {
   const total = counts.reduce((sum, count) => sum + count, 0);
   if (total === 0 || boundsMs.length === 0) return null;

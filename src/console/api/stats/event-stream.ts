@@ -14,11 +14,14 @@ export type ServerEvent = readonly [name: string, data: unknown];
 
 export interface EventStreamOptions {
   readonly clock: Clock;
-  /** The reader has gone. */
+  /** Aborts when the reader has disconnected. */
   readonly signal: AbortSignal;
-  /** Called when the reader first asks for bytes. `ended` aborts when the stream ends. Returns what makes the events of a round. */
+  /**
+   * Called when the reader first asks for bytes. `ended` aborts when the stream ends. Returns the function that makes the events of a
+   * round.
+   */
   readonly begin: (ended: AbortSignal) => () => Promise<readonly ServerEvent[]>;
-  /** Asked before a round is made, and before it is sent. An event ends the stream. */
+  /** Called before a round is built, and before it is sent. If it returns an event, that event ends the stream. */
   readonly findEnd: () => ServerEvent | undefined;
   readonly rounds: number;
 }

@@ -3,7 +3,7 @@ import { type HistorySpan, type LagCell, type LagHistoryFields, STEP_MS } from "
 import { planPoints } from "./add-histories.ts";
 import type { LagHistory } from "./stats-schemas.ts";
 
-/** A coordinator with very many offsets samples only every 50 s. */
+/** The number of steps for which a sample is held. A coordinator with very many offsets samples only every 50 s. */
 const HELD_STEPS = 5;
 
 export function joinLagHistories(histories: readonly LagHistoryFields[], span: HistorySpan): Omit<LagHistory, "missing"> {

@@ -17,7 +17,7 @@ import type { History, HistoryRange, LagHistory, MissingBroker, TopicStats } fro
 const IDLE: TopicStats = { ...nameRates([]), storedBytes: 0 };
 
 export interface StatsOfTopics {
-  /** Zeros for a topic that is empty and idle, unknown or hidden. */
+  /** Returns zeros for a topic that is empty and idle, unknown or hidden. */
   get(name: string): TopicStats;
   readonly missing: MissingBroker[];
 }
@@ -26,7 +26,7 @@ export interface SummarizedTopics extends StatsOfTopics {
   summarize(name: string, partitions: number): { records: string | null; cleanupPolicy: string | null };
 }
 
-/** At most 1,000 names. Without names: of all topics. */
+/** Takes at most 1,000 names. Without names, it reads the stats of all topics. */
 export async function readTopicStats(kafka: KafkaClient, names?: readonly string[]): Promise<SummarizedTopics> {
   const { reports, missing } = await askBrokers(
     kafka,
@@ -43,7 +43,7 @@ export async function readTopicStats(kafka: KafkaClient, names?: readonly string
   return { get: (name) => topics.get(name) ?? IDLE, summarize, missing };
 }
 
-/** `get` takes the name of a tenant, and answers the sum of its topics. */
+/** `get` takes the name of a tenant, and returns the sum of its topics. */
 export async function readTenantStats(kafka: KafkaClient): Promise<StatsOfTopics> {
   const { reports, missing } = await askBrokers(kafka, { topics: "all", isSurveyed: true }, readAddressedNode);
   const turns = startListing(kafka.options);
@@ -58,7 +58,7 @@ export async function readTenantStats(kafka: KafkaClient): Promise<StatsOfTopics
   return { get, missing };
 }
 
-/** It is taken before the brokers are asked, so that each has ended the last step. */
+/** The span is computed before the brokers are asked, so that each has completed the last step. */
 function getSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
   return { endStep: Math.floor(kafka.options.clock.wallMs() / STEP_MS), steps: range === "day" ? DAY_STEPS : HISTORY_STEPS };
 }
@@ -69,7 +69,7 @@ function getLagSpan(kafka: KafkaClient, range: HistoryRange): HistorySpan {
   return { endStep: endStep + 1, steps };
 }
 
-/** Without a topic: of the totals. */
+/** Without a topic, it reads the history of the totals. */
 export async function readHistory(kafka: KafkaClient, range: HistoryRange, topic?: string): Promise<History> {
   const span = getSpan(kafka, range);
   const { reports, missing } = await askBrokers(kafka, { history: topic ?? null, span }, readAddressedNode);
@@ -84,7 +84,7 @@ export async function readLagHistory(kafka: KafkaClient, range: HistoryRange, gr
   return { ...joinLagHistories(histories, span), missing };
 }
 
-/** The complete samples of the last hour at the present coordinator, and then `lag`. No other broker can hold this up. */
+/** Returns the complete samples of the last hour at the current coordinator, and then `lag`. No other broker can delay this. */
 export async function readLagTrend(kafka: KafkaClient, group: string, lag: bigint | null): Promise<{ atMs: number; lag: string }[]> {
   const report = await askBroker(await kafka.coordinator(group), STATS_CALL, { group, span: getLagSpan(kafka, "hour") });
   const cells = report?.lagHistory?.cells.filter(({ isPartial }) => !isPartial) ?? [];

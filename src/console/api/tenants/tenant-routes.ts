@@ -144,7 +144,7 @@ const STATUSES: Statuses = [
   [/^(?:tenants?|cluster-format|authorizer)-/, 409],
 ];
 
-/** It is not retried, because a creation without a response may have taken effect. */
+/** The request is not retried, because a creation without a response may have taken effect. */
 function ask({ kafka }: Scope, question: TenantRequest): Promise<readonly TenantReport[]> {
   return askTenants(kafka, question).catch(throwProblem);
 }

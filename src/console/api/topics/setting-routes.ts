@@ -49,7 +49,7 @@ export function addSettingRoutes(api: ApiRouter): void {
       const { kafka, services } = context.var;
       const configs = await kafka.retrying(() => readConfigs(kafka, topicResource(context.req.valid("param").topic)));
       const items = configs.map(({ name, value, source }) => {
-        // DescribeConfigs tells the same to this user, as synonyms in the units of the broker's settings.
+        // DescribeConfigs reveals the same defaults to this user, as synonyms in the units of the broker's settings.
         const known = getTopicSetting(name);
         const fallback = source !== "topic" ? value : known === undefined ? null : getBrokerDefault(services.config, known);
         return { ...describeSettingKind(name), value, source, default: fallback };

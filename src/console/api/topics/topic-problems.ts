@@ -34,7 +34,7 @@ export function explain(error: unknown, { fields = {}, settings = [] }: Inputs):
   return field === undefined ? error : new ApiProblem(status, code, message, { field, ...remedyOf(error) });
 }
 
-/** Makes a change, with retries. This broker then reads on in the metadata log, so that the user's next request shows the change. */
+/** Makes a change, with retries. This broker then catches up with the metadata log, so that the user's next request shows the change. */
 export async function change<Result>(
   { kafka, services }: Pick<ApiEnv["Variables"], "kafka" | "services">,
   inputs: Inputs,
@@ -45,7 +45,7 @@ export async function change<Result>(
   return result;
 }
 
-/** For the losses of `client/admin/table-loss.ts`, if the request has not accepted them. */
+/** Rejects the losses of `client/admin/table-loss.ts`, for a request that has not accepted them. */
 export function refuseRowLosses(losses: readonly (string | undefined)[]): void {
   const message = losses.filter((loss) => loss !== undefined).join(" ");
   const remedy = "if those rows are not needed, set acceptDataLoss to true";

@@ -43,7 +43,7 @@ export function addTopicRoutes(api: ApiRouter): void {
   addDeletedRoutes(api);
 }
 
-/** Whoever may describe the topic may know this. Only a member does not learn the link's name. */
+/** Whoever may describe the topic may know this. Only a member of a tenant does not learn the link's name. */
 function describeCopy(image: ImageView, topicId: string, principal: string): TopicDetail["copy"] {
   const entry = findCopy(image, topicId);
   if (entry === undefined) return null;
@@ -166,7 +166,7 @@ function addChanges(api: ApiRouter): void {
       const { name, atMs, settings = {} } = context.req.valid("json");
       const at = { kind: "place", timestamp: atMs === undefined ? LATEST : BigInt(atMs) } as const;
       const wanted = { name, at, settings: Object.entries(settings), isUncleaned: false };
-      // An invalid name of the source must not be taken for one of the fork.
+      // An invalid source name must not be reported as an invalid name of the fork.
       await readTopic(kafka, source);
       const fork = await change(context.var, { fields: NAME_FIELDS, settings: Object.keys(settings) }, async () =>
         createFork(kafka, await readTopic(kafka, source), wanted),

@@ -7,7 +7,7 @@ import { MissingBroker, TopicStats } from "../stats/stats-schemas.ts";
 
 const PARTITIONS_MAX = 1_000_000;
 const SETTINGS_MAX = 100;
-/** An error quotes the value, and a string of Kafka's protocol has at most 32,767 bytes. */
+/** The maximum length of a setting's value. An error quotes the value, and a string of Kafka's protocol has at most 32,767 bytes. */
 const VALUE_LENGTH_MAX = 8_000;
 /** The last moment that a Date can hold. */
 const TIME_MAX_MS = 8.64e15;
