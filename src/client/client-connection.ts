@@ -62,7 +62,7 @@ export interface VersionBounds {
 
 /** The share of a SASL session's lifetime after which the client re-authenticates. */
 const RENEWAL_SHARE = 0.9;
-/** The minimum session lifetime. Brokers reject two authentications within a second. */
+/** The minimum time before a re-authentication. Brokers reject two authentications within a second. */
 const LEAST_SESSION_MS = 1000;
 
 /** A request that waits until re-authentication has finished. */

@@ -94,10 +94,7 @@ export class ShareConsumer {
     this.#heartbeatAtMs = this.#client.options.clock.monotonicMs() + pauseMs;
   }
 
-  /**
-   * If fewer records are wanted than there are leaders, the leaders are asked one group after another, until one has records or all were
-   * asked.
-   */
+  /** If fewer records are wanted than there are leaders, the leaders are asked a few at a time, until one has records or all were asked. */
   async #fetch(maxWaitMs: number, maxRecords: number): Promise<readonly DeliveredRecord[]> {
     const leaders = [...Map.groupBy(this.#assigned, (index) => this.#topic.partitions[index]?.leaderId ?? -1)];
     const waitMs = leaders.length > 1 ? Math.min(maxWaitMs, SHARED_WAIT_MS) : maxWaitMs;
