@@ -19,19 +19,22 @@ export class RegistryError extends Error {
 
 export const NOT_NOW = "registry-not-now";
 
-/** Nothing was changed, so the request can be sent again, perhaps to another owner. After any other Trouble it may have taken effect. */
+/**
+ * Creates the error for a request that has changed nothing, so that it can be sent again, perhaps to another owner. After any other Trouble
+ * it may have taken effect.
+ */
 export function notNow(reason: string): Trouble {
   return new Trouble({ code: NOT_NOW, message: reason, retryable: true });
 }
 
 const MAX_QUOTED = 300;
 
-/** For text from a user in a message. */
+/** Quotes a user's text for a message. */
 export function quote(text: string): string {
   return `'${JSON.stringify(text.slice(0, MAX_QUOTED)).slice(1, -1)}${text.length > MAX_QUOTED ? "..." : ""}'`;
 }
 
-/** For a subject that is about to be stored. Throws a RegistryError. */
+/** Validates a subject that is about to be stored. Throws a RegistryError. */
 export function checkSubject(subject: string, mayBeContext = false): void {
   const fault = findSubjectFault(subject, mayBeContext);
   if (fault !== undefined) throw new RegistryError("INVALID_SUBJECT", `Invalid subject ${quote(subject)}: ${fault}`);

@@ -32,7 +32,7 @@ const IMPORT_OPERATIONS: Partial<Record<Action, readonly Operation[]>> = {
   register: [Operation.WRITE],
 };
 
-/** In the audit log. */
+/** The API name in the audit log. */
 const API_NAME = "SchemaRegistry";
 
 export class RegistryPermissions {
@@ -52,7 +52,7 @@ export class RegistryPermissions {
     return this.#caller === "broker";
   }
 
-  /** A "no" is not logged. */
+  /** Whether the caller is allowed the action. A denial is not logged. */
   may(action: Action, subject: string): boolean {
     const caller = this.#caller;
     if (this.names.isOutside(subject)) return this.#mayAsReader(action, subject);
@@ -62,7 +62,9 @@ export class RegistryPermissions {
     return OPERATIONS[action].some((operation) => this.#authorizer.isAllowed(caller, operation, AclResource.TOPIC, name, true));
   }
 
-  /** Throws a RegistryError. `shown`: what the rejection names instead of a subject that the caller must not learn. */
+  /**
+   * Throws a RegistryError unless the action is allowed. The rejection names `shown` instead of a subject that the caller must not learn.
+   */
   demand(action: Action, subject: string, shown?: string): void {
     const caller = this.#caller;
     if (this.#mayAsReader(action, subject)) return;
@@ -81,11 +83,11 @@ export class RegistryPermissions {
     throw new RegistryError("FORBIDDEN", `${quote(caller.principal)} may not ${action} ${what}. That needs ${needed} on ${where}.`);
   }
 
-  /** For a subject or a context. The rejection is the same whoever has it. Throws a RegistryError. */
+  /** Throws a RegistryError if a subject or a context is outside the caller's tenant. The rejection is the same whoever owns it. */
   demandInside(subject: string): void {
     const [caller, names] = [this.#caller, this.names];
     if (caller === "broker" || !names.isOutside(subject)) return;
-    // For the audit log.
+    // This call only writes the denial to the audit log.
     this.#authorizer.isAllowed(caller, Operation.DESCRIBE, AclResource.TOPIC, names.toResourceName(subject), false, API_NAME);
     const who = `${quote(caller.principal)} is a member of the tenant ${names.member}`;
     throw new RegistryError(
@@ -100,7 +102,7 @@ export class RegistryPermissions {
     return caller !== "broker" && this.#authorizer.listAdministered(caller).some(({ name }) => name === tenant);
   }
 
-  /** For the settings of a context, or of the registry. Throws a RegistryError. */
+  /** Demands the permission for the settings of a context, or of the registry. Throws a RegistryError. */
   demandContext(scope: string, what: string): void {
     this.demandInside(scope);
     if (this.administers(scope)) return;
@@ -109,7 +111,7 @@ export class RegistryPermissions {
     else throw new RegistryError("FORBIDDEN", `Only an administrator of the tenant ${member} may ${what}.`);
   }
 
-  /** For what affects the subjects of others. Throws a RegistryError. */
+  /** Demands the permission for a change that affects the subjects of others. Throws a RegistryError. */
   demandCluster(what: string): void {
     const caller = this.#caller;
     if (caller === "broker") return;

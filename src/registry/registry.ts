@@ -17,21 +17,24 @@ import { type Caller, REGISTRY_CALL } from "./cluster/registry-call.ts";
 import type { RegistryOptions } from "./registry-options.ts";
 
 export interface RegistryPort {
-  /** Answers within 20 s, apart from a wait for a link. Rejects only for a bug. A status from 500 on, and 429, mean that a later try may succeed. */
+  /**
+   * Responds within 20 s, apart from a wait for a link. Rejects only for a bug. A status from 500 on, and 429, mean that a retry may
+   * succeed.
+   */
   ask(request: RegistryRequest, caller: Caller): Promise<RegistryAnswer>;
 }
 
 const DISABLED = "the schema registry is off, because this broker has schema.registry.enable=false";
 const COPY_BEHIND = `This schema is not known yet, and the link that copies ${SCHEMAS_TOPIC} is behind its source. Try again.`;
 const BY_ID = /\/(?:schemas\/(?:ids|guids)|validation)\//;
-/** A link imports the schemas of a tenant every 5 s. */
+/** The polls with which a request waits for an import. A link imports the schemas of a tenant every 5 s. */
 const IMPORT_WAIT = { looks: 12, pauseMs: 1_000 } as const;
 
 export class Registry implements RegistryPort {
   /** Set by the links. Resolves with true when the copy of `_schemas` has all that its source had at the call. */
   catchUpCopy: ((topicId: string) => Promise<boolean>) | undefined;
   readonly #options: RegistryOptions;
-  /** By the first digit of the status. */
+  /** The request counters, by the first digit of the status. */
   readonly #requests: ReadonlyMap<number, Counter>;
   #parts: { readonly owner: Owner; readonly forwarding: Forwarding } | undefined;
   #isClosed = false;
@@ -67,7 +70,10 @@ export class Registry implements RegistryPort {
     this.#parts?.forwarding.close();
   }
 
-  /** A link may copy a record before its schema. Undefined: `_schemas` is not being copied. */
+  /**
+   * Repeats a request after `_schemas` has caught up, because a link may copy a record before its schema. Returns undefined if `_schemas`
+   * is not being copied.
+   */
   async #askAfterCopy(request: RegistryRequest, caller: Caller): Promise<RegistryAnswer | undefined> {
     const { metadata } = this.#options;
     const topicId = metadata.image.getTopic(SCHEMAS_TOPIC)?.topicId ?? "";
@@ -77,7 +83,7 @@ export class Registry implements RegistryPort {
     return this.#load().forwarding.ask(request, caller);
   }
 
-  /** The same for a link with a tenant. Undefined: the schema is still unknown. */
+  /** Like `#askAfterCopy`, but for a link with a tenant. Returns undefined if the schema is still unknown. */
   async #askAfterImport(request: RegistryRequest, caller: Caller): Promise<RegistryAnswer | undefined> {
     const { clock, metadata } = this.#options;
     const member = caller === "broker" ? undefined : findTenantOfMember(metadata.image, caller.principal)?.name;

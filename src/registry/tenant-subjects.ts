@@ -25,7 +25,7 @@ export const isNamedAfterTopic = (subject: string): boolean => tryReadSubjectTop
 
 export const toTenantContext = (tenant: string): string => `.${tenant}`;
 
-/** It means the same subject in every context. */
+/** Returns a name that means the same subject in every context. */
 function toExplicit(subject: string): string {
   const { context, name } = splitSubject(subject);
   return `:${context}:${name}`;
@@ -38,7 +38,7 @@ export class TenantSubjects {
   readonly home: string;
   /** The tenants that share topics with the caller, if it is a member. */
   readonly owners: readonly string[];
-  /** Those of them with an accepted grant. */
+  /** The tenants among `owners` that have an accepted grant. */
   readonly acceptedOwners: readonly string[];
   readonly #caller: Caller;
   readonly #image: SharingSource;
@@ -72,7 +72,7 @@ export class TenantSubjects {
     return findTenantOfName(this.#image, topic)?.name;
   }
 
-  /** True: the caller is a member, and the subject or context is not of its tenant. */
+  /** Whether the caller is a member of a tenant, and the subject or context is outside that tenant. */
   isOutside(subject: string): boolean {
     return this.member !== undefined && this.findTenant(subject) !== this.member;
   }
@@ -88,7 +88,10 @@ export class TenantSubjects {
     return caller !== "broker" && mayUseShared(this.#image, caller, Operation.DESCRIBE, this.toResourceName(subject), "accepted");
   }
 
-  /** For the list of the names that begin with `prefix`. It has offered subjects if it asks for other tenants, or is for `weir` or the console. */
+  /**
+   * Whether the subject appears in a list of the names that begin with `prefix`. Offered subjects appear if the list asks for other
+   * tenants, or is for `weir` or the console.
+   */
   isListed(subject: string, prefix: string): boolean {
     if (!this.isOutside(subject)) return true;
     return this.isOfOwner(subject) && (asksForOtherTenants(prefix) || this.#hasStoredNames || this.isAccepted(subject));
@@ -104,7 +107,7 @@ export class TenantSubjects {
     return toTenantPrefix(context.slice(1)) + toResource(name);
   }
 
-  /** The stored name of what the caller has written. Without `state` it is one with the same permissions. */
+  /** Returns the stored name for a name that the caller has written. Without `state`, it returns a name with the same permissions. */
   read(written: string, state?: RegistryState, context = this.home): string {
     if (written.startsWith(":.") || context !== this.home) return qualify(written, context);
     const isStored = this.#hasStoredNames && (this.findTenant(written) === this.member || this.isOfOwner(written));
@@ -119,7 +122,10 @@ export class TenantSubjects {
     return exists(inContext) || !exists(adopted) ? inContext : adopted;
   }
 
-  /** For a broker: the stored name of a subject in the settings of `topic`. Undefined: the two have different tenants. */
+  /**
+   * Returns, for a broker, the stored name of a subject in the settings of `topic`. Returns undefined if the two belong to different
+   * tenants.
+   */
   readForTopic(topic: string, written: string, state?: RegistryState): string | undefined {
     const tenant = this.findTenantOfTopic(topic);
     const isShort = tenant !== undefined && !written.startsWith(":.") && this.findTenant(written) !== tenant;
@@ -128,7 +134,7 @@ export class TenantSubjects {
     return this.findTenant(subject) === tenant ? subject : undefined;
   }
 
-  /** The name that `read` turns into `subject`. */
+  /** Returns the name that `read` turns into `subject`. */
   show(subject: string, state: RegistryState): string {
     if (this.member === undefined) return subject;
     const short = splitSubject(subject.startsWith(":.") ? subject : (this.#findTwin(subject) ?? subject)).name;
@@ -138,7 +144,10 @@ export class TenantSubjects {
     return this.read(name, state) === subject ? name : toExplicit(subject);
   }
 
-  /** The subject of a reference or an alias as `from` stores it, if the caller has written it without a look at the context of `from`. */
+  /**
+   * Returns the subject of a reference or an alias as `from` stores it, if the caller has written it without regard to the context of
+   * `from`.
+   */
   readReference(from: string, written: string, state: RegistryState): string {
     const target = this.read(written, state);
     return getContext(target) === getContext(from) ? splitSubject(target).name : toExplicit(target);
@@ -150,7 +159,7 @@ export class TenantSubjects {
     return this.member === undefined || this.isOutside(target) ? toExplicit(target) : this.show(target, state);
   }
 
-  /** For a name that a member has written with the name of its tenant, as in `__tenant.shop.orders-value`. */
+  /** Resolves a name that a member has written with the name of its tenant, as in `__tenant.shop.orders-value`. */
   #tryReadSpelledOut(written: string): string | undefined {
     const prefix = this.member === undefined ? "" : toTenantPrefix(this.member);
     const stored = toStoredName(prefix, written);
@@ -158,7 +167,7 @@ export class TenantSubjects {
     return tenant && qualify("", toTenantContext(tenant)) + stored.slice(toTenantPrefix(tenant).length);
   }
 
-  /** The other place for the subject of a tenant's topic. */
+  /** Returns the other possible stored name for the subject of a tenant's topic. */
   #findTwin(subject: string): string | undefined {
     const tenant = this.findTenant(subject);
     if (tenant === undefined) return undefined;

@@ -26,35 +26,41 @@ import { TenantSubjects } from "../tenant-subjects.ts";
 import type { Owner } from "./owner.ts";
 import { type Caller, REGISTRY_CALL, type RegistryCall, type RegistryReply } from "./registry-call.ts";
 
-/** Longer than a takeover, and shorter than the 30 s after which Confluent's clients give up. */
+/** The timeout of a request. It is longer than a takeover, and shorter than the 30 s after which Confluent's clients give up. */
 const ANSWER_WITHIN_MS = 20_000;
 /** The interval at which a waiting request polls for a new leader. A lost machine sends no TCP reset. */
 const LOOK_EVERY_MS = 500;
 const RETRIES = { firstPauseMs: 5, maxPauseMs: 200 } as const;
-/** A call first has this room for its response. If that is too small, it is repeated with more. */
+/** The initial size limit for a call's response. If that is too small, the call is repeated with a larger one. */
 const FIRST_ROOM_BYTES = 64 * 1024;
 const ROOM_GROWTH = 16;
 /**
- * The room of all calls under way. An owner ends a connection in which 32 MiB wait, and transactions need their share of that.
- * Changes wait for each other, and must not hold up reads.
+ * The total response bytes that the calls in flight may reserve, for each queue. A leader closes a connection in which 32 MiB are queued,
+ * and transactions need their share of that. Changes wait for each other, and must not hold up reads.
  */
 const QUEUE_BYTES = { GET: 48 * FIRST_ROOM_BYTES, other: 48 * FIRST_ROOM_BYTES, large: MAX_REGISTRY_ANSWER_BYTES } as const;
 type Queue = keyof typeof QUEUE_BYTES;
-/** The leader parses one schema and runs one change at a time. So one tenant must not fill its queues, or those of this broker. */
+/**
+ * The maximum number of concurrent calls of one tenant. The leader parses one schema and runs one change at a time. So one tenant must not
+ * fill its queues, or those of this broker.
+ */
 export const MAX_TENANT_CALLS = 4;
 const PARSING_READ = /[?&](?:format|findTags|maps)=[^&]/;
-/** Another registry that writes the topic deletes schemas without a note in the metadata log. */
+/** How long a cached response is trusted. Another registry that writes the topic deletes schemas without a note in the metadata log. */
 const TRUSTED_MS = 60_000;
 const MAX_TARGET_LENGTH = 16 * 1024;
 const MAX_CACHED_BYTES = 16 * 1024 ** 2;
 const ENTRY_BYTES = 300;
 
-/** The leader's response to a look-up by id or GUID, and never a "not found". With these, consumers are served while the leader changes. */
+/**
+ * A cached response of the leader to a look-up by id or GUID. It is never a "not found". With this cache, consumers are served while the
+ * leader changes.
+ */
 interface LastingAnswer {
   readonly answer: RegistryAnswer;
-  /** Whoever may read it may have the response. */
+  /** Whoever may read this subject may get the response. */
   readonly subject: string;
-  /** By the monotonic clock. */
+  /** When the response was cached, by the monotonic clock. */
   readonly keptAtMs: number;
 }
 
@@ -63,7 +69,7 @@ export class Forwarding {
   readonly #owner: Owner;
   readonly #lasting = new LruCache<LastingAnswer>(MAX_CACHED_BYTES);
   readonly #takenBytes = { GET: 0, other: 0, large: 0 };
-  /** By tenant: its calls under way that may parse or change something. */
+  /** The number of each tenant's calls in flight that may parse or change something. */
   readonly #tenantCalls = new Map<string, number>();
   #lastingVersion = "";
   #isClosed = false;
@@ -112,7 +118,10 @@ export class Forwarding {
     }
   }
 
-  /** At the owner. It ends in time, because only a limited number of calls of each peer may be open. */
+  /**
+   * Handles a forwarded call at the leader. It always ends by the call's deadline, because only a limited number of calls of each peer may
+   * be open.
+   */
   serve(call: RegistryCall): Promise<RegistryReply> {
     return this.#await(this.#owner.answer(call), call.withinMs);
   }
@@ -129,13 +138,16 @@ export class Forwarding {
     return this.#lasting;
   }
 
-  /** The same target has another answer in each tenant, and for the readers of shared topics. An offered grant changes only what a stored name means. */
+  /**
+   * Returns the cache key. The same target has a different response in each tenant, and for the readers of shared topics. An offered grant
+   * changes only what a stored name means.
+   */
   #toKey({ target, caller, hasStoredNames = false }: Pick<RegistryCall, "target" | "caller" | "hasStoredNames">): string {
     const { home, owners, acceptedOwners } = new TenantSubjects(this.#options.metadata.image, caller);
     return `${home} ${acceptedOwners} ${hasStoredNames && owners} ${target}`;
   }
 
-  /** Undefined: there is no topic. -1: it has no owner. */
+  /** Returns the leader of `_schemas`. It is undefined if the topic does not exist, and -1 if it has no leader. */
   #getOwner(): number | undefined {
     const { image } = this.#options.metadata;
     const topic = image.getTopic(SCHEMAS_TOPIC);
@@ -211,7 +223,7 @@ export class Forwarding {
   }
 }
 
-/** A registration with the version -1, or a change of tags that names no new version. */
+/** Whether the request is a registration with the version -1, or a change of tags that names no new version. */
 function asksForNextVersion(target: string, body: Uint8Array): boolean {
   if (!/\/versions(?:\/[^/?]+\/tags)?\/?(?:\?|$)/.test(target) || target.includes("/compatibility/subjects/") || body.length === 0)
     return false;
@@ -224,7 +236,7 @@ function asksForNextVersion(target: string, body: Uint8Array): boolean {
 }
 
 function answerFailure(method: string, failures: readonly Trouble[]): RegistryAnswer {
-  // The last try is often cut off, and an earlier one knows the cause.
+  // The last attempt often just times out, while an earlier one knows the cause.
   const error = failures.findLast(({ code }) => !code.endsWith("-timeout")) ?? (failures[0] as Trouble);
   if (error.code === "peer-unsupported") {
     return answerError(

@@ -66,7 +66,7 @@ export class Owner {
       if (typeof shard === "string") throw notNow(`${SCHEMAS_TOPIC} is not open on broker ${this.#options.config.nodeId}`);
       return { purges: shard.purges, ...(await this.#route(call, () => shard.open(deadlineMs))) };
     };
-    // What an id stands for has a `subject`. It is true even at an owner that was replaced.
+    // The response to a look-up by id has a `subject`. It needs no confirmation, because it is true even at a leader that was replaced.
     const routed = confirmations === undefined ? route() : answerConfirmed(confirmations, route, ({ subject }) => subject !== undefined);
     const { subject, purges, ...answer } = await routed;
     return subject === undefined || purges === undefined ? answer : { ...answer, lasting: { subject, purges } };

@@ -3,19 +3,25 @@ import { peerCall } from "../../peer/peer-call.ts";
 import type { RegistryAnswer, RegistryRequest } from "../../protocol/registry-request.ts";
 import type { Who } from "../../security/authorizer.ts";
 
-/** A broker may do everything. */
+/** The caller "broker" has all permissions. */
 export type Caller = Who | "broker";
 
 export interface RegistryCall extends RegistryRequest {
   readonly caller: Pick<Who, "principal" | "host" | "groups"> | "broker";
-  /** No change begins later. */
+  /** The time within which a change must begin. */
   readonly withinMs: number;
-  /** A larger answer is replaced by status 413, and the request may be repeated. A DELETE cannot be, so it has no limit. */
+  /**
+   * The size limit of the response. A larger one is replaced by status 413, and the request may be repeated. A DELETE cannot be repeated,
+   * so it has no limit.
+   */
   readonly roomBytes: number;
 }
 
 export interface RegistryReply extends RegistryAnswer {
-  /** The response holds for all who may read `subject`, as long as the count of purges (`metadata/registry-notes.ts`) is this. */
+  /**
+   * The response may be cached for all who may read `subject`, as long as the count of purges (`metadata/registry-notes.ts`) equals
+   * `purges`.
+   */
   readonly lasting?: { readonly subject: string; readonly purges: number };
 }
 

@@ -30,7 +30,10 @@ import { SchemaIds } from "./schema-ids.ts";
 const LOAD_BUFFER_BYTES = 2 * 1024 ** 2;
 const BATCH_BYTES = 1024 ** 2;
 const MAX_WAITING_CHANGES = 256;
-/** A read waits for the bucket without end. Later requests ask again instead, or they would all stay in memory. */
+/**
+ * How long new requests may join a running read of the log. A read waits for the bucket without a timeout. Later requests are retried
+ * instead, or they would all stay in memory.
+ */
 const JOIN_READ_WITHIN_MS = 5_000;
 
 const GONE = `${SCHEMAS_TOPIC} is no longer on this broker`;
@@ -49,10 +52,10 @@ export class RegistryShard implements LogShard {
   readonly #log: ShardLog;
   readonly #setAside: SetAside;
   readonly #ids: SchemaIds;
-  /** What an earlier owner may have answered. */
+  /** The log's end when the shard was opened. An earlier leader may have served everything below it. */
   readonly #endAtOpen: number;
   #registry = new RegistryState();
-  /** The records below it are replayed. */
+  /** The offset below which the records have been replayed. */
   #offset = 0;
   #reading: Promise<void> | undefined;
   #readingSinceMs = 0;
@@ -76,12 +79,12 @@ export class RegistryShard implements LogShard {
     return this.#registry.versionCount;
   }
 
-  /** The count of permanent deletions, all of which are in the state. Undefined while one is under way. */
+  /** The count of permanent deletions, all of which are in the state. It is undefined while one is in progress. */
   get purges(): number | undefined {
     return this.#isPurging ? undefined : getRegistryNote(this.#options.metadata.image, "purges");
   }
 
-  /** Each request reads what is missing. */
+  /** Nothing is loaded in advance. Each request reads the records that are missing. */
   async load(): Promise<void> {}
 
   close(): void {
@@ -89,7 +92,7 @@ export class RegistryShard implements LogShard {
     this.#log.close();
   }
 
-  /** For one request. `deadlineMs`: by the monotonic clock. No change begins later. */
+  /** Opens the registry for one request. No change begins after `deadlineMs`, which is by the monotonic clock. */
   async open(deadlineMs: number): Promise<RegistryStore> {
     if (this.#reading !== undefined && this.#options.clock.monotonicMs() - this.#readingSinceMs > JOIN_READ_WITHIN_MS) {
       throw notNow(`${SCHEMAS_TOPIC} is still being read. If that has failed, its leader's log has the reason at registry.load-waits`);
@@ -146,7 +149,7 @@ export class RegistryShard implements LogShard {
     logger.info("registry.loaded", "the schema registry is served by this broker", fields);
   }
 
-  /** In short turns, because one batch may hold thousands of schemas, and producers share the event loop. */
+  /** Replays in short slices, because one batch may hold thousands of schemas, and producers share the event loop. */
   async #replay(registry: RegistryState, bytes: Uint8Array, fromOffset: number): Promise<void> {
     const { clock, decompress } = this.#options;
     const records: DecodedRecord[] = [];

@@ -11,8 +11,8 @@ import { MAX_INT32 } from "../state/stored-records.ts";
 
 const NOTE_WITHIN_MS = 10_000;
 /**
- * A leader reserves a tenth as many ids as it has assigned. So a small registry has no gaps in its ids, and a large one needs few writes to
- * the bucket.
+ * The fraction of ids that is reserved ahead. A leader reserves a tenth as many ids as it has assigned. So a small registry has no gaps in
+ * its ids, and a large one needs few writes to the bucket.
  */
 const RESERVED_SHARE = 0.1;
 const MAX_RESERVED = 1000;
@@ -28,7 +28,7 @@ export class SchemaIds {
     this.#metadata = metadata;
   }
 
-  /** One call at a time. `highestId`: of the topic. */
+  /** Assigns the next id. Calls must not overlap. `highestId` is the highest id in the topic. */
   async assign(highestId: number): Promise<number> {
     const noted = getRegistryNote(this.#metadata.image, "reserved-id");
     const skipped = getRegistryNote(this.#metadata.image, "ids-to-skip");
@@ -44,7 +44,7 @@ export class SchemaIds {
     return id;
   }
 
-  /** Before a permanent deletion. Imported ids were not reserved until now. */
+  /** Call it before a permanent deletion. It also reserves the imported ids, which were not reserved until now. */
   notePurge(highestId: number): Promise<void> {
     const { image } = this.#metadata;
     return this.#note([

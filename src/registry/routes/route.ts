@@ -10,7 +10,7 @@ import type { Asked, VersionName } from "../work/asked.ts";
 export interface RouteRequest extends Asked {
   /** The context of the path's prefix `/contexts/NAME`, or else the caller's own. */
   readonly context: string;
-  /** The path or its subject names a context, perhaps the default one. */
+  /** Whether the path or its subject names a context, which may be the default one. */
   readonly namesContext: boolean;
   /** The path's `:subject` in its stored form. Without one it stands for the context. */
   readonly subject: string;
@@ -18,7 +18,7 @@ export interface RouteRequest extends Asked {
   readonly parameter: string;
   readonly query: URLSearchParams;
   readonly body: Uint8Array;
-  /** For the response. */
+  /** The size limit of the response. */
   readonly roomBytes: number;
   readonly clusterId: string;
   /** The version of this program. */
@@ -30,10 +30,10 @@ export function translatesReferences({ names, namesContext }: RouteRequest, subj
   return names.member !== undefined || (!namesContext && names.isInTenantContext(subject));
 }
 
-/** A response that is text already. Any other result of a route is sent as JSON. */
+/** A response that is already serialized. Any other result of a route is sent as JSON. */
 export class Written {
   readonly text: string;
-  /** For what an id stands for: the subject by whose permissions it was read. */
+  /** For a look-up by id, the subject by whose permissions the schema was read. */
   readonly subject: string | undefined;
 
   constructor(text: string, subject?: string) {
@@ -42,15 +42,18 @@ export class Written {
   }
 }
 
-/** By "METHOD /path/:parameter". */
+/** The route handlers, by "METHOD /path/:parameter". */
 export type Routes = Readonly<Record<string, (request: RouteRequest) => unknown>>;
 
 type ErrorName = ConstructorParameters<typeof RegistryError>[0];
 
-/** Shorter names differ by one letter without being related. */
+/** The minimum length of a name that is checked for typos. Shorter names differ by one letter without being related. */
 const MIN_MISTYPED_LENGTH = 5;
 
-/** Zod makes an issue for each wrong value, in one step on the event loop. A schema is one value. */
+/**
+ * The maximum number of JSON values in a body, where a schema is one value. Zod creates an issue for each wrong value, in one step on the
+ * event loop.
+ */
 const MAX_BODY_VALUES = 100_000;
 
 /** Client libraries write these for a parameter that was not set. */
@@ -67,7 +70,7 @@ export function getFlag({ query }: RouteRequest, name: string): boolean {
   throw new RegistryError("BAD_REQUEST", `The parameter ${name} must be true or false, not ${quote(text)}.`);
 }
 
-/** Undefined for a negative one. */
+/** Returns undefined if the parameter is absent or negative. */
 function getCount({ query }: RouteRequest, name: string): number | undefined {
   const text = query.get(name) ?? "";
   if (ABSENT.test(text)) return undefined;
@@ -100,7 +103,7 @@ function hasTooManyValues(body: unknown): boolean {
   return false;
 }
 
-/** `code`: for a body that is JSON of another shape. */
+/** `code` is the error for a body that is JSON of the wrong shape. */
 export function parseBody<Shape extends z.ZodObject>({ body }: RouteRequest, shape: Shape, code: ErrorName): z.output<Shape> {
   let value: unknown;
   try {
@@ -125,7 +128,10 @@ export function expectRoom({ roomBytes }: RouteRequest, sizeBytes: number): void
   throw new RegistryError("TOO_LARGE", `The response has more than ${roomBytes} bytes. ${remedy}`);
 }
 
-/** A JSON array of what `show` gives for the items, cut by the parameters `offset` and `limit`. Others are served meanwhile. */
+/**
+ * Builds a JSON array of what `show` returns for the items, cut by the parameters `offset` and `limit`. Other requests are served
+ * meanwhile.
+ */
 export async function writeList<Item>(
   request: RouteRequest,
   items: readonly Item[],

@@ -21,7 +21,7 @@ const ROOT_ROUTES: Routes = {
     id: "",
   }),
   "GET /v1/metadata/version": ({ release }) => release,
-  // An import asks, so that it leaves their subjects and settings alone.
+  // An import asks for the tenants, so that it leaves their subjects and settings alone.
   "GET /v1/metadata/tenants": ({ permissions, names }) => {
     permissions.demandCluster("import schemas");
     return names.listTenants();
@@ -52,7 +52,7 @@ function decodeSegment(segment: string): string {
   }
 }
 
-/** `home`: the context that is the default one for the caller. Throws a RegistryError. */
+/** `home` is the caller's default context. Throws a RegistryError. */
 function findRoute(method: string, path: string, home: string) {
   const all = splitPath(path).map(decodeSegment);
   const named = all[0] === "contexts" && all.length > 2 ? all[1] : undefined;
@@ -76,7 +76,7 @@ function findRoute(method: string, path: string, home: string) {
   return { run: route.run, context, namesContext, written, parameter };
 }
 
-/** Rejects with a RegistryError or a Trouble. `subject`: as in `Written`. */
+/** Rejects with a RegistryError or a Trouble. `subject` is as in `Written`. */
 export async function answerRequest(
   { method, target, body, caller, roomBytes, hasStoredNames }: RegistryCall,
   { authorizer, config, clock, logger, getDecoder, metadata, release }: RegistryOptions,

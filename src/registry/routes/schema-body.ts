@@ -63,7 +63,7 @@ async function changeTags(request: RouteRequest, subject: string, content: Schem
   return { ...content, text: await askDecoder(request.getDecoder().changeTags(toSource(request.state, subject, given), changes)) };
 }
 
-/** A request without a schema changes the contract or the tags of the latest one. Rejects with a RegistryError. */
+/** A request without a schema changes the contract or the tags of the latest version. Rejects with a RegistryError. */
 export async function readRegistration(request: RouteRequest, subject: string): Promise<Registration> {
   const { state, getDecoder, names } = request;
   if (!request.permissions.may("read", subject)) request.permissions.demandInside(subject);
@@ -93,7 +93,7 @@ export async function readRegistration(request: RouteRequest, subject: string): 
   };
 }
 
-/** For a new version that is `base` with other tags and rules. Rejects with a RegistryError. */
+/** Reads a request for a new version that is an existing one with other tags and rules. Rejects with a RegistryError. */
 export async function readRetagging(request: RouteRequest, { subject, content }: Version): Promise<Registration> {
   const body = parseBody(request, TagsBody, "INVALID_SCHEMA");
   const merged = mergeAll([body.ruleSet ?? content.ruleSet, body.rulesToMerge]);

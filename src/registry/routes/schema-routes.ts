@@ -14,11 +14,11 @@ import { getFlag, getText, type RouteRequest, type Routes, Written, writeList } 
 import { formatText, readDeletedFilter, readPrefixFilter, showAsAsked, showSubject, showVersion } from "./show-schema.ts";
 
 interface Found {
-  /** All have the same schema. */
+  /** These versions all have the same schema. */
   readonly versions: readonly Version[];
-  /** One that the caller may read. */
+  /** A version that the caller may read. */
   readonly first: Version;
-  /** The subject by whose permissions the caller may read it. Undefined: the response may change without a deletion. */
+  /** The subject by whose permissions the caller may read it. It is undefined if the response may change without a deletion. */
   readonly lastingBy: string | undefined;
 }
 
@@ -43,7 +43,10 @@ function findById(request: RouteRequest): Found {
   return { ...expectReadable(request, inContext(getContext(other.subject)), hasName), lastingBy: undefined };
 }
 
-/** For a member, no other schema exists. Others may write a tenant's topic with schemas that belong to no tenant. */
+/**
+ * Finds an id in a tenant. A member sees no schema outside it. Other callers may write a tenant's topic with schemas that belong to no
+ * tenant.
+ */
 function findForTenant(request: RouteRequest, all: readonly Version[], tenant: string, meant: string): Found {
   const { names } = request;
   const own = all.filter((each) => names.findTenantOfVersion(each) === tenant);
@@ -62,7 +65,10 @@ function findForTenant(request: RouteRequest, all: readonly Version[], tenant: s
 const isShared = (request: RouteRequest, version: Version): boolean =>
   request.names.isOfOwner(version.subject) && findReadingRight(request, [version]) !== undefined;
 
-/** For a record of another tenant's topic. After "not found", a client would ask again without the subject, and might get its own schema. */
+/**
+ * Finds the schema for a record of another tenant's topic. After "not found", a client would ask again without the subject, and might get
+ * its own schema.
+ */
 function findShared(request: RouteRequest, all: readonly Version[], meant: string): Found {
   const { names, parameter } = request;
   const ofOwner = all.filter((each) => names.findTenantOfVersion(each) === names.findTenant(meant));
@@ -80,8 +86,8 @@ function isAccepted(request: RouteRequest, version: Version): boolean {
 }
 
 /**
- * For a member that reads shared topics. Imports keep their ids, so one id may stand for a schema of its own and for another one of an
- * owner. Only the subject tells which is meant. An offered grant counts only for an id that the member would otherwise not find.
+ * Finds an id for a member that reads shared topics. Imports keep their ids, so one id may stand for a schema of its own and for another
+ * one of an owner. Only the subject tells which is meant. An offered grant counts only for an id that the member would otherwise not find.
  *
  * The subject of a topic that is not shared does not count. One of RecordNameStrategy does, because a shared record may have its id.
  */
@@ -129,7 +135,7 @@ function expectReadable(request: RouteRequest, all: readonly Version[], isPrefer
   return { versions: all, first, lastingBy: undefined };
 }
 
-/** `where`: further fields of the response. */
+/** `where` has further fields of the response. */
 async function writeSchema(request: RouteRequest, { first, lastingBy }: Found, where: object): Promise<Written> {
   const shown = { ...where, ...(await showAsAsked(request, first)) };
   if (getFlag(request, "fetchMaxId")) return new Written(JSON.stringify({ ...shown, maxId: findHighestId(request) }));
@@ -142,7 +148,7 @@ function findHighestId({ state, names }: RouteRequest): number {
   return own.reduce((highest, { id }) => Math.max(highest, id), 0);
 }
 
-/** The versions of an id that the caller may see. */
+/** Returns the versions of an id that the caller may see. */
 function listUses(request: RouteRequest): readonly Version[] {
   const isWanted = readDeletedFilter(request);
   return findById(request).versions.filter(({ subject, isDeleted }) => isWanted(isDeleted) && request.permissions.may("list", subject));
@@ -206,7 +212,7 @@ export const SCHEMA_ROUTES: Routes = {
   "GET /contexts": listContexts,
   "DELETE /contexts/:context": (request) => {
     const context = toContext(request.parameter);
-    // Only a broker that deletes a tenant asks so. A leader of an earlier release deletes the settings of the context alone.
+    // Only a broker that deletes a tenant sends this request. A leader of an earlier release deletes the settings of the context alone.
     const isOfTenant = request.permissions.isBroker && getFlag(request, "recursive");
     return isOfTenant ? deleteTenantSettings(request, context.slice(1)) : deleteContext(request, context);
   },

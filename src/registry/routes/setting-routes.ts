@@ -17,13 +17,13 @@ const toUpperCase = (value: unknown): unknown => (typeof value === "string" ? va
 const Level = z.preprocess(toUpperCase, z.enum(LEVELS, `it must be one of ${LEVELS.join(", ")}`).nullish());
 const Contract = z.looseObject({}).nullish();
 
-/** Settings of newer registries. */
+/** The settings of newer registries, which Weir does not support. */
 const UNSUPPORTED = { validateNewSchemas: z.unknown().optional(), aliasForDeks: z.unknown().optional() };
 
 const ConfigBody = z.object({
   ...UNSUPPORTED,
   compatibility: Level,
-  /** As GET shows it. */
+  /** This is the name that a GET response uses. */
   compatibilityLevel: Level,
   compatibilityPolicy: z.preprocess(toUpperCase, z.enum(POLICIES, `it must be one of ${POLICIES.join(", ")}`).nullish()),
   normalize: z.boolean().nullish(),
@@ -45,7 +45,7 @@ const NOT_SET = {
 
 const isContext = (subject: string): boolean => splitSubject(subject).name === "";
 const isWithin = (subject: string, scope: string): boolean => scope === GLOBAL_SCOPE || getContext(subject) === getContext(scope);
-/** For the caller it is the whole registry, which always has settings. */
+/** Whether the scope is the whole registry for this caller. That always has settings. */
 const isRoot = ({ subject, names }: RouteRequest): boolean => subject === qualify("", names.home);
 const nameScope = (subject: string): string => (subject === "" ? "the registry" : quote(subject));
 
@@ -55,7 +55,7 @@ function demandChange({ permissions, subject }: RouteRequest): void {
   checkSubject(subject, true);
 }
 
-/** `inForce`: with what the subject inherits. */
+/** `inForce` is the effective value, including what the subject inherits. */
 function showOne(request: RouteRequest, kind: SettingKind, inForce: JsonObject): JsonObject {
   const { state, permissions, subject } = request;
   if (isContext(subject)) permissions.demandInside(subject);
@@ -142,7 +142,7 @@ function putMode(request: RouteRequest): Promise<JsonObject> {
   });
 }
 
-/** Answers what was set. With the parameter `recursive`, the subjects of a context lose their modes too. */
+/** Deletes a setting, and returns its former value. With the parameter `recursive`, the subjects of a context lose their modes too. */
 function deleteSetting(request: RouteRequest, kind: SettingKind, inForce: JsonObject): Promise<JsonObject> {
   const { state, subject } = request;
   demandChange(request);

@@ -25,7 +25,7 @@ function showReferences({ names, state }: RouteRequest, { subject, content }: Ve
   return content.references.map((each) => ({ ...each, subject: names.showReference(subject, each.subject, state) }));
 }
 
-/** The content, as the parameters `format`, `referenceFormat` and `findTags` ask for it. */
+/** Returns the content, as the parameters `format`, `referenceFormat` and `findTags` ask for it. */
 export async function showAsAsked(request: RouteRequest, version: Version) {
   const { subject, content } = version;
   const isQualified = (getText(request, "referenceFormat") ?? getText(request, "reference_format"))?.toLowerCase() === "qualified";
@@ -43,14 +43,14 @@ export async function showAsAsked(request: RouteRequest, version: Version) {
   return { ...shown, schemaTags };
 }
 
-/** By the parameter `format`. One of another type has no effect, because a client may not know the type yet. */
+/** The values of the parameter `format`. A format for another schema type has no effect, because a client may not know the type yet. */
 const FORMATS = new Map<string, readonly [SchemaType, SchemaForm]>([
   ["resolved", ["AVRO", "resolved"]],
   ["serialized", ["PROTOBUF", "serialized"]],
   ["ignore_extensions", ["PROTOBUF", "unextended"]],
 ]);
 
-/** The text in the form that the parameter `format` names. Without it, also a schema that does not parse is served. */
+/** Returns the text in the form that the parameter `format` names. Without it, even a schema that does not parse is served. */
 export async function formatText(request: RouteRequest, { subject, content, isForeign }: Version): Promise<string> {
   const format = getText(request, "format")?.trim().toLowerCase() ?? "";
   refuseMistyped("format", [format], [...FORMATS.keys()]);
@@ -60,13 +60,13 @@ export async function formatText(request: RouteRequest, { subject, content, isFo
   return isShortened ? printSchema(request, subject, content, "short-maps") : content.text;
 }
 
-/** By the parameters `deleted` and `deletedOnly`. Python's client writes `deleted_only`. */
+/** Builds a filter from the parameters `deleted` and `deletedOnly`. Python's client writes `deleted_only`. */
 export function readDeletedFilter(request: RouteRequest): (isDeleted: boolean) => boolean {
   const [isOnly, isAlso] = [getFlag(request, "deletedOnly") || getFlag(request, "deleted_only"), getFlag(request, "deleted")];
   return (isDeleted) => (isOnly ? isDeleted : isAlso || !isDeleted);
 }
 
-/** By the parameter `subjectPrefix`. ":*:" before it stands for all contexts, and is the default. */
+/** Builds a filter from the parameter `subjectPrefix`. ":*:" before it stands for all contexts, and is the default. */
 export function readPrefixFilter(request: RouteRequest): (subject: string) => boolean {
   const prefix = request.query.get("subjectPrefix") ?? (request.subject === "" ? ":*:" : "");
   if (request.names.member !== undefined && !/^:\.[^:]/.test(prefix)) {

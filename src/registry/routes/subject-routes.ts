@@ -117,7 +117,7 @@ function listReferrers(request: RouteRequest): Promise<Written> {
   );
 }
 
-/** Without a version it is the check of a registration, which a schema passes if the subject has it already. */
+/** Without a version this is the check of a registration, which a schema passes if the subject has it already. */
 async function testCompatibility(request: RouteRequest): Promise<unknown> {
   const { state, permissions, parameter } = request;
   const subject = getSubject(request);

@@ -27,17 +27,17 @@ export interface Version extends SchemaValue {
   readonly tenantName: string | undefined;
   readonly version: number;
   readonly guid: string;
-  /** False: its record has none, and `guid` is the one that Confluent's registry computes. */
+  /** If this is false, the record has no GUID, and `guid` is the one that Confluent's registry computes. */
   readonly hasStoredGuid: boolean;
   /** The hash of the content. It is also the GUID, unless the version comes from another registry. */
   readonly digest: string;
-  /** Its text comes from another registry, which prints schemas in its own way. */
+  /** Whether its text comes from another registry, which prints schemas in its own way. */
   readonly isForeign: boolean;
-  /** The size of its record, and what its objects take. */
+  /** The size of its record, plus the memory of its objects. */
   readonly sizeBytes: number;
 }
 
-/** What a rewritten record of the version has. */
+/** Returns the value with which the version's record is rewritten. */
 export function toStoredValue({ id, guid, hasStoredGuid, content, isDeleted, unknownFields }: Version): SchemaValue {
   return { id, guid: hasStoredGuid ? guid : undefined, content, isDeleted, unknownFields };
 }
@@ -83,24 +83,24 @@ export class RegistryState {
   /** The size of all versions. */
   sizeBytes = 0;
   settingBytes = 0;
-  /** Of versions and settings, by the tenant that their subjects would belong to, if it existed. */
+  /** The bytes of versions and settings, by the tenant that their subjects would belong to if it existed. */
   readonly #tenantBytes = new Map<string, number>();
-  /** Sorted by version. No list is empty. */
+  /** Each subject's versions, sorted by version. No list is empty. */
   readonly #subjects = new Map<string, readonly Version[]>();
-  /** Sorted at the first need, and then kept in order. */
+  /** The subjects are sorted when first needed, and then kept in order. */
   #sortedSubjects: string[] | undefined;
   readonly #byId = new VersionIndex<number>();
   /** How many subjects each context has. The default one is left out. */
   readonly #contexts = new Map<string, number>();
-  /** By GUID and by digest. */
+  /** The versions, by GUID and by digest. */
   readonly #byGuid = new VersionIndex<string>();
-  /** By the version that they refer to. */
+  /** The versions that have references, by the version that they refer to. */
   readonly #referrers = new VersionIndex<string>();
   readonly #settings = { CONFIG: new Map<string, JsonObject>(), MODE: new Map<string, JsonObject>() };
-  /** By a key as Weir writes it: the other bytes under which the topic has it, in Latin-1. Log compaction compares bytes. */
+  /** Maps a key as Weir writes it to the other spellings under which the topic has it, in Latin-1. Log compaction compares bytes. */
   readonly #otherKeys = new Map<string, readonly string[]>();
 
-  /** With the soft-deleted ones, oldest first. */
+  /** Returns the versions oldest first, including the soft-deleted ones. */
   getVersions(subject: string): readonly Version[] {
     return this.#subjects.get(subject) ?? NONE;
   }
@@ -127,7 +127,7 @@ export class RegistryState {
     return this.#byGuid.get(digest).filter((each) => each.digest === digest);
   }
 
-  /** The subjects of this name in the other contexts than the default one, in order. */
+  /** Returns the subjects of this name in all contexts except the default one, sorted. */
   listNamesakes(name: string): string[] {
     const subjects = [...this.#contexts.keys()].map((context) => qualify(name, context));
     return subjects.filter((subject) => this.#subjects.has(subject)).sort();
@@ -143,7 +143,7 @@ export class RegistryState {
     return this.#referrers.get(nameVersion(subject, version));
   }
 
-  /** In order, with the soft-deleted ones. Copy it before a pause. */
+  /** Returns the sorted subjects, including the soft-deleted ones. The list changes in place, so copy it before an `await`. */
   listSubjects(): readonly string[] {
     this.#sortedSubjects ??= [...this.#subjects.keys()].sort();
     return this.#sortedSubjects;
@@ -153,7 +153,7 @@ export class RegistryState {
     return this.#settings[kind].get(subject);
   }
 
-  /** The subjects and contexts that have such a setting. */
+  /** Returns the subjects and contexts that have such a setting. */
   listScopes(kind: SettingKind): string[] {
     return [...this.#settings[kind].keys()];
   }
@@ -162,7 +162,10 @@ export class RegistryState {
     return this.#tenantBytes.get(tenant) ?? 0;
   }
 
-  /** The records that store `record`. A deletion has one for each form of its key, or log compaction would let an older value return. */
+  /**
+   * Returns the records that store `record`. A deletion has one for each form of its key, or log compaction would let an older value
+   * return.
+   */
   encode(record: StoredRecord): PlainRecord[] {
     const [key, value] = [formatKey(record), formatValue(record)];
     if (value !== null) return [{ key: Buffer.from(key), value: Buffer.from(value) }];
@@ -275,7 +278,7 @@ export class RegistryState {
     else this.#contexts.set(context, count);
   }
 
-  /** `scope`: a subject, or a context. */
+  /** `scope` is a subject or a context. */
   #clear(scope: string): void {
     const { context, name } = splitSubject(scope);
     const subjects = name === "" ? [...this.#subjects.keys()].filter((subject) => getContext(subject) === context) : [scope];
@@ -296,7 +299,7 @@ export class RegistryState {
     }
   }
 
-  /** In the sorted subjects. */
+  /** Returns the subject's position in the sorted subjects. */
   #findPlace(subject: string): number {
     const sorted = this.listSubjects();
     return findFirstIndex(0, sorted.length, (index) => sorted[index]! >= subject);

@@ -3,7 +3,7 @@ import type { RegistryState } from "./registry-state.ts";
 import type { StoredRecord } from "./stored-records.ts";
 
 export interface Change {
-  /** An id that was never assigned. */
+  /** Returns an id that was never assigned. */
   assignId(): Promise<number>;
   /** Resolves when the records are durable and in the state. */
   write(records: readonly StoredRecord[]): Promise<void>;

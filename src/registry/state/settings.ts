@@ -11,12 +11,12 @@ import type { SettingKind } from "./stored-records.ts";
 
 export const DEFAULT_LEVEL: Level = "BACKWARD";
 
-/** Without the fields that are null, and without the subject, which newer registries repeat in the value. */
+/** Returns the setting without its null fields, and without the subject, which newer registries repeat in the value. */
 export function showSetting(setting: JsonObject | undefined): JsonObject {
   return Object.fromEntries(Object.entries(setting ?? {}).filter(([name, value]) => value !== null && name !== "subject"));
 }
 
-/** The last one counts most. */
+/** Lists the scopes that a subject inherits from. A later one overrides an earlier one. */
 function listScopes(subject: string): string[] {
   return ["", GLOBAL_SCOPE, qualify("", getContext(subject)), subject];
 }
@@ -37,7 +37,7 @@ export function getMode(state: RegistryState, subject: string): Mode {
   return MODES.find((known) => known === mode) ?? "READONLY";
 }
 
-/** The subject that `subject` is an alias of, or itself. */
+/** Returns the subject that `subject` is an alias of, or else `subject` itself. */
 export function followAlias(state: RegistryState, subject: string): string {
   const alias = state.getSetting("CONFIG", subject)?.alias;
   return typeof alias === "string" && alias !== "" ? qualify(alias, getContext(subject)) : subject;

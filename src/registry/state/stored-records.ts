@@ -22,7 +22,7 @@ export interface Reference {
   readonly version: number;
 }
 
-/** What an id stands for. */
+/** The content that a schema id identifies. */
 export interface SchemaContent {
   /** Another registry may have stored a type that Weir cannot parse. */
   readonly type: string;
@@ -55,7 +55,7 @@ export type ReadRecord =
 export const NO_REFERENCES: readonly Reference[] = [];
 export const MAX_INT32 = 2 ** 31 - 1;
 export const RULE_LISTS = ["migrationRules", "domainRules", "encodingRules"] as const;
-/** What Java's client takes for a rule without these fields. */
+/** The values that Java's client assumes for a rule without these fields. */
 export const RULE_DEFAULTS = { kind: "TRANSFORM", mode: "WRITEREAD" } as const;
 
 export function formatKey(record: StoredRecord): string {
@@ -83,7 +83,7 @@ export function showContent({ type, text, references, metadata, ruleSet }: Schem
   };
 }
 
-/** Undefined for a record without effect. Throws a DecodeError. */
+/** Returns undefined for a record that has no effect. Throws a DecodeError. */
 export function parseRecord(keyText: string, valueText: string | null): ReadRecord | undefined {
   const key = parseObject(keyText, "key");
   const kind = key.keytype;

@@ -5,7 +5,7 @@ import type { SchemaId } from "../../schema/wire-format.ts";
 const MAX_IDS = 100_000;
 
 export class AcceptedIds {
-  /** By the scope of a demand, oldest first: when each id was confirmed, by the monotonic clock. */
+  /** When each id was confirmed, by the monotonic clock. The ids are grouped by the scope of a demand, oldest first. */
   readonly #scopes = new Map<string, Map<SchemaId, number>>();
   #size = 0;
 

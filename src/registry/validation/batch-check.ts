@@ -38,12 +38,12 @@ export interface TryAgain {
   readonly message: string;
 }
 
-/** An id in use is confirmed again in the background from this age on. */
+/** The age from which an id in use is confirmed again in the background. */
 export const REFRESH_MS = 30_000;
-/** An older id was not in use, and its batch waits for the confirmation. */
+/** The maximum age of a confirmation. An id with an older one was not in use, and its batch waits for a new confirmation. */
 const TRUSTED_MS = 60_000;
 export const RECONFIRM_WITHIN_MS = 500;
-/** The limit for one batch. Its retry finds these accepted, and goes on with the next ones. */
+/** The maximum number of ids that are looked up for one batch. Its retry finds these accepted, and continues with the next ones. */
 const MAX_UNVERIFIED = 1_000;
 const MAX_RECORD_ERRORS = 1_000;
 const NO_BODY = new Uint8Array();
@@ -53,7 +53,7 @@ export class BatchCheck {
   readonly #options: BatchCheckOptions;
   readonly #lookUps: IdLookUps;
   #accepted = new AcceptedIds();
-  /** What `#accepted` is true of. */
+  /** The topic id of `_schemas` and the count of purges for which `#accepted` is valid. */
   #topicId: string | undefined;
   #purges = 0;
 
@@ -66,7 +66,7 @@ export class BatchCheck {
     return this.#accepted.size;
   }
 
-  /** Undefined: all ids are known to be registered. `batch` has passed `validateFramedBatch`. */
+  /** Returns undefined if all ids are known to be registered. `batch` has passed `validateFramedBatch`. */
   check(batch: Uint8Array, demands: readonly SchemaDemand[]): BatchRefusal | readonly UnverifiedId[] | undefined {
     const records = openRecords(batch, this.#options.decompress);
     const accepted = this.#getAccepted();
@@ -93,7 +93,7 @@ export class BatchCheck {
     return unverified.length === 0 ? undefined : unverified;
   }
 
-  /** Undefined: all are registered. It stops at the first id that is not, so a bad batch costs one look-up. Never rejects. */
+  /** Returns undefined if all ids are registered. It stops at the first id that is not, so a bad batch costs one look-up. Never rejects. */
   async confirm(batch: Uint8Array, unverified: readonly UnverifiedId[], timeoutMs: number): Promise<BatchRefusal | TryAgain | undefined> {
     const { clock, decompress } = this.#options;
     const deadlineMs = clock.monotonicMs() + Math.min(timeoutMs, LOOK_UP_TIMEOUT_MS);
@@ -159,7 +159,10 @@ function refuseRecords(
   return refuseBatch(recordErrors);
 }
 
-/** `recordErrors` is not empty. `mismatched`: the schema that the value of its first record does not match. Null is the latest. */
+/**
+ * `recordErrors` must not be empty. `mismatched` is the schema that the value of the first of them does not match, and null means the
+ * latest schema.
+ */
 export function refuseBatch(recordErrors: readonly RecordError[], mismatched?: SchemaId | null): BatchRefusal {
   const { batchIndex, message } = recordErrors[0]!;
   return {

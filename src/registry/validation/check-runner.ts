@@ -20,14 +20,14 @@ const MAX_FAULTS = 100;
 const MAX_MESSAGE_CHARACTERS = 1_000;
 const MAX_KNOWN_IDS = 100_000;
 const MAX_CACHED_SCHEMAS = 2_000;
-/** Counts their texts. A parsed schema can be 70 times larger. */
+/** The size limit of the cache, in characters of schema text. A parsed schema can be 70 times larger. */
 const MAX_CACHED_CHARACTERS = 2 * 1024 ** 2;
 
 export class CheckRunner {
   readonly #decompress: Decompress;
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #write: (response: Buffer) => void;
-  /** By scope and id. Scopes change often, and a schema is not compiled again for that. */
+  /** The digest of each schema, by scope and id. Scopes change often, and that must not make a schema compile again. */
   readonly #digests = new BoundedMap<string, string>(MAX_KNOWN_IDS);
   readonly #checks = new LruCache<ValueCheck>(MAX_CACHED_CHARACTERS, { maxEntries: MAX_CACHED_SCHEMAS });
 

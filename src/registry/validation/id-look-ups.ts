@@ -4,7 +4,7 @@
  * Invariants
  * - A verdict comes from a request that was sent after it was wanted. So a schema that was just registered is never rejected.
  * - A topic has one request under way. All who want the same id meanwhile share the next request for it.
- * - After a request that accepts no id, the topic's next one waits for a turn. All topics together get 200 turns a second.
+ * - After a request that accepts no id, the topic's next one waits for a rate limiter. It allows all topics together 200 a second.
  */
 import type { Clock } from "../../base/clock.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
@@ -17,7 +17,10 @@ export type Verdict =
 
 const TURN_MS = 5;
 const MAX_WAITING_IDS = 256;
-/** While a request is older, the topic's batches do not wait. Each wait holds up all requests of its connection. */
+/**
+ * The timeout of a look-up. While a request is older than this, the topic's batches do not wait, because each wait holds up all requests of
+ * its connection.
+ */
 export const LOOK_UP_TIMEOUT_MS = 3_000;
 
 const SILENT: Verdict = { kind: "unavailable", message: "The schema registry has not responded in time." };
@@ -30,7 +33,7 @@ interface Question {
 }
 
 interface TopicQueue {
-  /** Not sent yet. */
+  /** The look-ups that are not sent yet. */
   readonly waiting: Map<string, Question>;
   /** When the pending request was sent, by the monotonic clock. */
   sentMs: number | undefined;
@@ -56,7 +59,7 @@ export class IdLookUps {
     return leftMs <= 0 ? SILENT : withDeadline(this.#clock, leftMs, verdict, () => SILENT);
   }
 
-  /** Without a deadline. */
+  /** Queues a look-up without a deadline. */
   enqueue(demand: SchemaDemand, id: SchemaId): Promise<Verdict> {
     const running = this.#queues.get(demand.topicName);
     const queue = running ?? { waiting: new Map<string, Question>(), sentMs: undefined };

@@ -59,7 +59,7 @@ async function listNames({ state, getDecoder }: RouteRequest, { subject, content
   }
 }
 
-/** The version whose subject is one of the prefixes, followed by the name of its record. */
+/** Finds the version whose subject is one of the prefixes, followed by the name of its record. */
 async function findByName(request: RouteRequest, versions: readonly Version[], prefixes: readonly string[]): Promise<Version | undefined> {
   // In each context an id stands for another schema.
   for (const same of Map.groupBy(versions, ({ digest }) => digest).values()) {

@@ -10,7 +10,7 @@ import { BATCH_HEADER_BYTES, batchAttributes, batchRecordCount, COMPRESSION_MASK
 import { type RecordPart, readSchemaId, SCHEMA_ID_HEADERS, type SchemaId } from "../../schema/wire-format.ts";
 
 const HEADER_NAMES = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) } as const;
-/** With the byte before it. */
+/** The size of a GUID, including its magic byte. */
 const GUID_BYTES = 17;
 
 export interface Records {
@@ -28,8 +28,8 @@ export function openRecords(batch: Uint8Array, decompress: Decompress): Records 
 }
 
 /**
- * Passes over records whose part is null. `visit` gets "undefined" for bytes that are no id, and must not walk records itself.
- * `at` and `length` are those of the header's value, or else of the part.
+ * Skips records whose part is null. `visit` gets "undefined" for bytes that are no id, and must not walk records itself. `at` and `length`
+ * are those of the header's value, or else of the part.
  */
 export function visitIds(
   { bytes, start, count }: Records,

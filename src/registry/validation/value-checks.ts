@@ -24,21 +24,24 @@ import { IdLookUps, LOOK_UP_TIMEOUT_MS, type Verdict } from "./id-look-ups.ts";
 export type ValueChecksOptions = Omit<BatchCheckOptions, "decompress"> & DecoderParts;
 
 export interface ValueVerdict {
-  /** Undefined: all values match. */
+  /** This is undefined if all values match. */
   readonly found: BatchRefusal | TryAgain | undefined;
-  /** The child's time. */
+  /** The time that the child process has used. */
   readonly usedMs: number;
 }
 
 /** The longest wait of one batch. It holds up all requests of its connection. */
 const MAX_WAIT_MS = 5_000;
-/** Without schemas, with them, with a newer latest one, and once more if the child is replaced in between. */
+/**
+ * The maximum number of requests to the child for one batch: without schemas, with them, with a newer latest one, and once more if the
+ * child is replaced in between.
+ */
 const MAX_ROUNDS = 4;
 const MAX_CACHED_BYTES = 32 * 1024 ** 2;
 const MAX_BATCH_SCHEMA_BYTES = 16 * 1024 ** 2;
 const ENTRY_BYTES = 300;
 const NO_BODY = new Uint8Array();
-/** A retry would get the same error. */
+/** These errors are not retryable, because a retry would get the same one. */
 const LASTING: readonly unknown[] = [
   RegistryErrorCodes.SCHEMA_NOT_FOUND,
   RegistryErrorCodes.INVALID_SCHEMA,

@@ -15,7 +15,10 @@ export interface Asked extends RegistryStore {
   readonly config: Config;
   readonly clock: Clock;
   readonly getDecoder: () => SchemaDecoder;
-  /** The client compiles Protobuf texts. It counts the entry of `map<K, V>`, and rejects one that is written as a message. */
+  /**
+   * Whether the client compiles Protobuf texts. Such a client counts the entry of `map<K, V>`, and rejects one that is written as a
+   * message.
+   */
   readonly wantsShortMaps: boolean;
   /** Writes a line of the audit log, which begins with the caller's name. */
   report(done: string): void;
@@ -29,7 +32,7 @@ export function subjectNotFound(subject: string): RegistryError {
   return new RegistryError("SUBJECT_NOT_FOUND", `Subject ${quote(subject)} not found.`);
 }
 
-/** Throws a RegistryError if there are none. */
+/** Returns the subject's versions. Throws a RegistryError if there are none. */
 export function expectVersions(state: RegistryState, subject: string, withDeleted: boolean): readonly Version[] {
   const all = state.getVersions(subject);
   const versions = withDeleted ? all : all.filter(isLive);
@@ -53,8 +56,8 @@ export function expectWritable(state: RegistryState, subject: string): void {
 }
 
 /**
- * The subject by whose permissions the caller may read one of `versions`. Whoever may read a schema may also read those that it refers to,
- * because it cannot be used without them.
+ * Returns the subject by whose permissions the caller may read one of `versions`. Whoever may read a schema may also read those that it
+ * refers to, because it cannot be used without them.
  */
 export function findReadingRight({ state, permissions }: Asked, versions: readonly Version[]): string | undefined {
   const reached = new Set(versions);
@@ -65,7 +68,10 @@ export function findReadingRight({ state, permissions }: Asked, versions: readon
   return undefined;
 }
 
-/** The subjects of this name in other contexts that have such versions, and that the caller may read. Those of tenants are about other topics. */
+/**
+ * Returns the subjects of this name in other contexts that have such versions, and that the caller may read. Those of tenants are about
+ * other topics.
+ */
 export function listNamesakes({ state, permissions, names }: Asked, subject: string, withDeleted: boolean): string[] {
   const exists = (each: string): boolean => state.getVersions(each).some((version) => withDeleted || isLive(version));
   if (exists(subject) || names.findTenant(subject) !== undefined) return [];

@@ -14,14 +14,14 @@ import { askDecoder, invalidSchema, missingReference, printSchema, toSource } fr
 
 export class Candidate {
   readonly subject: string;
-  /** Its references name versions by number. */
+  /** The schema as it was sent, with references that name versions by number. */
   readonly given: SchemaContent;
   readonly isNormalized: boolean;
-  /** Its sender counts only the `message` blocks of a Protobuf text that have no option `map_entry`. */
+  /** Whether its sender counts only the `message` blocks of a Protobuf text that have no option `map_entry`. */
   readonly skipsMapEntries: boolean;
   readonly #asked: Asked;
   readonly #printed = new Map<SchemaForm, Promise<string>>();
-  /** Why it is valid only as a stored schema is. It is known once the schema was printed. */
+  /** The flaw that is tolerated only in a stored schema. It is known once the schema has been printed. */
   #flaw: string | undefined;
 
   private constructor(asked: Asked, subject: string, given: SchemaContent, normalize: boolean, skipsMapEntries: boolean) {
@@ -32,7 +32,7 @@ export class Candidate {
     this.skipsMapEntries = skipsMapEntries;
   }
 
-  /** `normalize`: the client has asked for it. Rejects with a RegistryError. */
+  /** `normalize` says that the client has asked for normalization. Rejects with a RegistryError. */
   static async open(asked: Asked, subject: string, sent: SchemaContent, normalize: boolean): Promise<Candidate> {
     checkSize(sent.text);
     const given = { ...sent, references: sent.references.map((reference) => resolve(asked, subject, reference)) };
@@ -42,7 +42,7 @@ export class Candidate {
     return new Candidate(asked, subject, { ...given, text }, normalize, skipsMapEntries);
   }
 
-  /** As it would be stored now. Rejects with a RegistryError. */
+  /** Returns the schema as it would be stored now. Rejects with a RegistryError. */
   async toContent(): Promise<SchemaContent> {
     const { type, references, metadata, ruleSet } = this.given;
     const text = await this.print();
@@ -65,7 +65,7 @@ export class Candidate {
     });
   }
 
-  /** With what the subject adds. */
+  /** Returns the data contract, merged with what the subject adds. */
   mergeContract(): Contract {
     return mergeContract(getConfig(this.#asked.state, this.subject), this.given, this.latest?.content);
   }
@@ -92,7 +92,7 @@ export class Candidate {
   }
 }
 
-/** A reference would otherwise show its schema to a caller who may not read it. */
+/** Resolves a reference, and checks the permission for it. A reference would otherwise show its schema to a caller who may not read it. */
 function resolve(asked: Asked, subject: string, reference: Reference): Reference {
   const target = asked.state.findReferenced(subject, reference);
   if (target === undefined || findReadingRight(asked, [target]) === undefined) {

@@ -11,20 +11,20 @@ import { getProperty } from "./contracts.ts";
 import { askDecoder, toSource } from "./sources.ts";
 
 export interface Problem extends Incompatibility {
-  /** The version of the old schema. 0: there is none. */
+  /** The version of the old schema, or 0 if there is none. */
   readonly version: number;
   readonly direction: Direction;
 }
 
 export interface Verdict {
   readonly level: Level;
-  /** With the newest version that has any. Empty: compatible. */
+  /** The incompatibilities with the newest version that has any. This is empty if the schema is compatible. */
   readonly problems: readonly Problem[];
 }
 
 const RESERVED = "confluent:reserved";
 
-/** `content` must parse. `only`: this version instead of those of the level. */
+/** `content` must parse. If `only` is given, it is compared instead of the versions that the compatibility level names. */
 export async function checkCompatibility(asked: Asked, subject: string, content: SchemaContent, only?: Version): Promise<Verdict> {
   const { compatibilityLevel: level, compatibilityGroup: group, validateFields } = getConfig(asked.state, subject);
   const directions = (["backward", "forward"] as const).filter((each) => level.startsWith("FULL") || level.startsWith(each.toUpperCase()));

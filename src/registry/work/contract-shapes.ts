@@ -63,7 +63,10 @@ const RuleSet = open({
   enableAt: Text,
 });
 
-/** With the defaults of rules, and in one order. A part that an earlier release or another registry has stored may be wrong, and then stays. */
+/**
+ * Adds the defaults of rules, and puts the fields in one order. A part that an earlier release or another registry has stored may be
+ * invalid, and then stays as it is.
+ */
 export function completeContract({ metadata, ruleSet }: Contract): Contract {
   const complete = (shape: z.ZodType, part: JsonObject | undefined): JsonObject | undefined =>
     part && JSON.parse(JSON.stringify(shape.safeParse(part).data ?? part));

@@ -7,7 +7,7 @@ import { RULE_DEFAULTS, RULE_LISTS, type SchemaContent } from "../state/stored-r
 
 export type Contract = Pick<SchemaContent, "metadata" | "ruleSet">;
 
-/** The number of the version. It gives a schema that was registered before an id of its own. */
+/** The property with the version's number. It gives a new id to a schema that was registered before. */
 export const VERSION_PROPERTY = "confluent:version";
 
 export function mergeContract(config: JsonObject, given: Contract, latest: Contract | undefined): Contract {
@@ -17,25 +17,25 @@ export function mergeContract(config: JsonObject, given: Contract, latest: Contr
   };
 }
 
-/** A value of `metadata.properties`. */
+/** Returns a value of `metadata.properties`. */
 export function getProperty({ metadata }: Contract, name: string): string | undefined {
   const value = isObject(metadata?.properties) && Object.hasOwn(metadata.properties, name) ? metadata.properties[name] : undefined;
   return value === undefined || value === null ? undefined : toText(value);
 }
 
-/** `isAdded`: also if the content lacks the property. */
+/** Sets the version property. With `isAdded`, it does so even if the content lacks the property. */
 export function withVersionProperty(content: SchemaContent, version: number, isAdded: boolean): SchemaContent {
   if (!isAdded && getProperty(content, VERSION_PROPERTY) === undefined) return content;
   return { ...content, metadata: mergeAll([content.metadata, { properties: { [VERSION_PROPERTY]: String(version) } }]) };
 }
 
-/** The same text for all the ways in which clients write these metadata. */
+/** Returns the same text for all the ways in which clients write these metadata. */
 export function describeMetadata(metadata: JsonObject | undefined): string {
   const properties = isObject(metadata?.properties) ? { ...metadata.properties, [VERSION_PROPERTY]: undefined } : undefined;
   return describe({ ...metadata, properties });
 }
 
-/** The same text for all the ways in which clients write these rules. Their order counts. */
+/** Returns the same text for all the ways in which clients write these rules. Their order counts. */
 export function describeRules(ruleSet: JsonObject | undefined): string {
   const describeRule = (rule: JsonObject): string => {
     const [kind, mode] = [toText(rule.kind || RULE_DEFAULTS.kind), toText(rule.mode || RULE_DEFAULTS.mode)];
@@ -55,7 +55,7 @@ export function listRules(ruleSet: JsonObject | undefined, list: (typeof RULE_LI
 
 const toText = (value: unknown): string => (typeof value === "string" ? value : JSON.stringify(value));
 
-/** Empty for nothing. Lists are sets, and a number is its text. */
+/** Returns a canonical text, which is empty for an absent value. Lists count as sets, and a number counts as its text. */
 function describe(value: unknown): string {
   if (value === undefined || value === null) return "";
   if (typeof value !== "object") return JSON.stringify(toText(value));

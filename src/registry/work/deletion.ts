@@ -10,7 +10,7 @@ import { type Asked, expectVersion, expectVersions, expectWritable, isLive, type
 
 const MAX_NAMED_REFERRERS = 5;
 
-/** Answers the numbers of the deleted versions. The subject's settings are deleted too. */
+/** Returns the numbers of the deleted versions. The subject's settings are deleted too. */
 export function deleteSubject(asked: Asked, subject: string, isPermanent: boolean): Promise<number[]> {
   const { state, permissions } = asked;
   permissions.demand("delete", subject);
@@ -37,7 +37,7 @@ export function deleteSubject(asked: Asked, subject: string, isPermanent: boolea
   });
 }
 
-/** Answers the number of the deleted version. */
+/** Returns the number of the deleted version. */
 export function deleteVersion(asked: Asked, subject: string, name: VersionName, isPermanent: boolean): Promise<number> {
   const { state, permissions } = asked;
   permissions.demand("delete", subject);
@@ -77,7 +77,7 @@ export function deleteContext(asked: Asked, context: string): Promise<object> {
 }
 
 /**
- * For the deletion of a tenant: the settings of its context, and those of its subjects that have no versions, such as aliases. The
+ * When a tenant is deleted, this deletes the settings of its context, and those of its subjects that have no versions, such as aliases. The
  * tenant's own mode does not protect them.
  */
 export async function deleteTenantSettings(asked: Asked, tenant: string): Promise<object> {
@@ -120,7 +120,7 @@ function planDeletion(
         `Delete those ${isPermanent ? "permanently " : ""}first.`,
     );
   }
-  // The newest first, because a crash may end the list, and a version can refer to an older one.
+  // The newest version is deleted first, because a crash may cut the list short, and a version can refer to an older one.
   return versions.toReversed().map((each) => ({
     kind: "SCHEMA",
     subject: each.subject,

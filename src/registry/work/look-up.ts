@@ -24,7 +24,7 @@ const MAP_POSITIONS = new WeakMap<SchemaContent, MapPositions>();
 
 const hashText = (text: string): string => createHash("sha256").update(text).digest("base64");
 
-/** The newest of the versions that fit best. */
+/** Returns the newest of the versions that fit best. */
 export async function findVersion(
   asked: Asked,
   candidate: Candidate,
@@ -55,7 +55,7 @@ export async function findVersion(
   return (await search(comparable, "comparable")) ?? search(foreign, "comparable-normalized");
 }
 
-/** The best one is first. A client that sends no metadata or no rules accepts any. */
+/** Returns the versions whose data contract fits, the best one first. A client that sends no metadata or no rules accepts any. */
 function filterByContract(candidate: Candidate, versions: readonly Version[], purpose: Purpose): Version[] {
   const { given, latest } = candidate;
   if (given.metadata === undefined && given.ruleSet === undefined) return versions.toReversed();

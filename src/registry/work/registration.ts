@@ -18,16 +18,16 @@ export interface Registration {
   readonly subject: string;
   readonly content: SchemaContent;
   readonly normalize: boolean;
-  /** Only an import chooses these. */
+  /** Only an import sets the id and the GUID. */
   readonly id: number | undefined;
   readonly guid: string | undefined;
-  /** "next": a new one, even if the subject has the schema. */
+  /** "next" asks for a new version, even if the subject has the schema. */
   readonly version: number | "next" | undefined;
 }
 
 const notPermitted = (message: string): RegistryError => new RegistryError("OPERATION_NOT_PERMITTED", message);
 
-/** The caller must have the permission. Answers with the existing version if the subject has the schema already. */
+/** The caller must have the permission. Returns the existing version if the subject has the schema already. */
 export async function register(asked: Asked, registration: Registration): Promise<Version> {
   const { subject, content, normalize, id, version } = registration;
   checkSubject(subject);
@@ -56,13 +56,13 @@ export async function register(asked: Asked, registration: Registration): Promis
   });
 }
 
-/** `isNumbered`: the version's number goes into its metadata, so it gets an id of its own. */
+/** With `isNumbered`, the version's number goes into its metadata, so it gets an id of its own. */
 async function addVersion(asked: Asked, change: Change, candidate: Candidate, version: number, isNumbered: boolean): Promise<Version> {
   const { state } = asked;
   const { subject } = candidate;
   expectNotFull(asked, subject);
   const content = withVersionProperty(await candidate.toContent(), version, isNumbered);
-  // It may have been deleted since the schema was parsed.
+  // A referenced schema may have been deleted since this one was parsed.
   const missing = content.references.find((reference) => state.findReferenced(subject, reference)?.isDeleted !== false);
   if (missing !== undefined) throw missingReference(missing);
   const { level, problems } = await checkCompatibility(asked, subject, content);

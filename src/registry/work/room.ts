@@ -1,10 +1,13 @@
-/** The limits of the registry's size. A producer that makes a schema for each record would otherwise exhaust the memory of one owner after the other. */
+/**
+ * The limits of the registry's size. A producer that makes a schema for each record would otherwise exhaust the memory of one leader after
+ * the other.
+ */
 import { RegistryError } from "../registry-error.ts";
 import type { Asked } from "./asked.ts";
 
 const RAISE = "raise schema.registry.max.bytes on all brokers";
 
-/** Before a new version. Throws a RegistryError. */
+/** Call it before adding a version. Throws a RegistryError if the registry is full. */
 export function expectNotFull(asked: Asked, subject: string): void {
   const { state, config, names } = asked;
   const maxBytes = config.getNumber("schema.registry.max.bytes");

@@ -10,7 +10,7 @@ import type { Asked } from "./asked.ts";
 
 export const invalidSchema = (reason: string): RegistryError => new RegistryError("INVALID_SCHEMA", `Invalid schema: ${reason}`);
 
-/** For a schema that is stored, so it is lenient. Throws a RegistryError. */
+/** Builds the source of a stored schema, which is parsed leniently. Throws a RegistryError. */
 export function toSource(state: RegistryState, subject: string, { type, text, references }: SchemaContent): SchemaSource {
   const known = SCHEMA_TYPES.find((each) => each === type);
   if (known === undefined) throw invalidSchema(`the type ${quote(type)} is none of ${SCHEMA_TYPES.join(", ")}`);
