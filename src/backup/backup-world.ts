@@ -6,6 +6,6 @@ export interface BackupWorld extends AuditWorld {
   readonly blockCodecs: BlockCodecs;
   /** The memory for the objects that are being copied. The default keeps a command below 300 MB. */
   readonly bufferBytes?: number | undefined;
-  /** It may be called for each object. */
+  /** This may be called for each object. */
   readonly onProgress: (text: () => string) => void;
 }

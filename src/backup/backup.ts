@@ -20,7 +20,7 @@ import { decodePoint, encodePoint, POINT_PREFIX, type Point, pointKey, pointNumb
 import { KeySet, walkObjects } from "./point-objects.ts";
 
 export interface PointList {
-  /** The oldest first. */
+  /** The points, oldest first. */
   readonly points: readonly Point[];
   /** The numbers of the points whose manifests are damaged. */
   readonly damaged: readonly number[];
@@ -28,7 +28,7 @@ export interface PointList {
   readonly unchecked: number;
 }
 
-/** Each list has the oldest first, and the unverified points are older than the chain. */
+/** Each list is sorted oldest first, and the unverified points are older than the chain. */
 export interface Manifests extends Pick<PointList, "damaged"> {
   readonly unverified: readonly Point[];
   readonly chain: readonly Point[];
@@ -55,7 +55,10 @@ export class Backup {
     throw mistake("backup-missing", `${store.description} holds no backup`, "name the URL that `weir backup create` was given");
   }
 
-  /** Begins one if the store is empty. Rejects with Trouble "backup-foreign", "backup-not-empty", or the store's. */
+  /**
+   * Opens the cluster's backup, or begins one if the store is empty. Rejects with Trouble "backup-foreign", "backup-not-empty", or the
+   * store's.
+   */
   static async openFor(clusterId: string, store: ObjectStore, world: BackupWorld): Promise<Backup> {
     // The listing comes first, so the objects of a backup that another command begins are not taken for foreign ones.
     const [other] = (await store.list("")).objects;
@@ -83,7 +86,7 @@ export class Backup {
     return decodeOwner(store, await createOrRead(store, BACKUP_KEY, Buffer.from(`${JSON.stringify({ clusterId })}\n`)));
   }
 
-  /** The numbers of all manifests. Ascending. */
+  /** Lists the numbers of all manifests in ascending order. */
   async listNumbers(): Promise<readonly number[]> {
     const numbers: number[] = [];
     for await (const objects of listPages(this.store, POINT_PREFIX))
@@ -91,12 +94,12 @@ export class Backup {
     return numbers;
   }
 
-  /** Undefined: its manifest is gone or damaged. */
+  /** Returns undefined if the point's manifest is gone or damaged. */
   async tryRead(number: number): Promise<Point | undefined> {
     return (await this.#read(number)) ?? undefined;
   }
 
-  /** null: it is gone. Undefined: it is damaged. */
+  /** Returns null if the manifest is gone, and undefined if it is damaged. */
   #read(number: number): Promise<Point | null | undefined> {
     const key = pointKey(number);
     const read = async (): Promise<Point | null> => {
@@ -106,7 +109,7 @@ export class Backup {
     return unlessTrouble(rereadIfDamaged(read), "metadata-damaged");
   }
 
-  /** The newest of `numbers` that can be read. */
+  /** Returns the newest point among `numbers` that can be read. */
   async readNewest(numbers: readonly number[]): Promise<Point | undefined> {
     for (const number of numbers.toReversed()) {
       const point = await this.tryRead(number);
@@ -132,7 +135,7 @@ export class Backup {
     return { unverified: points.slice(0, start), chain: points.slice(start), damaged };
   }
 
-  /** `checkLimit` is the most unverified points that are checked. Each check reads the point's image. */
+  /** `checkLimit` is the maximum number of unverified points that are checked. Each check reads the point's image. */
   async list(checkLimit = Number.POSITIVE_INFINITY): Promise<PointList> {
     const { unverified, chain, damaged } = await this.readManifests();
     const unchecked = Math.max(0, unverified.length - checkLimit);
@@ -171,7 +174,10 @@ export class Backup {
     }
   }
 
-  /** The newest point at or before `atMs`. Without a time it is the newest, and never an older one in its place. Rejects with a Trouble. */
+  /**
+   * Finds the newest point at or before `atMs`. Without a time it returns the newest point, and never falls back to an older one. Rejects
+   * with a Trouble.
+   */
   async find(atMs: number | undefined): Promise<Point> {
     const { unverified, chain, damaged } = await this.readManifests();
     const isInTime = ({ timeMs }: Point): boolean => timeMs <= (atMs ?? Number.POSITIVE_INFINITY);
@@ -188,7 +194,7 @@ export class Backup {
     throw mistake("backup-point-missing", message, `its oldest point is of ${new Date(oldest.timeMs).toISOString()}`);
   }
 
-  /** False: another command has taken the number, and this point does not exist. */
+  /** Stores the point's manifest. Returns false if another command has taken the number, so that this point does not exist. */
   async add(point: Point): Promise<boolean> {
     const bytes = encodePoint(point, this.#world.crc32c);
     const stored = await createOrRead(this.store, pointKey(point.number), bytes);
@@ -211,7 +217,7 @@ export class Backup {
     }
   }
 
-  /** For a reader that has missed an object. */
+  /** Throws if the point was pruned. A reader calls it after it has found an object missing. */
   async refusePruned({ number, timeMs }: Point): Promise<void> {
     if ((await this.tryRead(number))?.timeMs === timeMs) return;
     const message = `point ${number} was pruned while it was read`;

@@ -20,19 +20,19 @@ import { LaterRanges } from "./transactions/later-ranges.ts";
 
 export interface CompletionOptions extends Omit<WaitOptions, "later"> {
   readonly builder: SegmentBuilder;
-  /** True: the image is known to have no part of a transaction without the rest. */
+  /** Whether the image is known to have no partial transaction. */
   readonly hasWholeTransactions: boolean;
   readonly readTimeMs: () => number;
 }
 
 export interface Completion extends Required<Pick<PointFacts, "timeMs" | "partialTransactions" | "unconfirmedBrokers">> {
-  /** They add the batches to the image. */
+  /** The metadata records that add the later batches to the image. */
   readonly records: readonly MetadataRecord[];
 }
 
 const TOPICS_NAMED = 10;
 
-/** For the log's present image. Rejects as `readBatches`, or with the signal's reason. */
+/** Completes the point for the metadata log's current image. Rejects like `readBatches`, or with the signal's reason. */
 export async function completePoint(options: CompletionOptions, world: BackupWorld): Promise<Completion> {
   const { cluster, builder, hasWholeTransactions, readTimeMs } = options;
   const later = new LaterRanges(cluster.log.image);
@@ -49,7 +49,7 @@ export async function completePoint(options: CompletionOptions, world: BackupWor
   const lastWait = new UploadWait(waiting, world);
   const search = { ...waiting, baseMs, pointMs: readTimeMs() };
   const tracker = hasWholeTransactions && !hasUploads ? undefined : await findCommits(search, world);
-  // A transaction may hold offsets.
+  // A transaction may contain committed offsets.
   if (changelogRanges.length > 0 || (hasUploads && tracker?.hasRecentCommits === true)) unconfirmed.push(...(await lastWait.run()));
   following.dispose();
 

@@ -26,9 +26,9 @@ export interface CreateOptions {
   readonly backup: Backup;
   /** The brokers' `upload.interval.ms`. */
   readonly uploadIntervalMs: number;
-  /** It is only noted in the point, for `pruning.ts`. */
+  /** The value of `--keep`. It is only recorded in the point, for `pruning.ts`. */
   readonly keepMs: number | undefined;
-  /** True: everything that the point needs is read back, and copied again if it is missing or damaged. */
+  /** If this is set, everything that the point needs is read back, and copied again if it is missing or damaged. */
   readonly repairs: boolean;
 }
 
@@ -36,7 +36,7 @@ export interface CreatedPoint {
   readonly point: Point;
   readonly copiedObjects: number;
   readonly copiedBytes: number;
-  /** True: the point before is of another bucket. */
+  /** Whether the previous point was made from another bucket. */
   readonly hasMoved: boolean;
 }
 
@@ -54,7 +54,7 @@ export async function createPoint(options: CreateOptions, world: BackupWorld): P
     const previous = await backup.readNewest(numbers);
     if (previous !== undefined) refuseOtherBucket(previous, bucket, movedAfter);
     const number = (numbers.at(-1) ?? 0) + 1;
-    // After the listing, so that the image is not older than that of any point.
+    // The metadata log is read after the listing, so that the image is not older than that of any point.
     await cluster.log.readToEnd();
     const isAncestor = previous !== undefined && (await refuseSetBack(options, previous, world));
     const trusted =
@@ -76,7 +76,10 @@ function expiringBackup({ store }: Backup): Trouble {
   return nonRetryable("backup-damaged", message, remedy);
 }
 
-/** A few requests notice a lifecycle rule for a part of the backup. It removes the oldest objects first, and members before their page. */
+/**
+ * Detects with a few requests whether a lifecycle rule is deleting a part of the backup. Such a rule removes the oldest objects first, and
+ * members before their page.
+ */
 async function isIntact(
   { source }: Point,
   { cluster: { log }, backup: { store } }: CreateOptions,

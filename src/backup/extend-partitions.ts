@@ -30,11 +30,11 @@ export interface ExtensionStep {
   readonly store: ObjectStore;
   readonly builder: SegmentBuilder;
   readonly later: LaterRanges;
-  /** Undefined: no later transaction belongs to the point. */
+  /** This is undefined if no later transaction belongs to the point. */
   readonly tracker: CommitTracker | undefined;
   /** The later ranges of changelogs that belong to the point. */
   readonly changelogRanges: readonly PartitionRange[];
-  /** False: partitions are continued only up to the last marker of a transaction that belongs to the point. */
+  /** If this is false, partitions are continued only up to the last marker of a transaction that belongs to the point. */
   readonly takesOutput: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Copies the segment objects that a metadata image refers to from one bucket to another. It verifies them, and writes only those that the
- * target lacks. It serves a backup, its verification and a restore. It holds only the objects and pages on its way.
+ * target lacks. It serves a backup, its verification and a restore. Only the objects and pages in flight are held in memory.
  *
  * Invariant: a page is written after all its members. So a page in the target stands for everything below it.
  */
@@ -21,27 +21,27 @@ import type { BackupWorld } from "./backup-world.ts";
 
 export interface CopyOptions {
   readonly from: ObjectStore;
-  /** Undefined: the objects are only verified. */
+  /** If this is undefined, the objects are only verified. */
   readonly to: ObjectStore | undefined;
-  /** True: the target has this object and all below it, so nothing is asked. */
+  /** Returns true if the target is known to have this object and all below it, so that no request is needed. */
   readonly isKnown?: (object: SegmentObject) => boolean;
   /**
-   * What else is taken as present. "pages" (the default): an object of the right size, with all below it. "sizes": each object of the right
-   * size. "checksums": each object that was read back.
+   * Which other objects count as present. With "pages" (the default), an object of the right size does, together with all below it. With
+   * "sizes", each object must have the right size. With "checksums", each object is read back.
    */
   readonly trusts?: "pages" | "sizes" | "checksums";
-  /** True: a page is written although members are faulty. */
+  /** If this is set, a page is written even if some of its members are faulty. */
   readonly acceptsFaults?: boolean;
 }
 
 /** An object that the source lacks, or has damaged. */
 export interface Fault {
   readonly object: SegmentObject;
-  /** Undefined: it is missing. */
+  /** The damage, or undefined if the object is missing. */
   readonly damage: string | undefined;
   /** The object of the image that is, or leads to, this one. */
   readonly root: SegmentObject;
-  /** As its page lists it. */
+  /** The object's entry in its page. */
   readonly member: PageMember | undefined;
 }
 
@@ -51,18 +51,21 @@ export interface CopyResult {
   readonly bytes: number;
   readonly faultCount: number;
   readonly faultyBytes: number;
-  /** The first ones. */
+  /** The first faults, up to MAX_FAULTS. */
   readonly faults: readonly Fault[];
 }
 
-/** For the objects on their way: two of the usual largest, 64 MiB and an index. An object above it passes alone. */
+/**
+ * The memory for the objects in flight. It holds two of the largest usual objects, each with 64 MiB and an index. A larger object is copied
+ * alone.
+ */
 const BUDGET_BYTES = 132 * 1024 * 1024;
-/** An image with more objects needs the memory of one of the two, if the command is to stay below 300 MB. */
+/** An image with more objects than this takes half of that memory itself, if the command is to stay below 300 MB. */
 const LARGE_IMAGE_OBJECTS = 20_000;
-/** One connection to S3 carries about 90 MB/s, so a larger object is read in several ranges at once. */
+/** The size of a ranged GET. One connection to S3 carries about 90 MB/s, so a larger object is read in several ranges at once. */
 const RANGE_BYTES = 8 * 1024 * 1024;
 const RANGES_AT_ONCE = 8;
-/** What each request counts as at least, which allows 64 at once. */
+/** The minimum memory that a request counts as, which allows 64 requests at once. */
 const REQUEST_BYTES = BUDGET_BYTES / 64;
 const OBJECTS_AT_ONCE = 64;
 const PAGES_AT_ONCE = 4;
@@ -85,7 +88,7 @@ export class ObjectCopier {
     this.#pool = new BufferPool({ clock: world.clock, retainedBytes: BUDGET_BYTES / 8, idleMs: 1_000 });
   }
 
-  /** One call at a time. Rejects with a Trouble of a store, after all its requests have ended. */
+  /** Calls must not overlap. Rejects with a Trouble of a store, after all its requests have ended. */
   async copy(image: ClusterImage): Promise<CopyResult> {
     [this.#result, this.#passedBytes, this.#failure] = [newResult(), 0, undefined];
     const isLarge = listReferenced(image).drop(LARGE_IMAGE_OBJECTS).next().done !== true;
@@ -166,7 +169,10 @@ export class ObjectCopier {
     this.#result.bytes += bytes.length;
   }
 
-  /** `use` gets the object if it is whole. What was damaged on its way here is whole when it is read again. */
+  /**
+   * Calls `use` with the object if it is intact. An object that seems damaged is read again, because the damage may have happened in
+   * transit.
+   */
   async #withSegment(
     store: ObjectStore,
     object: SegmentObject,
@@ -234,7 +240,7 @@ export function* listReferenced(image: ClusterImage): Generator<SegmentObject> {
   for (const { object, references } of image.objects()) if (references > 0) yield object;
 }
 
-/** With the members of pages. */
+/** Counts the image's objects and bytes, including the members of pages. */
 export function measureImage(image: ClusterImage): { readonly objects: number; readonly bytes: number } {
   let [objects, bytes] = [0, 0];
   for (const { sizeBytes, page } of listReferenced(image)) {
@@ -244,7 +250,7 @@ export function measureImage(image: ClusterImage): { readonly objects: number; r
   return { objects, bytes };
 }
 
-/** One line for each: the object, and the offsets that it holds. */
+/** Returns one line for each fault, with the object and the offsets that it holds. */
 export function describeFaults(image: ClusterImage, faults: readonly Fault[]): readonly string[] {
   const references = findReferences(image, new Set(faults.map(({ root }) => root.key)));
   return faults.map(({ object, damage, root, member }) => {

@@ -29,29 +29,29 @@ const VERSION = 1;
 
 /** Committed transactions of one producer, of which a point may have only a part. */
 export interface PartialTransactions {
-  /** null: no uploaded record of a coordinator names the producer. */
+  /** This is null if no uploaded record of a coordinator names the producer. */
   readonly transactionalId: string | null;
   readonly producerId: number;
   /** The commit times of the first and the last one. */
   readonly fromMs: number;
   readonly toMs: number;
-  /** As `TOPIC-PARTITION`: where their records may be missing. Empty: unknown. */
+  /** The partitions in which their records may be missing, as `TOPIC-PARTITION`. The list is empty if they are unknown. */
   readonly partitions: readonly string[];
 }
 
 /** A broker that may have had acknowledged records which the point lacks, although it has offsets that were committed after them. */
 export interface UnconfirmedBroker {
   readonly nodeId: number;
-  /** The first of the topics that may lack records. */
+  /** The first few topics that may lack records. */
   readonly topics: readonly string[];
   readonly topicCount: number;
 }
 
-/** Tells the cluster's bucket from its copies (`source-bucket.ts`). */
+/** Distinguishes the cluster's bucket from its copies (`source-bucket.ts`). */
 export interface SourceBucket {
-  /** The first is shown. None has an endpoint or an option, because those have many spellings. */
+  /** The bucket's names, of which the first is shown. None has an endpoint or an option, because those have many spellings. */
   readonly names: readonly [string, ...string[]];
-  /** When `weir.cluster` was written, by the store. 0: the store does not say. */
+  /** When `weir.cluster` was written, by the store's clock. It is 0 if the store does not report it. */
   readonly foundedSeconds: number;
 }
 
@@ -59,9 +59,9 @@ export interface PointFacts {
   readonly number: number;
   /** Points below this number may have lost objects. */
   readonly floor: number;
-  /** The time of the point before. Release 0.2.0 does not write it, and a first point has none. */
+  /** The time of the previous point. Release 0.2.0 does not write it, and a first point has none. */
   readonly previousMs?: number | undefined;
-  /** The `--keep` of its command. null: it had none. Release 0.2.0 does not write it. */
+  /** The `--keep` of the command that created the point, or null if it had none. Release 0.2.0 does not write it. */
   readonly keepMs?: number | null;
   /** When the metadata log was last read for it. The point has nothing newer. */
   readonly timeMs: number;
@@ -80,7 +80,7 @@ export interface PointFacts {
     readonly bucket?: SourceBucket;
   };
   readonly partialTransactions: readonly PartialTransactions[];
-  /** Undefined: release 0.2.0 has made the point, and did not wait for the output of applications. */
+  /** This is undefined if release 0.2.0 has made the point, because that did not wait for the output of applications. */
   readonly unconfirmedBrokers?: readonly UnconfirmedBroker[];
 }
 
@@ -101,12 +101,12 @@ export function imageKey(number: number, hash: bigint): string {
   return `${IMAGE_PREFIX}${padNumber(number)}-${hash.toString(16).padStart(16, "0")}`;
 }
 
-/** What the keys of a point's own segment objects have in the place of a WAL's id. */
+/** Returns the name that replaces a WAL's id in the keys of a point's own segment objects. */
 export function pointWriter(number: number): string {
   return `p${number}`;
 }
 
-/** The point that a key was written for. Undefined: the key is one of the cluster, or a foreign one. */
+/** Returns the point that a key was written for, or undefined for a key of the cluster or a foreign one. */
 export function pointNumberOf(key: string): number | undefined {
   const writer = parseWriterKey(key);
   const match = writer?.brokerEpoch === 0 ? /^p(\d+)$/.exec(writer.walPart) : /^(?:points|images)\/(\d{16})(?:-[0-9a-f]{16})?$/.exec(key);

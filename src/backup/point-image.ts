@@ -20,7 +20,7 @@ export function makePointImage(source: ClusterImage, additions: readonly Metadat
   return new ClusterImage({ ...parts, ...objects.done(), hash: hash.value });
 }
 
-/** `stored`: the chunks of the point before. Only those may be named again, which pruning relies on. */
+/** `stored` has the chunks of the previous point. Only those may be reused, which pruning relies on. */
 export async function writePointImage(
   image: ClusterImage,
   { store, number, stored }: { readonly store: ObjectStore; readonly number: number; readonly stored: readonly SnapshotChunkRef[] },
@@ -32,7 +32,7 @@ export async function writePointImage(
     if (bytes === undefined) continue;
     const hash = chunkHash(bytes);
     const same = known.get(hash);
-    // A lifecycle rule may have removed it.
+    // A lifecycle rule may have removed the chunk.
     const isStored = same !== undefined && (await store.head(same.key))?.sizeBytes === bytes.length;
     const chunk = isStored ? same : { key: imageKey(number, hash), sizeBytes: bytes.length, hash };
     if (!isStored) await store.put(chunk.key, bytes);

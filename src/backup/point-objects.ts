@@ -52,7 +52,7 @@ export async function walkObjects(
   return missing;
 }
 
-/** `store`: the backup. Rejects with Trouble "backup-damaged" or `PAGE_DAMAGED`, or the store's. */
+/** `store` is the backup. Rejects with Trouble "backup-damaged" or `PAGE_DAMAGED`, or the store's. */
 export async function findReached(image: ClusterImage, store: ObjectStore, world: BackupWorld): Promise<KeySet> {
   const reached = new KeySet();
   const [missing] = await walkObjects(image, store, world, ({ key }) => {
@@ -63,7 +63,10 @@ export async function findReached(image: ClusterImage, store: ObjectStore, world
   return reached;
 }
 
-/** One bit for each key, at its writer's count. Two keys with the same count share a bit, so pruning can only keep too much. */
+/**
+ * A set with one bit for each key, indexed by its writer's counter. Two keys with the same counter share a bit, so pruning can only keep
+ * too much.
+ */
 export class KeySet {
   readonly #chunks = new Map<string, Uint8Array>();
 

@@ -2,7 +2,7 @@
  * Deletes the expired points of a backup, and then the objects that only they have needed. It writes nothing, so it works in a full store.
  * It takes no lock, and other commands may add points meanwhile.
  *
- * Manifests go first. A point whose manifest the store protects therefore keeps its objects.
+ * Manifests are deleted first. A point whose manifest the store protects therefore keeps its objects.
  *
  * An object is deleted if the oldest point that is left does not reach it, and either shows that it can no longer be committed, or follows
  * a point that had it. It was garbage by then, and garbage never regains a reference, so no later point needs it.
@@ -21,9 +21,9 @@ export interface PruneOptions {
   readonly keepMs: number;
   /** Points from before `nowMs - keepMs` have expired. The newest never does. */
   readonly nowMs: number;
-  /** False: it waits until enough has expired. True: it also deletes what an interrupted pruning has left. */
+  /** If this is false, pruning waits until enough has expired. If it is true, pruning also deletes what an interrupted run has left. */
   readonly isUrgent: boolean;
-  /** The consent to delete most points earlier than was planned. */
+  /** Whether the operator has agreed to delete most points earlier than planned. */
   readonly isLossAccepted: boolean;
 }
 
@@ -37,11 +37,14 @@ export interface Pruned {
 
 type Remove = (keys: readonly string[]) => Promise<ReadonlySet<string>>;
 
-/** Pruning lists the whole backup, so it waits until a tenth of the kept time, or a day, can go. */
+/** Pruning lists the whole backup, so it waits until a tenth of the kept time, or a day, can be deleted. */
 const DUE_SHARE = 1 / 10;
 const DUE_MS = 86_400_000;
 
-/** Undefined: nothing is due. Rejects with Trouble "data-loss-not-accepted" or another one, and then no kept point has lost anything. */
+/**
+ * Returns undefined if nothing is due. Rejects with Trouble "data-loss-not-accepted" or another one, and then no kept point has lost
+ * anything.
+ */
 export async function pruneBackup(backup: Backup, options: PruneOptions, world: BackupWorld): Promise<Pruned | undefined> {
   const { keepMs, nowMs, isUrgent, isLossAccepted } = options;
   if (!isUrgent && !(await isDue(backup, options))) return undefined;
@@ -75,8 +78,8 @@ async function isDue(backup: Backup, { keepMs, nowMs }: PruneOptions): Promise<b
 }
 
 /**
- * Consent is needed if more points go early than stay. A point goes early if `keepMs` is shorter than the `--keep` that it was created
- * with. So a schedule needs no consent after an outage, although all its points have expired.
+ * Consent is needed if more points are deleted early than stay. A deletion is early if `keepMs` is shorter than the `--keep` that the point
+ * was created with. So a schedule needs no consent after an outage, although all its points have expired.
  */
 function requireConsent(all: readonly Point[], expired: readonly Point[], keepMs: number): void {
   // Release 0.2.0 does not store its `--keep`. It was at least the age that a point above the floor had reached.
@@ -97,7 +100,7 @@ function requireConsent(all: readonly Point[], expired: readonly Point[], keepMs
   throw mistake("data-loss-not-accepted", message, "correct --keep, or run `weir backup prune` once with it and --accept-data-loss");
 }
 
-/** `gone`: the points before `oldest`. */
+/** `gone` has the points before `oldest`. */
 async function sweep(
   backup: Backup,
   oldest: Point,
@@ -120,7 +123,7 @@ async function sweep(
     return number === undefined ? committed.has(key) || isClosedAt(oldest, image, key) : number < oldest.number && !chunks.has(key);
   };
   const total = { objects: 0, bytes: 0 };
-  // Images go first, which `Backup.readManifests` relies on.
+  // Images are deleted first, which `Backup.readManifests` relies on.
   for (const prefix of [IMAGE_PREFIX, DATA_PREFIX]) {
     for await (const objects of listPages(backup.store, prefix)) {
       const garbage = objects.filter(({ key }) => isGarbage(key));
@@ -136,11 +139,13 @@ async function sweep(
   return total;
 }
 
-/** The keys of `points` that are not closed. Brokers settle their keys late, and a full store cannot wait for a point that shows it. */
+/**
+ * Returns the keys of `points` that are not closed. Brokers settle their keys late, and a full store cannot wait for a point that shows it.
+ */
 async function findCommitted(backup: Backup, points: readonly Point[], isClosed: (key: string) => boolean): Promise<ReadonlySet<string>> {
   const keys = new Set<string>();
   for (const point of points.toReversed()) {
-    // What is missed here goes with a later pruning.
+    // Objects that are missed here are deleted by a later pruning.
     const image = await backup.loadImage(point).catch(ignoreTrouble);
     if (image === undefined) break;
     const open = [...listReferenced(image).filter(({ key }) => pointNumberOf(key) === undefined && !isClosed(key))];

@@ -1,5 +1,5 @@
 /**
- * Looks for the objects of a point within seconds, for `weir cluster checklist`. It reads one byte of each, so it notices objects that are
+ * Checks for the objects of a point within seconds, for `weir cluster checklist`. It reads one byte of each, so it notices objects that are
  * missing, cut off or archived. `verify-point.ts` reads all bytes.
  */
 import { forEachAtOnce } from "../base/collections/lists.ts";
@@ -12,9 +12,9 @@ import { listReferenced } from "./object-copier.ts";
 import type { Point } from "./point-format.ts";
 
 export interface Sample {
-  /** Counts the objects that were looked for, with pages. */
+  /** The number of objects that were checked, including pages. */
   readonly objects: number;
-  /** The first one that a restore would meet, such as "KEY is missing". */
+  /** The first fault that a restore would meet, such as "KEY is missing". */
   readonly fault: string | undefined;
 }
 

@@ -18,10 +18,10 @@ import { OBJECT_GONE } from "./transactions/range-batches.ts";
 
 const PASSES_WITHOUT_GAIN = 3;
 const FAULTS_NAMED = 20;
-/** The `Date` header has whole seconds. */
+/** The clock skew that is ignored. The store's `Date` header has only whole seconds. */
 const CLOCK_TOLERANCE_MS = 5_000;
 
-/** The store's time, if this machine's clock is wrong. A wrong time would give up points too early. */
+/** Returns the wall time, corrected by the store's time if this machine's clock is wrong. A wrong time would prune points too early. */
 export function readBackupTime({ store }: Backup, { clock }: BackupWorld): number {
   const skewMs = store.clockSkewMs ?? 0;
   return clock.wallMs() + (Math.abs(skewMs) > CLOCK_TOLERANCE_MS ? Math.round(skewMs) : 0);
@@ -33,10 +33,10 @@ export interface SaveStep {
   readonly backup: Backup;
   /** The brokers' `upload.interval.ms`. */
   readonly uploadIntervalMs: number;
-  /** True: everything that the point needs is read back, and copied again if it is missing or damaged. */
+  /** If this is set, everything that the point needs is read back, and copied again if it is missing or damaged. */
   readonly repairs: boolean;
   readonly number: number;
-  /** The point before, if all that it needs is taken to be there. */
+  /** The previous point, if all its objects are assumed to be present. */
   readonly trusted: Point | undefined;
   readonly isFirst: boolean;
   readonly copied: { copiedObjects: number; copiedBytes: number };
@@ -69,10 +69,10 @@ export async function savePoint(step: SaveStep, world: BackupWorld): Promise<Omi
   }
 }
 
-/** `image` is the log's present one. `completion` is undefined if an object has vanished. */
+/** `image` is the metadata log's current image. `completion` is undefined if an object has vanished. */
 async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep, world: BackupWorld) {
   const { cluster, backup, number, trusted, uploadIntervalMs } = step;
-  // The point before has found each transaction whole, and nothing was uploaded since.
+  // The previous point has found each transaction whole, and nothing was uploaded since.
   const hasWholeTransactions = trusted?.partialTransactions.length === 0 && trusted.source.nextObjectNumber === image.nextObjectNumber;
   const stop = new AbortController();
   const complete = async () => {
@@ -81,7 +81,7 @@ async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep
     const readTimeMs = (): number => readBackupTime(backup, world);
     return completePoint({ cluster, uploadIntervalMs, signal: stop.signal, builder, hasWholeTransactions, readTimeMs }, world);
   };
-  // It begins at once, because the uploads that it needs may be deleted before a long copy ends.
+  // The completion begins at once, because the uploads that it needs may be deleted before a long copy ends.
   const completing = Promise.allSettled([complete()]);
   let result: CopyResult | undefined;
   try {
@@ -96,7 +96,7 @@ async function runPass(image: ClusterImage, copier: ObjectCopier, step: SaveStep
   throw completion.reason;
 }
 
-/** `newer`: an image that was read after the faults were found. What it still refers to was not deleted by a broker. */
+/** `newer` is an image that was read after the faults were found. What it still refers to was not deleted by a broker. */
 function refuseLosses(newer: ClusterImage, { faults }: CopyResult): void {
   const lost = faults.filter(({ root }) => newer.isReferenced(root.key));
   if (lost.length === 0) return;
@@ -123,7 +123,7 @@ class PassPace {
   noteFailedPass({ bytes, faultyBytes }: CopyResult): void {
     const nowMs = this.#world.clock.monotonicMs();
     const passMs = nowMs - this.#startMs;
-    // The cluster has written them during the pass before.
+    // The cluster has written these bytes during the previous pass.
     const dueBytes = bytes + faultyBytes;
     this.#failures = dueBytes < this.#leastBytes ? 0 : this.#failures + 1;
     if (this.#failures === PASSES_WITHOUT_GAIN) {

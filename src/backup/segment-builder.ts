@@ -15,9 +15,9 @@ import { keyPrefixAt, yieldedKey } from "../storage/upload/object-keys.ts";
 export interface SegmentBuilderOptions {
   readonly store: ObjectStore;
   readonly crc32c: Crc32c;
-  /** In keys, it stands in the place of a WAL's id. Their broker epoch is 0, which no broker has. */
+  /** The name that replaces a WAL's id in the keys. Their broker epoch is 0, which no broker has. */
   readonly writer: string;
-  /** 16 hex digits. */
+  /** The nonce has 16 hex digits. */
   readonly nonce: string;
 }
 
@@ -88,7 +88,7 @@ export class SegmentBuilder {
       built.map(({ section }) => section),
       crc32c,
     );
-    // By this suffix, a broker compresses the object later.
+    // This suffix makes a broker compress the object later.
     const objectKey = yieldedKey(`${keyPrefixAt(0, writer, this.#records.length + 1)}-${nonce}`);
     await store.put(objectKey, bytes);
     const ranges = built.map(({ range }) => range);

@@ -22,7 +22,10 @@ interface SetBackOptions {
 
 const UNREADABLE: ReadonlySet<string | undefined> = new Set(["backup-damaged", "backup-point-pruned", PAGE_DAMAGED]);
 
-/** Rejects with Trouble "backup-set-back", or that of a store. False: `previous` cannot be read, so nothing may be concluded from it. */
+/**
+ * Rejects with Trouble "backup-set-back", or that of a store. Returns false if `previous` cannot be read, so nothing may be concluded from
+ * it.
+ */
 export async function refuseSetBack({ cluster, bucket, backup }: SetBackOptions, previous: Point, world: BackupWorld): Promise<boolean> {
   const { image } = cluster.log;
   const { slot, hash, incarnations } = previous.source;
@@ -68,7 +71,7 @@ async function contradicts({ log: { image }, store }: AuditedCluster, backup: Ba
     return !isOld;
   });
   if (missing.length === 0) return false;
-  // They may have been in pages.
+  // The objects may have been members of pages in the earlier image.
   const reached = await findReached(earlier, backup.store, world);
   return missing.some((key) => !reached.has(key));
 }

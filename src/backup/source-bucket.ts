@@ -18,7 +18,7 @@ export function isOfOtherBucket({ source: { bucket: former } }: Point, bucket: S
   return former !== undefined && !(sharesName(former, bucket) && sharesTime(former, bucket));
 }
 
-/** `movedAfter`: the operator's word that the cluster has moved after that point. Throws Trouble "backup-other-bucket". */
+/** `movedAfter` is the operator's confirmation that the cluster has moved after that point. Throws Trouble "backup-other-bucket". */
 export function refuseOtherBucket(previous: Point, bucket: SourceBucket, movedAfter: number | undefined): void {
   if (!isOfOtherBucket(previous, bucket) || movedAfter === previous.number) return;
   const former = previous.source.bucket!;

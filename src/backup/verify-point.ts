@@ -5,11 +5,11 @@ import { describeFaults, ObjectCopier } from "./object-copier.ts";
 import type { Point } from "./point-format.ts";
 
 export interface Verified {
-  /** Counts the objects that are whole. */
+  /** The number of intact objects. */
   readonly objects: number;
   readonly bytes: number;
   readonly faultCount: number;
-  /** The first ones, each with the offsets that a restore would lack. */
+  /** The first faults, each with the offsets that a restore would lack. */
   readonly faults: readonly string[];
 }
 

@@ -10,12 +10,12 @@ import { viewOf } from "../../protocol/big-endian.ts";
 
 const OPENING_BRACKET = 0x5b;
 
-/** The offsets of groups, and the state of share groups. */
+/** Whether the topic has the offsets of groups, or the state of share groups. */
 export function isGroupLog({ name }: Pick<TopicState, "name">): boolean {
   return name === GROUPS_TOPIC || name === SHARE_STATE_TOPIC;
 }
 
-/** Kafka Streams writes it before it commits offsets, so it is output. It also says which input was seen, so it is progress. */
+/** Kafka Streams writes a changelog before it commits offsets, so it is output. It also says which input was seen, so it is progress. */
 export function isChangelog({ name }: Pick<TopicState, "name">): boolean {
   return name.endsWith("-changelog");
 }

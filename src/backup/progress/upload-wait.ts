@@ -14,7 +14,7 @@ import type { BackupWorld } from "../backup-world.ts";
 import { hasOwnTransactions, isUpload, type LaterRanges } from "../transactions/later-ranges.ts";
 import { isChangelog, isCompacted, isGroupLog, isPurged } from "./progress-records.ts";
 
-/** What an upload takes after its interval, if nothing is wrong. */
+/** The time that an upload takes beyond its interval, if nothing is wrong. */
 export const UPLOAD_MS = 2_000;
 export const POLL_MS = 500;
 const LEAST_WAIT_MS = 60_000;
@@ -26,13 +26,13 @@ export function findLongestWaitMs(uploadIntervalMs: number): number {
 
 export interface WaitOptions {
   readonly cluster: AuditedCluster;
-  /** It follows the log. */
+  /** The later ranges, which the caller keeps up to date with the metadata log. */
   readonly later: LaterRanges;
   readonly uploadIntervalMs: number;
   readonly signal: AbortSignal;
 }
 
-/** With its owner at the slot. */
+/** A partition with its leader as of the slot. */
 export interface OwnedPartition extends StreamId {
   readonly topic: string;
   readonly nodeId: number;
@@ -46,11 +46,11 @@ export class UploadWait {
   readonly #image: ClusterImage;
   readonly #startMs: number;
   readonly #provenWalIds = new Set<string>();
-  /** By WAL id: when an upload was seen last. Another one may follow it. */
+  /** When an upload was last seen, by WAL id. Another one may follow it. */
   readonly #heardMs = new Map<string, number>();
   #seenCount: number;
 
-  /** For the log's present slot. */
+  /** The wait is for the metadata log's current slot. */
   constructor(options: WaitOptions, world: BackupWorld) {
     this.#options = options;
     this.#world = world;
@@ -82,7 +82,9 @@ export class UploadWait {
     return [...open, ...partitions.filter(isCutOff), ...this.#listCreated()];
   }
 
-  /** The partitions that were created between the point's image and the slot. They may hold output, and the point cannot have them. */
+  /**
+   * Returns the partitions that were created between the point's image and the slot. They may hold output, and the point cannot have them.
+   */
   #listCreated(): readonly OwnedPartition[] {
     const { base } = this.#options.later;
     return [...this.#image.topics()]
@@ -93,7 +95,7 @@ export class UploadWait {
       .filter(({ topicId, partition }) => base.getPartitionState(topicId, partition) === undefined);
   }
 
-  /** Those that can hold output. */
+  /** Lists the partitions that can hold the output of applications. */
   #listPartitions(): readonly OwnedPartition[] {
     const { base } = this.#options.later;
     const topics = [...base.topics()].filter((topic) => !isGroupLog(topic) && hasOwnTransactions(base, topic));
@@ -130,14 +132,14 @@ export class UploadWait {
 }
 
 /**
- * The WALs that need not upload more. A cut has all that its WAL had acknowledged. So a WAL is one of them if all progress in the image came
- * with whole cuts of its own, as with a single broker.
+ * Returns the WALs that need not upload more. A cut has all that its WAL had acknowledged. So a WAL is one of them if all progress in the
+ * image came with whole cuts of its own, as with a single broker.
  */
 function listSelfContained(image: ClusterImage): ReadonlySet<string> {
   const writers = new Set<string>();
   /** The uploads that may have come without the rest of their cut. */
   const uploads: SegmentObject[] = [];
-  /** By WAL id: the number of the newest object that ends a cut. */
+  /** The number of the newest object that ends a cut, by WAL id. */
   const cutEnds = new Map<string, number>();
   for (const topic of image.topics()) {
     if (isPurged(topic)) return new Set();

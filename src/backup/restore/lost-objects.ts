@@ -82,14 +82,14 @@ async function pageIn(page: SegmentObject, faults: readonly Fault[], repair: Rep
   }
 }
 
-/** In a fixed order, which a draft does not have. */
+/** Lists the partitions in a fixed order, which a draft does not have. */
 function listPartitions(draft: ImageDraft) {
   return [...draft.topicsAndHidden()]
     .sort((left, right) => (left.topicId < right.topicId ? -1 : 1))
     .flatMap(({ topicId, partitions }) => partitions.map((state, partition) => ({ topicId, partition, state })));
 }
 
-/** One list for each partition. */
+/** Returns one list for each partition. */
 function listLostRanges({ draft, lostKeys }: Repair): readonly (readonly LostRange[])[] {
   return listPartitions(draft)
     .map(({ state, ...id }) => [...state.ranges].filter(({ object }) => lostKeys.has(object.key)).map((range) => ({ ...id, range })))

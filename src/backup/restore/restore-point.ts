@@ -33,24 +33,24 @@ import { draftRestoredImage, type NewCluster } from "./restored-image.ts";
 
 export interface RestoreOptions {
   readonly backup: Backup;
-  /** Undefined: the newest point, or that of an unfinished restore. */
+  /** If this is undefined, the newest point is restored, or that of an unfinished restore. */
   readonly atMs: number | undefined;
   /** The new `object.store`. */
   readonly target: ObjectStore;
   readonly nodeId: number;
-  /** True: missing and damaged objects are left out. */
+  /** If this is set, missing and damaged objects are left out. */
   readonly isForced: boolean;
-  /** Asked before anything is written. False: nothing is. */
+  /** This is called before anything is written. If it returns false, nothing is written. */
   readonly accept: (plan: RestorePlan) => boolean;
 }
 
 export interface RestorePlan {
   readonly point: Point;
-  /** They are failed over and deleted. */
+  /** The cluster links, which are failed over and deleted. */
   readonly links: readonly string[];
   /** The topics whose tables are turned off. */
   readonly tables: readonly string[];
-  /** By such a topic: its `weir.table*` settings at the point. Only `weir.table` itself is changed. */
+  /** The `weir.table*` settings of each such topic at the point. Only `weir.table` itself is changed. */
   readonly tableSettings: Readonly<Record<string, Readonly<Record<string, string>>>>;
 }
 
@@ -67,12 +67,12 @@ interface Claim extends NewCluster {
   readonly pointMs: number;
 }
 
-/** A broker waits one interval before its first check. So these give an operator a day to raise the retention. */
+/** A broker waits one interval before its first retention check. So these settings give an operator a day to raise the retention. */
 export const KEEP_RECORDS_SETTINGS = ["log.retention.check.interval.ms=86400000", "offsets.retention.check.interval.ms=86400000"] as const;
 
 const FAULTS_NAMED = 20;
 
-/** Undefined: the plan was not accepted. Rejects with a Trouble, and then the target holds no cluster of this restore. */
+/** Returns undefined if the plan was not accepted. Rejects with a Trouble, and then the target holds no cluster of this restore. */
 export async function restorePoint(options: RestoreOptions, world: BackupWorld): Promise<Restored | undefined> {
   const { backup, target, nodeId, isForced, accept } = options;
   const earlier = await findClaim(target);
@@ -119,7 +119,7 @@ export async function restorePoint(options: RestoreOptions, world: BackupWorld):
   await new Snapshots({ ...world, store, floor }).write(restored);
   const clusterObject = encodeClusterId(claim.clusterId, world.crc32c);
   if (Buffer.compare(await createOrRead(target, CLUSTER_KEY, clusterObject), clusterObject) !== 0) throw notEmpty(target, CLUSTER_KEY);
-  // If it stays, it means nothing beside `weir.cluster`.
+  // A leftover restore marker is ignored once `weir.cluster` exists.
   await target.delete([RESTORE_KEY]).catch(ignoreTrouble);
   return { clusterId: claim.clusterId, faults: described };
 }
@@ -128,7 +128,7 @@ function pickTableSettings(configs: ReadonlyMap<string, string>): Record<string,
   return Object.fromEntries([...configs].filter(([name]) => name.startsWith(TABLE_SETTING)).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** Undefined: the target is empty. */
+/** Reads `weir.restore`. Returns undefined if the target is empty. */
 async function findClaim(target: ObjectStore): Promise<Claim | undefined> {
   const [other] = (await target.list("")).objects;
   const bytes = await target.get(RESTORE_KEY);
@@ -137,7 +137,10 @@ async function findClaim(target: ObjectStore): Promise<Claim | undefined> {
   return bytes && decodeClaim(target, bytes);
 }
 
-/** Another restore has ended since `findClaim`, or a broker has founded a cluster. A copy would lie there for ever. */
+/**
+ * Fails if another restore has ended since `findClaim`, or a broker has founded a cluster. The copied objects would otherwise stay there
+ * for ever.
+ */
 async function refuseLateClaim(target: ObjectStore): Promise<void> {
   if ((await target.head(CLUSTER_KEY)) === undefined) return;
   await target.delete([RESTORE_KEY]).catch(ignoreTrouble);

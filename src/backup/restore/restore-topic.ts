@@ -24,7 +24,7 @@ export interface PlannedPartition {
   readonly partition: number;
   readonly logStartOffset: number;
   readonly endOffset: number;
-  /** Of the ranges from the log start on. */
+  /** The size of the ranges from the log start offset on. */
   readonly sizeBytes: number;
   readonly ranges: readonly RangeEntry[];
 }
@@ -52,7 +52,10 @@ export async function planPartitions(source: TopicSource): Promise<readonly Plan
   return planned;
 }
 
-/** Whether a partition begins with such a batch. The new topic's ranges are cut anew, so the times of the backup's ranges cannot deny it. */
+/**
+ * Whether a partition begins with a batch older than `timeMs`. The new topic's ranges have other boundaries, so the times of the backup's
+ * ranges cannot rule that out.
+ */
 export async function hasOlderBatch(source: TopicSource, partitions: readonly PlannedPartition[], timeMs: number): Promise<boolean> {
   const isOlder = ({ maxTimestampMs }: { readonly maxTimestampMs: number }): boolean => maxTimestampMs >= 0 && maxTimestampMs < timeMs;
   for (const { partition, logStartOffset, ranges } of partitions) {
@@ -89,7 +92,7 @@ export async function copyPartitions(
   throw nonRetryable("restore-unstable", message, "see `weir cluster events`, and repeat the command");
 }
 
-/** False: a log has fallen back. */
+/** Runs one pass. Returns false if a log's end offset has fallen back. */
 async function tryCopy(
   source: TopicSource,
   partitions: readonly PlannedPartition[],
@@ -158,7 +161,7 @@ async function tryCopy(
   return (await isTaken("append", rests)) && isTaken("checkpoint", checkpoints);
 }
 
-/** A log without a stream, which follows transactions and leader epochs. */
+/** Opens a log without a stream, which only tracks transactions and leader epochs. */
 async function openState(source: TopicSource, { partition, logStartOffset, endOffset }: PlannedPartition) {
   const { topic, world } = source;
   const { leaderEpoch, ranges } = topic.partitions[partition]!;

@@ -27,7 +27,10 @@ export interface NewCluster {
 const SKIPPED_LEADER_EPOCHS = 10_000;
 const SKIPPED_PRODUCER_IDS = 1_000_000_000;
 
-/** True: the entries describe the original's brokers or tables. Each new resource type needs a decision here. */
+/**
+ * Whether a resource type's entries are dropped, because they describe the original's brokers or tables. Each new resource type needs a
+ * decision here.
+ */
 const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   ACL: false,
   USER: false,
@@ -37,7 +40,7 @@ const IS_DROPPED: Readonly<Record<keyof typeof OwnResourceType, boolean>> = {
   SCHEMA_REGISTRY: false,
   TOPIC_HISTORY: false,
   CLUSTER_DEFAULT: false,
-  // Without them, the sweep of orphans would delete the members of pages.
+  // Without these two, the sweep of orphans would delete the members of pages.
   ENDED_EPOCHS: false,
   SETTLED_COUNT: false,
   // Deleting the links leaves what a failover still needs.

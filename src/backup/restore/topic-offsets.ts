@@ -20,7 +20,7 @@ export interface GroupOffset extends Pick<CommittedOffset, "offset" | "metadata"
 
 type Offsets = Map<string, GroupOffset & Pick<CommittedOffset, "topicId">>;
 
-/** `groups` undefined: all. Offsets of transactions that were not committed are left out. Rejects with a Trouble. */
+/** If `groups` is undefined, all groups are read. Offsets of transactions that were not committed are left out. Rejects with a Trouble. */
 export async function readGroupOffsets(
   source: TopicSource,
   image: ClusterImage,

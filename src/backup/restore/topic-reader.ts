@@ -23,11 +23,11 @@ export interface TopicSource {
   readonly world: BackupWorld;
 }
 
-/** Those of one block. */
+/** The batches of one block. */
 export interface ReadBatches {
   readonly partition: number;
   readonly batches: readonly Uint8Array[];
-  /** Behind the last batch. */
+  /** The offset after the last batch. */
   readonly endOffset: number;
 }
 
@@ -44,7 +44,7 @@ const READS_AHEAD = 4;
 const READ_BYTES = 4 * 1024 * 1024;
 const READ_ATTEMPTS = 3;
 
-/** With the members of pages in their place. The first range begins at `fromOffset` at the earliest. */
+/** Lists a partition's ranges, with each page replaced by its members. The first range begins at `fromOffset` at the earliest. */
 export async function listRanges(source: TopicSource, partition: number, fromOffset: number): Promise<readonly RangeEntry[]> {
   const { backup, topic, world } = source;
   const found: RangeEntry[] = [];
@@ -61,7 +61,7 @@ export async function listRanges(source: TopicSource, partition: number, fromOff
   return found;
 }
 
-/** That of a fork's source is cut where the fork has left it. Undefined: the partition has none. */
+/** Reads a partition's checkpoint, or returns undefined if it has none. The checkpoint of a fork's source is cut at the fork point. */
 export async function readCheckpoint(source: TopicSource, partition: number): Promise<PartitionCheckpoint | undefined> {
   const { backup, topic, world } = source;
   const object = topic.partitions[partition]!.checkpoint?.object;
@@ -75,7 +75,9 @@ export async function readCheckpoint(source: TopicSource, partition: number): Pr
   return cutCheckpoint(decodeCheckpoint(stored, world.crc32c), findSharedEnd(topic, partition, object));
 }
 
-/** `ranges`: by partition. Each partition's batches come in their order. Rejects with Trouble "backup-damaged", or the store's. */
+/**
+ * `ranges` is indexed by partition. Each partition's batches come in their order. Rejects with Trouble "backup-damaged", or the store's.
+ */
 export function readTopic(source: TopicSource, ranges: readonly (readonly RangeEntry[])[]): AsyncGenerator<readonly ReadBatches[]> {
   async function* listReads(): AsyncGenerator<readonly WantedBlock[]> {
     for await (const reads of readAhead(groupByObject(ranges), (group) => planReads(source, group))) yield* reads;
@@ -83,13 +85,13 @@ export function readTopic(source: TopicSource, ranges: readonly (readonly RangeE
   return readAhead(listReads(), (blocks) => readBlocks(source, blocks));
 }
 
-/** The batches of the range's first block. */
+/** Reads the batches of the range's first block. */
 export async function readFirstBatches(source: TopicSource, partition: number, range: RangeEntry): Promise<readonly Uint8Array[]> {
   const first = (await planReads(source, [{ partition, range }]))[0]?.[0];
   return (first && (await readBlocks(source, [first]))[0]?.batches) ?? [];
 }
 
-/** Partitions share objects, whose indexes should be read once. A merged object has a higher number than those behind it in the log. */
+/** Partitions share objects, whose indexes should be read once. A merged object has a higher number than those after it in the log. */
 function groupByObject(ranges: readonly (readonly RangeEntry[])[]): readonly (readonly Wanted[])[] {
   const all = ranges.flatMap((ofPartition, partition) => {
     let turn = Number.POSITIVE_INFINITY;
@@ -106,7 +108,7 @@ function groupByObject(ranges: readonly (readonly RangeEntry[])[]): readonly (re
   return groups;
 }
 
-/** One read has blocks that lie side by side. */
+/** Groups adjacent blocks into one read. */
 async function planReads(source: TopicSource, group: readonly Wanted[]): Promise<readonly (readonly WantedBlock[])[]> {
   const { object } = group[0]!.range;
   const index = await openIndex(source, object);
@@ -188,7 +190,7 @@ async function* readAhead<Item, Value>(
   const started: Promise<Value>[] = [];
   for await (const item of items) {
     const reading = start(item);
-    // Its failure is thrown in its turn, unless the reader has stopped by then.
+    // A failure is thrown when the reader reaches this read, unless it has stopped by then.
     reading.catch(() => {});
     if (started.push(reading) > READS_AHEAD) yield started.shift()!;
   }

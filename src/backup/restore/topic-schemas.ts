@@ -20,11 +20,11 @@ import { listRanges, readTopic, type TopicSource } from "./topic-reader.ts";
 export interface NeededSchema {
   readonly part: RecordPart;
   readonly version: Version;
-  /** True: its subject is the topic's own, `TOPIC-key` or `TOPIC-value`. */
+  /** Whether its subject is the topic's own, `TOPIC-key` or `TOPIC-value`. */
   readonly isOwn: boolean;
 }
 
-/** Undefined: the point has no schema in Weir's registry. Rejects with Trouble "backup-damaged", or the store's. */
+/** Returns undefined if the point has no schema in Weir's registry. Rejects with Trouble "backup-damaged", or the store's. */
 export async function readTopicSchemas(source: TopicSource, image: ClusterImage): Promise<TopicSchemas | undefined> {
   const topic = [...image.topics()].find(isRegistryTopic);
   if (topic === undefined) return undefined;
@@ -70,7 +70,9 @@ export class TopicSchemas {
     replayRecords(bytes, readStoredBatch(viewOf(bytes), 0), options);
   }
 
-  /** Those that the noted batches name, and the latest versions of the topic's own subjects, which producers and checks use. */
+  /**
+   * Returns the schemas that the noted batches name, and the latest versions of the topic's own subjects, which producers and checks use.
+   */
   listNeeded(): readonly NeededSchema[] {
     return RECORD_PARTS.flatMap((part) => {
       const own = this.#names.read(`${this.#topic}-${part}`, this.state);
@@ -88,12 +90,12 @@ export class TopicSchemas {
     });
   }
 
-  /** True: the topic is in a tenant, whose members could not read the subject. They can write any id into a record. */
+  /** Whether the topic is in a tenant whose members could not read the subject. They can write any id into a record. */
   isOutside(subject: string): boolean {
     return this.#tenant !== undefined && this.#names.findTenant(subject) !== this.#tenant;
   }
 
-  /** The context that a subject keeps outside of tenants. */
+  /** Returns the context that a subject keeps outside of tenants. */
   getPlainContext(subject: string): string {
     return this.#names.isInTenantContext(subject) ? DEFAULT_CONTEXT : getContext(subject);
   }
@@ -114,7 +116,7 @@ export class TopicSchemas {
     return typeof id === "number" ? this.state.findById(id) : this.state.findByGuid(id);
   }
 
-  /** As the topic's readers find it. A schema of another tenant is never chosen. */
+  /** Chooses the version that the topic's readers would find. A schema of another tenant is never chosen. */
   #choose(id: SchemaId, own: string): Version | undefined {
     const all = this.#findAll(id);
     const ofTenant = (tenant: string | undefined) => all.filter((each) => this.#names.findTenantOfVersion(each) === tenant);

@@ -27,9 +27,12 @@ import { WalUploads } from "./wal-uploads.ts";
 
 export interface SearchOptions {
   readonly cluster: AuditedCluster;
-  /** It follows the log. The transactions of the ranges that it has by now belong to the point, like those of its base. */
+  /**
+   * The later ranges, which follow the metadata log. The transactions of the ranges that it has by now belong to the point, like those of
+   * its base.
+   */
   readonly later: LaterRanges;
-  /** When its base was read. */
+  /** When the base image of `later` was read. */
   readonly baseMs: number;
   /** When the log's present image was read. */
   readonly pointMs: number;
@@ -37,14 +40,20 @@ export interface SearchOptions {
   readonly signal: AbortSignal;
 }
 
-/** The coordinators' logs are read so far back. */
+/** How far back the transaction coordinators' logs are read. */
 const HISTORY_MS = 86_400_000;
-/** An object may be committed some time after it was stored, and the store has a clock of its own. */
+/**
+ * The margin for an object's modification time. An object may be committed some time after it was stored, and the store has a clock of its
+ * own.
+ */
 const STORED_SLACK_MS = 300_000;
-/** Most missed markers arrive with the next upload, so removed ones are searched after it. But removed objects may stay only a minute. */
+/**
+ * The longest wait before removed markers are searched. Most missing markers arrive with the next upload, so the search follows it. But
+ * removed objects may stay only a minute.
+ */
 const LATEST_SEARCH_MS = 15_000;
 
-/** The header of a commit marker, with its content. Undefined: the batch is something else. */
+/** Returns the header and the content of a commit marker, or undefined if the batch is something else. */
 export function tryReadCommit(bytes: Uint8Array): (StoredBatch & StoredMarker) | undefined {
   const view = viewOf(bytes);
   const batch = readStoredBatch(view, 0);
@@ -52,7 +61,7 @@ export function tryReadCommit(bytes: Uint8Array): (StoredBatch & StoredMarker) |
   return marker?.isCommit === true ? { ...batch, ...marker } : undefined;
 }
 
-/** Undefined: the cluster had never had a transaction. Rejects as `readBatches`, or with the signal's reason. */
+/** Returns undefined if the cluster has never had a transaction. Rejects like `readBatches`, or with the signal's reason. */
 export async function findCommits(options: SearchOptions, world: BackupWorld): Promise<CommitTracker | undefined> {
   const { cluster, later, baseMs, pointMs, uploadIntervalMs, signal } = options;
   const image = later.base;
@@ -103,7 +112,7 @@ export async function findCommits(options: SearchOptions, world: BackupWorld): P
   return tracker;
 }
 
-/** The ranges of the image that may have recent markers, and the logs of the coordinators. */
+/** Returns the ranges of the image that may have recent markers, and the logs of the coordinators. */
 async function listRecent(image: ClusterImage, sinceMs: number, { cluster, pointMs }: SearchOptions) {
   const [ofCoordinators, others]: [PartitionRange[], PartitionRange[]] = [[], []];
   for (const topic of image.topics()) {
@@ -140,7 +149,10 @@ async function scanRemoved(image: ClusterImage, sinceMs: number, scanner: Scanne
   await scanNewest(scanner, sinceMs, listNewestObjects(image), () => ranges, isNeeded);
 }
 
-/** For batches that the point's image has, or had. It ends at the first object that was stored before `sinceMs`. */
+/**
+ * Scans objects, newest first, for batches that the point's image has or had. It stops at the first object that was stored before
+ * `sinceMs`.
+ */
 async function scanNewest(
   scanner: Scanner,
   sinceMs: number,
@@ -183,7 +195,7 @@ function makeNewestFinder(image: ClusterImage, { log }: AuditedCluster): (place:
   const find = ({ topic: name, partition }: TopicPartition): number | undefined => {
     const topic = image.getTopic(name);
     const state = topic && image.getPartitionState(topic.topicId, partition);
-    // It was deleted, or has been created since. Then the point cannot have its records.
+    // The partition was deleted, or has been created since. Then the point cannot have its records.
     if (topic === undefined || state === undefined) return partition < (log.image.getTopic(name)?.partitionCount ?? 0) ? 0 : undefined;
     if (!hasOwnTransactions(image, topic)) return undefined;
     let newestMs = state.ranges.count === 0 && state.committedEndOffset > 0 ? Number.POSITIVE_INFINITY : 0;

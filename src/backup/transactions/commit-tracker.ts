@@ -17,9 +17,9 @@ export interface CommitTrackerOptions {
   readonly pointMs: number;
   /** All markers from this time on are reported. */
   readonly sinceMs: number;
-  /** The newest time in the partition, by the point's image. Undefined: no marker is expected there. */
+  /** Returns the newest timestamp in the partition by the point's image, or undefined if no marker is expected there. */
   readonly findNewestMs: (place: TopicPartition) => number | undefined;
-  /** Each WAL that owns partitions has uploaded a record of this time or a newer one. */
+  /** Returns a time such that each WAL that owns partitions has uploaded a record of that time or a newer one. */
   readonly getUploadedMs: () => number;
 }
 
@@ -28,15 +28,15 @@ interface Producer {
   transactionalId: string | null;
   /** The newest time in its coordinator's log. */
   loggedMs: number;
-  /** By commit time. */
+  /** The partitions of each transaction, by commit time. */
   readonly commits: Map<number, readonly TopicPartition[]>;
-  /** By commit time: when the transaction began. Only of recent commits. */
+  /** When each transaction began, by commit time. This has only recent commits. */
   readonly startsMs: Map<number, number>;
   /** The start times of the transactions that the log shows as ongoing. It has their first PrepareCommit record too. */
   readonly ongoing: Set<number>;
-  /** By `partitionKey` and commit time: the offsets of its commit markers. */
+  /** The offsets of the producer's commit markers, by `partitionKey` and commit time. */
   readonly markers: Map<string, Map<number, number>>;
-  /** By `partitionKey`: the time of its last marker below the checkpoint of the point's image. */
+  /** The time of the producer's last marker below the checkpoint of the point's image, by `partitionKey`. */
   readonly lastMarkersMs: Map<string, number>;
 }
 
@@ -51,7 +51,7 @@ const max = (left: number, right: number): number => Math.max(left, right);
 export class CommitTracker {
   readonly #options: CommitTrackerOptions;
   readonly #producers = new Map<number, Producer>();
-  /** By topic name: when a topic of that name was deleted last. */
+  /** When a topic of each name was last deleted. */
   readonly #deletionsMs = new Map<string, number>();
   #areLimitsOpen = true;
 
@@ -59,23 +59,23 @@ export class CommitTracker {
     this.#options = options;
   }
 
-  /** False: nothing was committed shortly before the point, as far as its image shows. */
+  /** Whether anything was committed shortly before the point, as far as its image shows. */
   get hasRecentCommits(): boolean {
     return this.#producers.values().some(({ limitMs }) => limitMs >= this.#options.sinceMs);
   }
 
-  /** True: older records of the coordinators would help. */
+  /** Whether the partitions of some commit are unknown, so that older records of the coordinators would help. */
   get lacksPartitions(): boolean {
     const uploadedMs = this.#options.getUploadedMs();
     return this.#producers.values().some((producer) => listUnknown(producer, uploadedMs).some((timeMs) => timeMs <= producer.loggedMs));
   }
 
-  /** Otherwise a coordinator whose clock is behind would raise them for as long as it is behind. */
+  /** Stops raising the producers' limits. Otherwise a coordinator whose clock is behind would raise them for as long as it is behind. */
   closeLimits(): void {
     this.#areLimitsOpen = false;
   }
 
-  /** A record of a coordinator. `isInImage`: the point's image has it. */
+  /** Notes a record of a transaction coordinator. `isInImage` says that the point's image has it. */
   noteState(transactionalId: string, fields: TransactionFields, isInImage: boolean): void {
     const { producerId, previousProducerId, state, lastUpdateTimestampMs: timeMs, partitions } = fields;
     for (const id of previousProducerId < 0 ? [producerId] : [producerId, previousProducerId]) {
@@ -89,7 +89,7 @@ export class CommitTracker {
     this.#raise(producer, timeMs, isInImage);
     const { sinceMs, findNewestMs } = this.#options;
     if (timeMs >= sinceMs) producer.startsMs.set(timeMs, fields.startTimestampMs);
-    // An old marker is taken as uploaded if its partition has anything as new.
+    // An old marker is taken as uploaded if its partition has a record that is at least as new.
     const isExpected = (place: TopicPartition): boolean => {
       const newestMs = findNewestMs(place);
       return newestMs !== undefined && (timeMs >= sinceMs || newestMs < timeMs);
@@ -120,7 +120,7 @@ export class CommitTracker {
     return commitMs <= (this.#producers.get(producerId)?.limitMs ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** By `partitionKey`: the offset behind the last marker of a transaction that belongs to the point. */
+  /** Returns the offset after the last marker of a transaction that belongs to the point, by `partitionKey`. */
   listEnds(): ReadonlyMap<string, number> {
     const ends = new Map<string, number>();
     for (const { limitMs, markers } of this.#producers.values()) {
@@ -131,20 +131,20 @@ export class CommitTracker {
     return ends;
   }
 
-  /** By `partitionKey`: where a marker of a commit from `fromMs` on is missed. */
+  /** Returns the partitions that lack a marker of a commit from `fromMs` on, by `partitionKey`. */
   listLacking(fromMs: number): ReadonlyMap<string, TopicPartition> {
     const doubts = [...this.#producers.values()].flatMap((producer) => this.#listDoubts(producer));
     const places = doubts.flatMap(({ timeMs, place }) => (timeMs >= fromMs && place !== undefined ? [place] : []));
     return new Map(places.map((place) => [partitionKey(place), place]));
   }
 
-  /** Whether a later upload may complete a recent commit. `isFollowed`: the point can still get batches of that partition. */
+  /** Whether a later upload may complete a recent commit. `isFollowed` says whether the point can still get batches of a partition. */
   awaitsUploads(isFollowed: (place: TopicPartition) => boolean): boolean {
     const isAwaited = ({ timeMs, place }: Doubt): boolean => timeMs >= this.#options.sinceMs && (place === undefined || isFollowed(place));
     return this.#producers.values().some((producer) => this.#listDoubts(producer).some(isAwaited));
   }
 
-  /** The transactions of the point that are not proven to be whole. */
+  /** Returns the transactions of the point that are not proven to be whole. */
   listPartial(): readonly PartialTransactions[] {
     return [...this.#producers].flatMap(([producerId, producer]) => {
       const doubts = this.#listDoubts(producer).sort((left, right) => left.timeMs - right.timeMs);
@@ -189,7 +189,9 @@ export class CommitTracker {
   }
 }
 
-/** The times of the point's commits that may have a marker in any WAL, because the records that name their partitions were not seen. */
+/**
+ * Returns the times of the point's commits that may have a marker in any WAL, because the records that name their partitions were not seen.
+ */
 function listUnknown({ limitMs, startsMs, ongoing, markers }: Producer, uploadedMs: number): number[] {
   const isUnknown = (timeMs: number): boolean => !startsMs.has(timeMs) || !ongoing.has(startsMs.get(timeMs)!);
   const times = markers.values().flatMap((offsets) => offsets.keys());

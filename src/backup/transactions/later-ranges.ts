@@ -14,7 +14,7 @@ export function hasOwnTransactions(image: ClusterImage, { topicId }: Pick<TopicS
 }
 
 export class LaterRanges {
-  /** In the order of their commits. Those of a partition follow its end in the image without a hole. */
+  /** The ranges, in the order of their commits. Those of a partition continue from its end offset in the image without a hole. */
   readonly ranges: PartitionRange[] = [];
   readonly base: ClusterImage;
   readonly #ends = new Map<string, number>();
@@ -25,7 +25,7 @@ export class LaterRanges {
     this.#previous = base;
   }
 
-  /** As an `ImageListener`. */
+  /** This method serves as an `ImageListener`. */
   follow(image: ClusterImage, changedTopicIds: ReadonlySet<string>): void {
     const topicIds = changedTopicIds.has("*") ? Array.from(image.topics(), ({ topicId }) => topicId) : changedTopicIds;
     for (const topicId of topicIds) {
@@ -36,7 +36,7 @@ export class LaterRanges {
     this.#previous = image;
   }
 
-  /** How far the partition was followed. */
+  /** Returns the offset up to which the partition was followed. */
   getEnd(stream: StreamId): number {
     return this.#ends.get(streamKey(stream)) ?? this.base.getPartitionState(stream.topicId, stream.partition)!.committedEndOffset;
   }

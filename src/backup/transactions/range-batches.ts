@@ -22,11 +22,11 @@ export interface PartitionRange extends WantedRange {
   readonly range: RangeEntry;
 }
 
-/** Brokers have deleted an object since the image was read. */
+/** This code means that brokers have deleted an object since the image was read. */
 export const OBJECT_GONE = "backup-object-gone";
 const READ_ATTEMPTS = 3;
 
-/** In the order in which the objects were committed. */
+/** The groups are in the order in which the objects were committed. */
 export function groupByObject(ranges: readonly PartitionRange[]): readonly (readonly [SegmentObject, readonly PartitionRange[]])[] {
   const groups = [...Map.groupBy(ranges, ({ range }) => range.object.number)].sort(([left], [right]) => left - right);
   return groups.map(([, group]) => [group[0]!.range.object, group]);

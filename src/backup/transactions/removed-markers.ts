@@ -41,7 +41,7 @@ interface Place extends TopicPartition {
 const MAX_REMOVED_OBJECTS = 10_000;
 const PARALLEL_READS = 16;
 
-/** The segment objects that were committed last, also those that nothing refers to. Such an object stays for a minute or longer. */
+/** Returns the segment objects that were committed last, also those that nothing refers to. Such an object stays for a minute or longer. */
 export function listNewestObjects(image: ClusterImage): readonly SegmentObject[] {
   const objects = Array.from(image.objects(), ({ object }) => object);
   // The image has a page that was paged in as an ordinary object.
@@ -51,7 +51,7 @@ export function listNewestObjects(image: ClusterImage): readonly SegmentObject[]
 export class RemovedMarkers {
   readonly #options: RemovedMarkersOptions;
   readonly #world: BackupWorld;
-  /** By `partitionKey`. */
+  /** The partitions that were already searched, by `partitionKey`. */
   readonly #searched = new Set<string>();
 
   constructor(options: RemovedMarkersOptions, world: BackupWorld) {
@@ -105,18 +105,18 @@ export class RemovedMarkers {
     const { crc32c } = this.#world;
     const { topicState, state, partition } = place;
     const object = state.checkpoint?.object;
-    // That of a fork's source may have markers that the fork lacks.
+    // The checkpoint of a fork's source may have markers that the fork lacks.
     if (object === undefined || findSourceId(topicState, object) !== undefined) return;
     const index = await readIndexIfWhole(cluster.store, crc32c, object.key, object.sizeBytes);
     const stored = index?.findStream({ topicId: topicState.topicId, partition })?.checkpoint;
     const bytes = stored && (await cluster.store.get(object.key, { start: stored.position, end: stored.position + stored.sizeBytes }));
-    // Without the proof, the transaction is listed.
+    // Without the proof, the transaction is listed as partial.
     if (bytes === undefined || crc32c(bytes, 0, bytes.length) !== stored?.crc) return;
     for (const { producerId, transactionFirstOffset, lastTimestampMs } of decodeCheckpoint(bytes, crc32c).producers)
       if (transactionFirstOffset === NO_OFFSET) tracker.noteLastMarker(place, producerId, lastTimestampMs);
   }
 
-  /** The recent members of the pages among `ranges`. */
+  /** Returns the recent members of the pages among `ranges`. */
   async #listPaged(ranges: readonly RangeEntry[]): Promise<readonly SegmentObject[]> {
     const { cluster, image, sinceMs } = this.#options;
     const found: SegmentObject[] = [];

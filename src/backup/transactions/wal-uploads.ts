@@ -3,7 +3,7 @@ import type { ClusterImage } from "../../metadata/image.ts";
 import type { RangeEntry } from "../../metadata/range-run.ts";
 
 export class WalUploads {
-  /** By WAL id. */
+  /** The newest uploaded record timestamp, by WAL id. */
   readonly #newestMs = new Map<string, number>();
 
   constructor(image: ClusterImage) {
