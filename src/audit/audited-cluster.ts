@@ -25,10 +25,10 @@ export interface AuditWorld {
 
 export interface AuditedCluster {
   readonly clusterId: string;
-  /** Scoped to the cluster's folder. */
+  /** The store, scoped to the cluster's folder. */
   readonly store: ObjectStore;
   readonly log: MetadataLog;
-  /** As `PageReader.read`, without a cache. */
+  /** Reads a page like `PageReader.read`, but without a cache. */
   readPage(page: SegmentObject): Promise<readonly PageMember[] | undefined>;
 }
 

@@ -24,9 +24,9 @@ import { countUncleanedReferences, findReferences } from "./references.ts";
 export interface AuditSummary {
   readonly all: ObjectCount;
   readonly referenced: ObjectCount;
-  /** Their data was merged or compacted into others; they are kept for `replaced.object.retention.ms`. */
+  /** The objects whose data was merged or compacted into others. They are kept for `replaced.object.retention.ms`. */
   readonly keptAfterMerge: ObjectCount;
-  /** Nothing refers to them; brokers delete them soon. */
+  /** The objects that nothing refers to. Brokers delete them soon. */
   readonly garbage: ObjectCount;
 }
 
@@ -34,7 +34,7 @@ export interface AuditOptions extends MemberAuditOptions {
   readonly clock: Clock;
 }
 
-/** Writers commit an object in the moment after its upload. */
+/** How long the audit waits for an uploaded object to be committed. Writers commit an object right after its upload. */
 const UPLOAD_WAIT_MS = 15_000;
 const UPLOAD_POLL_MS = 500;
 const PARALLEL_REQUESTS = 16;
@@ -107,7 +107,7 @@ async function reportDamage(
   return keys;
 }
 
-/** Returns those that are orphans, members of pages, or deleted by now. */
+/** Waits for the objects to be committed. Returns those that are not, which are orphans, members of pages, or deleted by now. */
 async function awaitCommits(
   uncommitted: readonly ObjectInfo[],
   before: ClusterImage,

@@ -3,18 +3,18 @@ import { describeReference, type Reference } from "./references.ts";
 
 export interface Finding {
   readonly finding: "missing" | "orphaned" | "corrupt";
-  /** In the cluster's folder. */
+  /** The object's key, relative to the cluster's folder. */
   readonly key: string;
   /** For a missing object, the size that it had. */
   readonly sizeBytes: number;
   readonly detail: string;
-  /** What nobody can read because of it. */
+  /** The records and producer states that cannot be read because of this finding. */
   readonly unreadable: readonly Reference[];
 }
 
 export type ReportFinding = (finding: Finding) => void;
 
-/** For an object in another bucket than the cluster's, which the audited metadata log does not know. */
+/** The advice for an object in another bucket than the cluster's, which the audited metadata log does not know. */
 export const SHARED_BUCKET_ADVICE =
   "do not delete it while another copy of this cluster, such as the original of a backup, uses that bucket";
 
@@ -28,7 +28,7 @@ export function countObject(count: ObjectCount, sizeBytes: number): void {
   count.bytes += sizeBytes;
 }
 
-/** "missing KEY: DETAIL; cannot be read: orders-3 offsets 100 to 199, ...". */
+/** Formats a finding as "missing KEY: DETAIL; cannot be read: orders-3 offsets 100 to 199, ...". */
 export function describeFinding({ finding, key, detail, unreadable }: Finding): string {
   const lost = unreadable.length === 0 ? "" : `; cannot be read: ${unreadable.map(describeReference).join(", ")}`;
   return `${finding} ${key}: ${detail}${lost}`;

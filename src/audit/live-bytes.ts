@@ -8,9 +8,12 @@ import { readIndexIfWhole } from "../storage/segment/read-index.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
 
 export interface LiveBytes {
-  /** Records from the log start on, the newest checkpoints, and their index entries. What a topic shares with its forks counts once. */
+  /**
+   * The bytes of the records from the log start on, the newest checkpoints, and their index entries. What a topic shares with its forks
+   * counts once.
+   */
   readonly liveBytes: number;
-  /** The rest of the objects that hold live bytes. */
+  /** The remaining bytes of the objects that hold live bytes. */
   readonly deadBytes: number;
 }
 

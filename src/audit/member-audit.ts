@@ -18,7 +18,7 @@ export interface MemberAuditOptions {
 export interface MemberVerdict {
   /** The uses of the objects that seemed to be orphans, by key. */
   readonly uses: ReadonlyMap<string, WalkedUse>;
-  /** An object that nothing names may then be a member. */
+  /** Whether a page is lost. An unreferenced object may then be one of its members. */
   readonly hasLostPages: boolean;
 }
 
@@ -42,12 +42,12 @@ export class MemberAudit {
     this.#hasLostPages = lost.length > 0;
   }
 
-  /** Undefined: the walk has not found it. */
+  /** Returns undefined if the walk has not found the object. */
   markListed(object: ObjectInfo): WalkedUse | undefined {
     return this.#hasWalked ? this.#walked.markListed(object) : undefined;
   }
 
-  /** Reports lost pages, and members that are missing or have another size. `reported`: keys that have a finding already. */
+  /** Reports lost pages, and members that are missing or have another size. `reported` has the keys that have a finding already. */
   async finish(orphans: readonly ObjectInfo[], reported: ReadonlySet<string>): Promise<MemberVerdict> {
     const { cluster, onProgress } = this.#options;
     const hasDoubts = orphans.length > 0 || this.#walked.hasUnlisted || this.#hasLostPages;

@@ -17,7 +17,7 @@ import { countUncleanedReferences, describeReference, findReferences, type Refer
 import { useOf } from "./walked-objects.ts";
 
 export interface ObjectPart {
-  /** The topic's id when it has been deleted. */
+  /** The topic's name, or its id if it has been deleted. */
   readonly topic: string;
   readonly partition: number;
   readonly part: "block" | "checkpoint";
@@ -28,7 +28,7 @@ export interface ObjectPart {
   readonly leaderEpoch: number | null;
   readonly batches: number | null;
   readonly storedBytes: number;
-  /** Decompressed. */
+  /** The decompressed size. */
   readonly rawBytes: number | null;
   readonly isReferenced: boolean;
   readonly isWhole: boolean;
@@ -63,10 +63,10 @@ const USE_IN_PAGE = { referenced: "referenced", keptAfterMerge: "replaced by a m
 export interface ObjectReport {
   readonly key: string;
   readonly sizeBytes: number;
-  /** By the store's clock. */
+  /** When the object was written, by the store's clock. */
   readonly writtenMs: number;
   readonly kind: "upload" | "merge" | "page";
-  /** undefined: not known any more. */
+  /** The writer's node id, or undefined if it is no longer known. */
   readonly nodeId: number | undefined;
   readonly walId: string | undefined;
   readonly brokerEpoch: number | undefined;
@@ -74,14 +74,19 @@ export interface ObjectReport {
   /** The key of the page that lists it. */
   readonly page?: string;
   readonly parts: readonly ObjectPart[];
-  /** Only of a page. */
+  /** Only a page has members. */
   readonly members?: readonly ListedMember[];
-  /** Only of a page, which does not name its partitions itself: "orders-3 offsets 100 to 199", for each fork too. */
+  /**
+   * Only a page has this, because it does not name its partitions itself. An entry reads "orders-3 offsets 100 to 199", and each fork has
+   * one too.
+   */
   readonly usedBy?: readonly string[];
   readonly damage: readonly string[];
 }
 
-/** Key in the cluster's folder of what a user copied from anywhere: a URL, a path, with or without prefix and cluster id. Throws a Trouble. */
+/**
+ * Turns a URL or a path that a user has copied into a key in the cluster's folder. Prefix and cluster id are optional. Throws a Trouble.
+ */
 export function parseObjectKey(text: string, clusterId: string): string {
   const match = /^(?:(?:.*\/)?([^/]+)\/)?data\/([^/]+)$/.exec(text.trim()) ?? /^()(\d+-[^/]+)$/.exec(text.trim());
   const [, folder = "", name] = match ?? [];
@@ -94,7 +99,7 @@ export function parseObjectKey(text: string, clusterId: string): string {
   return DATA_PREFIX + name;
 }
 
-/** `folder`: what stands before the key in a path. */
+/** `folder` is the part of a path just before the key. */
 export function refuseOtherCluster(folder: string, clusterId: string): void {
   if (/^[\w-]{22}$/.test(folder) && folder !== clusterId)
     throw usage(`the object belongs to cluster ${folder}, and object.store holds cluster ${clusterId}`, "correct object.store");

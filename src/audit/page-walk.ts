@@ -1,6 +1,6 @@
 /**
  * Visits every stored offset range of every partition, also those listed in metadata pages in the bucket. Then it visits the objects listed
- * in unreferenced pages. It holds only the pages on its way.
+ * in unreferenced pages. Only the pages that are being walked are held in memory.
  *
  * Brokers page in and delete meanwhile. If a page is gone for that reason, its log is walked again by a newer image. So an object may be
  * visited twice. One that stays in use during the whole walk is never left out, unless its page is lost.
@@ -15,23 +15,23 @@ import type { SegmentObject } from "../metadata/range-run.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
 
 export interface WalkedLog {
-  /** Or a hidden fork. */
+  /** The topic, which may be a hidden fork. */
   readonly topic: TopicState;
   readonly partition: number;
 }
 
 export interface PlacedRange {
-  /** As its log has it: a fork's range may be cut. */
+  /** The range as its log has it. A fork's range may be cut. */
   readonly range: PageMember;
-  /** Undefined: nothing refers to it. */
+  /** This is undefined if nothing refers to the range. */
   readonly log: WalkedLog | undefined;
-  /** The pages that lead to it, beginning with the one in the image. Empty: it is in the image itself. */
+  /** The pages that lead to the range, beginning with the one in the image. This is empty if the range is in the image itself. */
   readonly pages: readonly SegmentObject[];
 }
 
 /** A page that several forks share is lost once for each of them. */
 export interface LostPage extends PlacedRange {
-  /** Undefined: it is missing. */
+  /** The damage, or undefined if the page is missing. */
   readonly damage: string | undefined;
 }
 
@@ -55,7 +55,7 @@ export function walkPages(cluster: AuditedCluster, options: WalkOptions): Promis
   return new PageWalk(cluster, options).run();
 }
 
-/** Where these objects are, in the image or in pages. Objects of the image without references are left out. */
+/** Finds where these objects are, in the image or in pages. Objects of the image without references are left out. */
 export async function findPlaces(
   cluster: AuditedCluster,
   isSought: (object: SegmentObject) => boolean,
@@ -68,7 +68,7 @@ export async function findPlaces(
   return { places: Map.groupBy(newest.values(), ({ range }) => range.object.key), lost };
 }
 
-/** Those of the places that their logs still have, by the cluster's newest image. A lost page counts as leading there. */
+/** Returns the places that their logs still have, by the cluster's newest image. A lost page counts as leading there. */
 export async function selectInUse(cluster: AuditedCluster, places: readonly PlacedRange[]): Promise<readonly PlacedRange[]> {
   await cluster.log.readToEnd();
   const verdicts = await Promise.all(places.map((placed) => isInUse(cluster, placed)));
@@ -98,7 +98,7 @@ async function tryReadPage(cluster: AuditedCluster, page: SegmentObject): Promis
 class PageWalk {
   readonly #cluster: AuditedCluster;
   readonly #options: WalkOptions;
-  /** Topic ids with partition counts, and the keys of pages without references. */
+  /** What has been walked: topic ids with partition counts, and the keys of unreferenced pages. */
   readonly #seen = new Set<string>();
   readonly #lost: LostPage[] = [];
   #readCount = 0;
@@ -149,14 +149,14 @@ class PageWalk {
     throw tooBusy();
   }
 
-  /** Those that the newest image still leads to. */
+  /** Returns the unreadable pages that the newest image still leads to. */
   async #confirm(unread: readonly LostPage[]): Promise<readonly LostPage[]> {
     const { log } = this.#cluster;
     if (unread.length > 0) await log.readToEnd();
     return unread.filter(({ range, pages }) => log.image.getObject((pages[0] ?? range.object).key)?.object.page !== undefined);
   }
 
-  /** Only the lowest pages are read side by side, which bounds the requests. */
+  /** Only the lowest pages are read in parallel, which bounds the requests. */
   async #descend(ranges: readonly PageMember[], log: WalkedLog | undefined, pages: readonly SegmentObject[]): Promise<readonly LostPage[]> {
     const unread: LostPage[] = [];
     const open = async (range: PageMember): Promise<void> => {
@@ -168,7 +168,7 @@ class PageWalk {
         return;
       }
       const own = log === undefined ? members : cutMembers(members, range.endOffset);
-      // What lies behind a fork's end stays in the bucket as long as the page does.
+      // What lies beyond a fork's end stays in the bucket as long as the page does.
       const rest = members.slice(own.length);
       const path = [...pages, range.object];
       unread.push(...(await this.#descend(own, log, path)), ...(await this.#descend(rest, undefined, path)));

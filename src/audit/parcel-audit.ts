@@ -19,18 +19,18 @@ import type { WalAuditOptions } from "./wal-audit.ts";
 export interface ParcelReport {
   readonly key: string;
   readonly sizeBytes: number;
-  /** By the store's clock. */
+  /** When the object was written, by the store's clock. */
   readonly writtenMs: number;
   readonly kind: "parcel";
   readonly brokerEpoch: number;
-  /** Null: its writer no longer runs. */
+  /** This is null if the object's writer no longer runs. */
   readonly nodeId: number | null;
   readonly use: "temporary" | "orphaned";
-  /** Always empty. The checksums of a parcel travel between the brokers, and are not stored. */
+  /** This is always empty. The checksums of a parcel travel between the brokers, and are not stored. */
   readonly damage: readonly string[];
 }
 
-/** The count is that of the temporary ones. */
+/** The counts cover only the temporary objects. */
 export interface ParcelSummary extends ObjectCount {
   /** Why buckets of zones could not be listed. */
   readonly unlisted: string[];
@@ -38,7 +38,7 @@ export interface ParcelSummary extends ObjectCount {
 
 type OpenSideStore = WalAuditOptions["openSideStore"];
 
-/** Undefined: there is nothing to tell. Rejects with a Trouble of the cluster's bucket. */
+/** Returns undefined if there is nothing to report. Rejects with a Trouble of the cluster's bucket. */
 export async function auditParcels(
   cluster: AuditedCluster,
   report: ReportFinding,
@@ -78,7 +78,7 @@ export async function auditParcels(
   return summary.objects + summary.unlisted.length === 0 ? undefined : summary;
 }
 
-/** Undefined: it is none. A writer that has ended during the listing may have deleted its parcels since. */
+/** Returns undefined if the object is not an orphan. A writer that has ended during the listing may have deleted its parcels since. */
 function explainOrphan(key: string, before: ClusterImage, after: ClusterImage, isSwept: (epoch: number) => boolean): string | undefined {
   const epoch = parseParcelKey(key)?.brokerEpoch;
   if (epoch === undefined || epoch > after.slot) return "no broker of this cluster wrote it; it can be deleted";
@@ -87,7 +87,10 @@ function explainOrphan(key: string, before: ClusterImage, after: ClusterImage, i
   return `it is a relay object (parcel) of a broker that has stopped; ${end}`;
 }
 
-/** The key in the cluster's folder of a URL or a path. Undefined: it names no parcel. Throws a Trouble for one of another cluster. */
+/**
+ * Turns a URL or a path into a key in the cluster's folder. Returns undefined if it names no parcel. Throws a Trouble for a parcel of
+ * another cluster.
+ */
 export function tryParseParcelPath(text: string, clusterId: string): string | undefined {
   const [, folder = "", key] = /^(?:(?:.*\/)?([^/]+)\/)?(parcels\/\d+\/\d+)$/.exec(text.trim()) ?? [];
   if (key === undefined || parseParcelKey(key) === undefined) return undefined;

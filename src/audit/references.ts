@@ -12,18 +12,24 @@ export interface Reference {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
-  /** Only `weir topic undelete` reads it. */
+  /** Whether the topic is deleted, so that only `weir topic undelete` reads this data. */
   readonly isDeleted?: boolean;
-  /** Under which topic the object holds it: a fork shares the objects of the topic that it was made from. */
+  /** The topic id under which the object stores the data. A fork shares the objects of the topic that it was made from. */
   readonly storedTopicId: string;
-  /** "producer-state": the newest checkpoint of the partition, without which it cannot be opened. "uncleaned-records": only a restore reads them. */
+  /**
+   * "producer-state" is the newest checkpoint of the partition, without which it cannot be opened. Only a restore reads
+   * "uncleaned-records".
+   */
   readonly what: "records" | "uncleaned-records" | "producer-state";
   /** The first offset of the records. A producer state has all records up to `endOffset`. */
   readonly baseOffset: number;
   readonly endOffset: number;
 }
 
-/** The references to all objects of `keys`, with one pass over the ranges of the image. Without records that are below the log start. */
+/**
+ * Finds the references to all objects of `keys`, with one pass over the ranges of the image. Records below the log start offset are left
+ * out.
+ */
 export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): ReadonlyMap<string, readonly Reference[]> {
   const found = new Map<string, Reference[]>();
   const add = (key: string, reference: Reference) => found.getOrInsertComputed(key, () => []).push(reference);
@@ -47,7 +53,7 @@ export function findReferences(image: ClusterImage, keys: ReadonlySet<string>): 
   return found;
 }
 
-/** The references of ranges that a walk over the pages has found. */
+/** Returns the references of ranges that a walk over the pages has found. */
 export function toReferences(places: readonly PlacedRange[]): readonly Reference[] {
   return places.flatMap(({ log, range }) => (log && toReference(log, range, "records")) ?? []);
 }
@@ -64,7 +70,7 @@ function toPlace({ topic, partition }: WalkedLog, object: SegmentObject) {
   return hidden === undefined ? place : { ...place, isDeleted: true };
 }
 
-/** By object number: how many of its references are kept only to undo log compaction. */
+/** Counts, for each object number, the references that are kept only to undo log compaction. */
 export function countUncleanedReferences(image: ClusterImage): ReadonlyMap<number, number> {
   const counts = new Map<number, number>();
   for (const { partitions } of image.topicsAndHidden()) {
@@ -73,7 +79,7 @@ export function countUncleanedReferences(image: ClusterImage): ReadonlyMap<numbe
   return counts;
 }
 
-/** The part of `references` that damage makes unreadable. */
+/** Returns the part of `references` that damage makes unreadable. */
 export function selectDamaged(references: readonly Reference[], segment: CheckedSegment): readonly Reference[] {
   const { index, damagedBlocks, damagedCheckpoints } = segment;
   if (index === undefined) return references;

@@ -3,7 +3,8 @@
  * refers to. `recovery/page-repair.ts` carries it out.
  *
  * The number of an object tells a fork under which topic it holds its blocks, and the numbers are lost with the page. So each object gets
- * a number that nothing has, from the span that says the same. That is why all pages are repaired together: no number may hide in a lost one.
+ * an unused number from the span that implies the same topic. That is why all pages are repaired together: no number may hide in a lost
+ * one.
  */
 import type { Crc32c } from "../base/crc32c.ts";
 import { nonRetryable } from "../base/trouble.ts";
@@ -19,7 +20,7 @@ import { WalkedObjects } from "./walked-objects.ts";
 
 export interface PlannedRepair {
   readonly objectKey: string;
-  /** Undefined: nothing refers to the page. */
+  /** This is undefined if nothing refers to the page. */
   readonly stream: StreamId | undefined;
   readonly baseOffset: number;
   /** The readable pages that lead to it, from the image on. They are paged in first. */
@@ -94,7 +95,7 @@ function takeMembers({ range, log }: LostPage, unnamed: Set<UnnamedRange>): read
   return found;
 }
 
-/** Up to where the topic has the records that are stored under that stream. */
+/** Returns the offset up to which the topic has the records that are stored under that stream. */
 function findSharedEnd({ topicId, fork }: TopicState, storedAs: StreamId): number {
   if (storedAs.topicId === topicId) return Number.POSITIVE_INFINITY;
   const at = fork?.sources.findIndex((source) => source.topicId === storedAs.topicId) ?? -1;
@@ -119,7 +120,9 @@ function toMembers(found: readonly UnnamedRange[], users: readonly LostPage[], n
   });
 }
 
-/** In a compacted log, these include what log compaction has removed from the beginning of a range. */
+/**
+ * Finds the offsets that no object covers. In a compacted log, these include what log compaction has removed from the beginning of a range.
+ */
 function findHoles(user: LostPage, found: readonly UnnamedRange[]): readonly Reference[] {
   const { baseOffset, endOffset } = user.range;
   const bases = [...found.map((range) => range.baseOffset), endOffset];
@@ -129,7 +132,7 @@ function findHoles(user: LostPage, found: readonly UnnamedRange[]): readonly Ref
   );
 }
 
-/** Those below a limit that no object has. The log never gives them again. */
+/** The object numbers below a limit that no object has. The metadata log never assigns them again. */
 class FreeNumbers {
   readonly #limit: number;
   readonly #taken: Uint8Array;

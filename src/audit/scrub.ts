@@ -1,6 +1,7 @@
 /**
- * Reads every referenced segment object and verifies its checksums, in the order of the keys and at a limited rate. Large buckets take days, so the place is saved
- * all the time, and the next run continues there. Objects that are created behind the place are left to the next round.
+ * Reads every referenced segment object and verifies its checksums, in the order of the keys and at a limited rate. Large buckets take
+ * days, so the position is saved continually, and the next run continues there. Objects that are created before that position are left to
+ * the next round.
  *
  * Members of pages are known from one walk at the beginning. The audit before it has verified the pages themselves.
  */
@@ -17,9 +18,9 @@ import { findReferences, type Reference, selectDamaged, toReferences } from "./r
 import { WalkedObjects } from "./walked-objects.ts";
 
 export interface ScrubState {
-  /** The last key that was verified; undefined before the first. */
+  /** The last key that was verified, or undefined before the first one. */
   readonly after: string | undefined;
-  /** Found in this round. They are verified again when it continues, so that its end reports them too. */
+  /** The damaged objects that this round has found. They are verified again when it continues, so that its end reports them too. */
   readonly damagedKeys: readonly string[];
   readonly verified: Readonly<ObjectCount>;
 }
@@ -30,10 +31,10 @@ export interface ScrubOptions {
   readonly bytesPerSecond: number;
   /** The state of the run that is continued. */
   readonly state: ScrubState | undefined;
-  /** undefined: the round is complete. */
+  /** Saves the state, which is undefined when the round is complete. */
   readonly save: (state: ScrubState | undefined) => void;
   readonly report: ReportFinding;
-  /** Reported already. */
+  /** The keys that were already reported. */
   readonly known: ReadonlySet<string>;
   readonly onProgress?: (verified: Readonly<ObjectCount>) => void;
 }
@@ -44,11 +45,11 @@ const SAVE_EVERY_MS = 1_000;
 interface Suspect {
   readonly key: string;
   readonly sizeBytes: number;
-  /** Undefined: it is missing. */
+  /** This is undefined if the object is missing. */
   readonly segment: CheckedSegment | undefined;
 }
 
-/** Returns what the whole round has verified. Rejects with a Trouble of the store; the place is kept then. */
+/** Returns what the whole round has verified. Rejects with a Trouble of the store. The position is kept then. */
 export async function scrubBucket(options: ScrubOptions): Promise<Readonly<ObjectCount>> {
   const { cluster, world, bytesPerSecond, state, save, known, onProgress } = options;
   const { store, log } = cluster;
@@ -57,7 +58,7 @@ export async function scrubBucket(options: ScrubOptions): Promise<Readonly<Objec
   const verified = { objects: 0, bytes: 0, ...state?.verified };
   const walked = new WalkedObjects();
   if (hasPages(log.image)) await walkPages(cluster, { visit: (placed) => walked.add(placed) });
-  /** Outside the image. Finding them takes a walk, which they share. */
+  /** The suspects that are not in the image. Finding them takes a walk over the pages, which they share. */
   const members: Suspect[] = [];
   const verify = async (key: string): Promise<number> => {
     const { sizeBytes, suspect } = await verifyObject(key, options);
@@ -98,7 +99,7 @@ async function verifyObject(
   key: string,
   { cluster: { store }, world }: ScrubOptions,
 ): Promise<{ readonly sizeBytes: number; readonly suspect?: Suspect }> {
-  // What was damaged on its way here is whole when it is read again.
+  // The object is read twice, because the damage may have happened in transit.
   for (let reads = 1; ; reads++) {
     const bytes = await store.get(key);
     const sizeBytes = bytes?.length ?? 0;
@@ -108,7 +109,7 @@ async function verifyObject(
   }
 }
 
-/** False: it was merged or has expired meanwhile. */
+/** Returns false if the object was merged or has expired meanwhile. */
 function reportInImage(suspect: Suspect, { cluster: { log }, report }: ScrubOptions): boolean {
   const { key } = suspect;
   if (!log.image.isReferenced(key)) return false;

@@ -14,7 +14,7 @@ import { isPageKey } from "../storage/upload/object-keys.ts";
 import type { AuditedCluster } from "./audited-cluster.ts";
 import { WalkedObjects } from "./walked-objects.ts";
 
-/** Its object has no number, and no known writer. */
+/** A range whose object has no number and no known writer. */
 export interface UnnamedRange extends RangeEntry {
   /** For a page, the stream of its first records. */
   readonly storedAs: StreamId;
@@ -23,9 +23,9 @@ export interface UnnamedRange extends RangeEntry {
 export interface UnnamedSearch {
   readonly cluster: AuditedCluster;
   readonly crc32c: Crc32c;
-  /** The image and all readable pages. */
+  /** The objects that the image and all readable pages refer to. */
   readonly named: WalkedObjects;
-  /** Called for the members of unnamed pages. */
+  /** This is called for the members of unreferenced pages. */
   readonly onMember: (member: PageMember) => void;
   readonly onProgress: (text: string) => void;
 }
@@ -33,7 +33,7 @@ export interface UnnamedSearch {
 const PARALLEL_REQUESTS = 32;
 const UNKNOWN = { number: 0, nodeId: 0, walId: "" };
 
-/** A lost page may have listed pages. Those are answered, and their members are not. Rejects with a Trouble of the store. */
+/** A lost page may have listed pages. Those are returned, and their members are not. Rejects with a Trouble of the store. */
 export async function findUnnamedRanges(search: UnnamedSearch): Promise<readonly UnnamedRange[]> {
   const listed = new WalkedObjects();
   await forEachUnnamed(search, async ({ key }) => {
@@ -65,7 +65,7 @@ async function forEachUnnamed({ cluster, named, onProgress }: UnnamedSearch, vis
   }
 }
 
-/** Undefined also for a page whose members are named elsewhere: it was paged in, and has come back from a backup. */
+/** Also returns undefined for a page whose members are referenced elsewhere. Such a page was paged in, and has come back from a backup. */
 async function readUnnamedPage(key: string, { cluster, crc32c, named }: UnnamedSearch): Promise<readonly PageMember[] | undefined> {
   const bytes = await cluster.store.get(key);
   try {
@@ -78,7 +78,7 @@ async function readUnnamedPage(key: string, { cluster, crc32c, named }: UnnamedS
   }
 }
 
-/** Undefined: it is unreadable, or is not the one range that a member is. */
+/** Returns undefined if the object is unreadable, or does not have exactly one range, as a member of a page does. */
 async function describeObject(
   { key, sizeBytes }: Pick<ObjectInfo, "key" | "sizeBytes">,
   search: UnnamedSearch,

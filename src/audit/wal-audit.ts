@@ -26,7 +26,7 @@ export interface WalSummary {
   /** The objects of retired WALs, and of sides that a mirror has left. */
   readonly awaitingSweep: ObjectCount;
   fences: number;
-  /** The files below `rescued/`. Absent: there are none. */
+  /** The files below `rescued/`. This is absent if there are none. */
   rescued?: ObjectCount;
   /** Why other buckets could not be listed. */
   readonly unlisted: string[];
@@ -34,14 +34,14 @@ export interface WalSummary {
 
 export interface WalAuditOptions {
   readonly cluster: AuditedCluster;
-  /** `store`: as in `SidePlace`. */
+  /** `store` is as in `SidePlace`. */
   readonly openSideStore: (store: string) => Promise<ObjectStore>;
   readonly report: ReportFinding;
 }
 
 export type WalObjectUse = "in use" | "awaiting the sweep" | "fence" | "orphaned";
 
-/** Undefined: the cluster has no trace of a side in a bucket. Rejects with a Trouble of the cluster's bucket. */
+/** Returns undefined if the cluster has no trace of a WAL replica in a bucket. Rejects with a Trouble of the cluster's bucket. */
 export async function auditWals(options: WalAuditOptions): Promise<WalSummary | undefined> {
   const { cluster, openSideStore } = options;
   const summary: WalSummary = { inUse: { objects: 0, bytes: 0 }, awaitingSweep: { objects: 0, bytes: 0 }, fences: 0, unlisted: [] };

@@ -11,26 +11,26 @@ import { describeWalUse, type WalObjectUse } from "./wal-audit.ts";
 export interface WalObjectReport {
   readonly key: string;
   readonly sizeBytes: number;
-  /** By the store's clock. */
+  /** When the object was written, by the store's clock. */
   readonly writtenMs: number;
   readonly kind: "wal-header" | "wal-commits" | "wal-fence" | "wal-copy";
-  /** Null: the WAL has left the metadata. */
+  /** This is null if the WAL is no longer in the metadata. */
   readonly nodeId: number | null;
   readonly walId: string;
   readonly sideNumber: number;
   readonly use: WalObjectUse;
-  /** Only an object with commits has it. `endLsn` is the next key. */
+  /** Only an object with commits has content. `endLsn` is the LSN of the next key. */
   readonly content: { readonly lsn: number; readonly endLsn: number; readonly commits: number; readonly batches: number } | null;
   readonly damage: readonly string[];
 }
 
-/** The key in the cluster's folder of a URL or a path that a user has copied. Undefined: it names no object of a WAL. */
+/** Turns a URL or a path that a user has copied into a key in the cluster's folder. Returns undefined if it names no object of a WAL. */
 export function tryParseWalKey(text: string): string | undefined {
   const key = /(?:^|\/)(wal\/[^/]+\/[^/]+\/[^/]+)$/.exec(text.trim())?.[1];
   return key !== undefined && parseSideKey(key) !== undefined ? key : undefined;
 }
 
-/** `key`: from `tryParseWalKey`. Rejects with a Trouble, "object-missing" when it is not there. */
+/** `key` comes from `tryParseWalKey`. Rejects with a Trouble, "object-missing" when it is not there. */
 export async function reportWalObject(key: string, { store, log }: AuditedCluster, crc32c: Crc32c): Promise<WalObjectReport> {
   const { walId, sideNumber, lsn, isOfCopy } = parseSideKey(key)!;
   const [info, bytes] = [await store.head(key), await store.get(key)];

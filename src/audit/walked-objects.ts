@@ -6,7 +6,7 @@
 import type { ObjectInfo } from "../objectstore/object-store.ts";
 import type { PlacedRange } from "./page-walk.ts";
 
-/** An entry has the index + 1. An earlier one wins, because forks share pages that they use in part. */
+/** An entry stores the index into this list plus 1. An earlier use wins, because forks share pages that they use in part. */
 const USES = ["referenced", "keptAfterMerge", "garbage"] as const;
 export type WalkedUse = (typeof USES)[number];
 
@@ -25,7 +25,7 @@ export function useOf({ range, log }: PlacedRange): WalkedUse {
 
 export class WalkedObjects {
   readonly #chunks = new Map<string, Int32Array>();
-  /** Referenced objects that the listing has not shown yet. */
+  /** The number of referenced objects that the listing has not shown yet. */
   #unlistedCount = 0;
 
   get hasUnlisted(): boolean {
@@ -43,12 +43,12 @@ export class WalkedObjects {
     if (use === 1) this.#unlistedCount += 1;
   }
 
-  /** Undefined: the walk has found no object with this key and size. */
+  /** Returns undefined if the walk has found no object with this key and size. */
   getUse(object: SizedKey): WalkedUse | undefined {
     return USES[(this.#get(object) & USE_MASK) - 1];
   }
 
-  /** As `getUse`, for an object of the listing. */
+  /** Marks an object as seen in the bucket's listing, and returns its use like `getUse`. */
   markListed(object: SizedKey): WalkedUse | undefined {
     if (this.isUnlisted(object)) {
       const { name, at } = locate(object.key);
@@ -58,7 +58,7 @@ export class WalkedObjects {
     return this.getUse(object);
   }
 
-  /** It was referenced, and the listing lacks it or has another size. */
+  /** Whether the object was referenced, and the listing lacks it or has another size. */
   isUnlisted(object: SizedKey): boolean {
     return (this.#get(object) & ~HASH_MASK) === 1;
   }
