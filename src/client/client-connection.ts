@@ -36,9 +36,9 @@ export interface ConnectionOptions {
   readonly transport: Pick<Transport, "connect">;
   readonly clock: Clock;
   readonly random: Random;
-  /** Undefined: not encrypted. */
+  /** Undefined for an unencrypted connection. */
   readonly tls?: ClientTls | undefined;
-  /** Undefined: no login. */
+  /** Undefined for a connection without authentication. */
   readonly login?: ClientLogin | undefined;
   readonly clientId: string;
   readonly softwareVersion: string;

@@ -73,7 +73,10 @@ export function expectNone(code: number, subject: string | Task, said?: string |
   if (code !== ErrorCodes.NONE) throw kafkaTrouble(code, subject, said, isAwaited);
 }
 
-/** As `expectNone`, for a response or one result in it, with the cause that the broker has added. A result that is missing is an error too. */
+/**
+ * Works like `expectNone`, for a response or one result in it, with the cause that the broker has added. A result that is missing is an
+ * error too.
+ */
 export function expectSuccess(
   result: (Tagged & { readonly errorCode: number; readonly errorMessage?: string | null }) | undefined,
   subject: string | Task,

@@ -70,7 +70,7 @@ export async function listOffsets(
   return { rows, throttleTimeMs: response.throttleTimeMs };
 }
 
-/** By partition: the first offset whose record is not older than `timestamp`, or -1. Rejects with a Trouble. */
+/** Returns, for each partition, the first offset whose record is not older than `timestamp`, or -1. Rejects with a Trouble. */
 export async function readOffsets(
   client: KafkaClient,
   topic: TopicInfo,
@@ -164,7 +164,7 @@ export class Consumer {
   /** The preferred read replica of each partition (KIP-392). After a failure, fetches go to the leaders again. */
   readonly #replicas = new Map<number, number>();
 
-  /** `isCommitted`: read_committed. */
+  /** `isCommitted` selects the isolation level read_committed. */
   constructor(client: KafkaClient, topic: TopicInfo, positions: ReadonlyMap<number, bigint>, blocks: BlockCodecs, isCommitted = false) {
     this.#isCommitted = isCommitted;
     this.#client = client;
@@ -177,7 +177,7 @@ export class Consumer {
     return this.#positions;
   }
 
-  /** With read_committed: the partitions that are read up to an open transaction, and its first offset. */
+  /** With read_committed, maps each partition that is blocked by an open transaction to that transaction's first offset. */
   get heldAt(): ReadonlyMap<number, bigint> {
     return this.#heldAt;
   }

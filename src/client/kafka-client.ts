@@ -163,7 +163,7 @@ export class KafkaClient {
     return this.#reach(`broker ${nodeId}, which coordinates group ${groupId}`, nodeId, { host, port });
   }
 
-  /** null: all topics. Topics' own error codes are left to the caller. */
+  /** Null requests all topics. The topics' own error codes are left to the caller. */
   async metadata(topics: readonly string[] | null, allowAutoTopicCreation = false, wantsOwners = false): Promise<MetadataResponse> {
     const connection = await this.any();
     const request = (version: number) =>
@@ -179,7 +179,7 @@ export class KafkaClient {
     return answer;
   }
 
-  /** As `topics`, but each leader is the partition's owner, and never a relay. */
+  /** Works like `topics`, but each leader is the partition's owner, and never a relay. */
   owners(names: readonly string[] | null): Promise<readonly TopicInfo[]> {
     return this.topics(names, false, true);
   }

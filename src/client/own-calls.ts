@@ -7,7 +7,10 @@ import { expectSuccess } from "./client-troubles.ts";
 import type { Task } from "./plain-errors.ts";
 import { startListing } from "./start-listing.ts";
 
-/** Undefined: the server does not know the call. An error code rejects with a Trouble that begins with `failure`. Without `failure`, it gives undefined. */
+/**
+ * Returns undefined if the server does not know the call. An error code rejects with a Trouble that begins with `failure`. Without
+ * `failure`, it gives undefined.
+ */
 export async function askBroker<Question, Answer>(
   connection: ClientConnection,
   call: OwnCall<Question, Answer>,

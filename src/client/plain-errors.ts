@@ -20,8 +20,8 @@ export interface WantedAccess {
   /** The text that follows "ask for", such as "READ on topic orders". */
   readonly grant: string;
   /**
-   * What a denial in the name of the cluster is about, if a member of a tenant gets a remedy of its own for that.
-   * "topic": a permission on a topic is missing. "tenant-rule": as in `ErrorCause`.
+   * The subject of a cluster authorization failure, if a member of a tenant gets a remedy of its own for that. "topic": a permission on a
+   * topic is missing. "tenant-rule": as in `ErrorCause`.
    */
   readonly area?: "topic" | "users-and-acls" | "costs" | "tenant-rule" | undefined;
 }
@@ -129,7 +129,7 @@ function rewordRule(name: string, value: string, why: string): string {
   return unit === "bytes" ? 'write a size such as "500 MB"' : 'write a duration such as "3 days" or "2h"';
 }
 
-/** Undefined: the sentence adds nothing to the error's name. */
+/** Returns undefined if the sentence adds nothing to the error's name. */
 export function rewordSentence(said: string): Reworded | undefined {
   if (said === "" || EMPTY_SENTENCES.test(said)) return undefined;
   for (const [pattern, reword] of SENTENCES) {

@@ -47,7 +47,7 @@ function renameTopics<Resource extends { readonly resourceType: number; readonly
   );
 }
 
-/** For the names that the codecs cannot tell from other strings, in the requests that links send. */
+/** Removes the prefix from the names that the codecs cannot tell from other strings, in the requests that links send. */
 export function shortenRequest<Request>(apiKey: number, request: Request, prefix: string): Request {
   if (prefix === "" || apiKey !== describeConfigsApi.key) return request;
   return { ...request, resources: renameTopics((request as DescribeConfigsRequest).resources, (name) => removePrefix(prefix, name)) };

@@ -25,13 +25,13 @@ export interface ProducerOptions {
   readonly client: KafkaClient;
   readonly topic: string;
   readonly acks: -1 | 0 | 1;
-  /** Only with acks -1. */
+  /** Idempotence applies only with acks=-1. */
   readonly isIdempotent: boolean;
   /** Kafka's codec number, 0 for none. */
   readonly codec: number;
   readonly blocks: BlockCodecs;
   readonly crc32c: Crc32c;
-  /** Receives the throttle time of an answer that has one. */
+  /** Receives the throttle time of an response that has one. */
   readonly onThrottle?: (throttleMs: number) => void;
 }
 
@@ -102,7 +102,7 @@ export class Producer {
       const answer = await leader.request(produceApi, request, { max: PRODUCE_MAX_VERSION });
       if (answer.throttleTimeMs > 0) this.#options.onThrottle?.(answer.throttleTimeMs);
       const result = answer.responses[0]?.partitionResponses[0];
-      // An earlier try of this batch has been written, and its answer was lost.
+      // An earlier try of this batch has been written, and its response was lost.
       if (result?.errorCode === ErrorCodes.DUPLICATE_SEQUENCE_NUMBER) return;
       expectSuccess(
         result,

@@ -44,8 +44,8 @@ export class ShareConsumer {
   }
 
   /**
-   * One round. The records of the round before must have been acknowledged. A broker without the mode `record_limit` may deliver more than `maxRecords`.
-   * Rejects with a Trouble when the bounded retries are used up.
+   * Polls once. The records of the previous poll must have been acknowledged. A broker without the mode `record_limit` may deliver more
+   * than `maxRecords`. Rejects with a Trouble when the retries are exhausted.
    */
   poll(maxWaitMs: number, maxRecords: number): Promise<readonly DeliveredRecord[]> {
     const { clock } = this.#client.options;
@@ -59,7 +59,10 @@ export class ShareConsumer {
     });
   }
 
-  /** Ends the locks of the last round. Gives the Troubles of acknowledgements that failed: their records are delivered again. */
+  /**
+   * Releases the locks of the last poll by acknowledging its records. Returns the Troubles of failed acknowledgements, whose records are
+   * delivered again.
+   */
   async acknowledge(typeOf: (record: DeliveredRecord) => AcknowledgeType): Promise<readonly Trouble[]> {
     return (await Promise.all([...this.#sessions.values()].map((session) => session.acknowledge(typeOf)))).flat();
   }
@@ -75,7 +78,7 @@ export class ShareConsumer {
   async #heartbeat(): Promise<void> {
     const { groupId } = this.#member;
     const coordinator = await this.#client.coordinator(groupId);
-    // With the subscription, every answer has the assignment.
+    // With the subscription, every response has the assignment.
     const request = newShareGroupHeartbeatRequest({ ...this.#member, memberEpoch: this.#epoch, subscribedTopicNames: [this.#topic.name] });
     const answer = await coordinator.request(shareGroupHeartbeatApi, request);
     const isRemoved = answer.errorCode === ErrorCodes.UNKNOWN_MEMBER_ID || answer.errorCode === ErrorCodes.FENCED_MEMBER_EPOCH;

@@ -13,7 +13,7 @@ import type { TopicInfo } from "./kafka-client.ts";
 /** The acknowledge types, with Kafka's numeric ids. */
 export const AcknowledgeType = { accept: 1, release: 2, reject: 3 } as const;
 export type AcknowledgeType = (typeof AcknowledgeType)[keyof typeof AcknowledgeType];
-/** For an acquired offset that has no record: log compaction has removed it, or it is a marker. */
+/** The acknowledge type of an acquired offset that has no record. Log compaction has removed it, or it is a marker. */
 const GAP = 0;
 
 const RECORD_LIMIT_MODE = 1;
@@ -31,7 +31,7 @@ export interface Acquired {
   readonly records: readonly DeliveredRecord[];
 }
 
-/** The answer has whole batches, which can hold records of other members. */
+/** The response has whole batches, which can hold records of other members. */
 export function findAcquired({ partitionIndex: partition, records, acquiredRecords }: PartitionData, blocks: BlockCodecs): Acquired {
   const ranges = acquiredRecords.toSorted((left, right) => Number(left.firstOffset - right.firstOffset));
   const delivered = (records instanceof Uint8Array ? decodeRecords(records, blocks).records : []).flatMap((record) => {

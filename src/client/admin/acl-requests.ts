@@ -72,7 +72,7 @@ export async function deleteAcls(client: KafkaClient, filters: readonly AclFilte
   });
 }
 
-/** Undefined: the principal is in no tenant that this client sees, or the server has no tenants. */
+/** Returns undefined if the principal is in no tenant that this client sees, or the server has no tenants. */
 async function findRoleTenant(client: KafkaClient, principal: string): Promise<string | undefined> {
   if (!isGroup(principal)) return findVisibleTenant(client, tryReadPrincipalTenant(principal));
   const tenants = await listVisibleTenants(client);

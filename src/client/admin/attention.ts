@@ -67,7 +67,7 @@ export interface ClusterFacts {
   readonly missing: readonly { readonly id: number; readonly reason: string }[];
   /** About groups, transactions and tables. They need no permission on the cluster. */
   readonly findings?: readonly Attention[];
-  /** Undefined: the user may not describe the cluster. */
+  /** Undefined if the user may not describe the cluster. */
   readonly cluster:
     | {
         readonly oldFormat?: VitalFields["oldFormat"];

@@ -19,7 +19,7 @@ export interface ListedBroker extends BrokerReportFields {
   readonly failure: FailureReport | null;
 }
 
-/** Undefined: the server keeps no events. Needs DESCRIBE on the cluster. */
+/** Returns undefined if the server keeps no events. Needs DESCRIBE on the cluster. */
 export async function readClusterEvents(client: KafkaClient, question: EventRequest): Promise<EventsReport | undefined> {
   return askBroker(await client.any(), EVENTS_CALL, question, "the events cannot be read");
 }

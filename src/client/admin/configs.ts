@@ -27,7 +27,10 @@ const SOURCES: Readonly<Record<number, string>> = {
 };
 export const nameSource = (configSource: number): string => SOURCES[configSource] ?? `source ${configSource}`;
 
-/** For lists that leave out defaults. They still show a mode of the REST Proxy that is only this cluster's default, and not the release's. */
+/**
+ * Filters the lists that leave out defaults. They still show a mode of the REST Proxy that is only this cluster's default, and not the
+ * release's.
+ */
 export function isNonDefault({ name, value, source }: Pick<DescribedConfig, "name" | "value" | "source">): boolean {
   return source !== "default" || (name === REST_PROXY_MODE && value !== REST_PROXY_SETTING.default);
 }
@@ -35,7 +38,7 @@ export function isNonDefault({ name, value, source }: Pick<DescribedConfig, "nam
 const Operation = { SET: 0, DELETE: 1 } as const;
 
 export interface ConfigResource {
-  /** In messages: "topic orders". */
+  /** The resource's name in messages, such as "topic orders". */
   readonly title: string;
   readonly resourceType: number;
   readonly resourceName: string;
@@ -66,7 +69,9 @@ function needOn({ resourceType, resourceName }: ConfigResource, operation: Need[
   return resourceType === ConfigResourceType.GROUP ? [operation, "group", resourceName] : [operation, "cluster"];
 }
 
-/** One DescribeConfigs request. The resources' error codes are left to the caller. `configurationKeys` null: all settings. */
+/**
+ * Sends one DescribeConfigs request. The resources' error codes are left to the caller. A null `configurationKeys` requests all settings.
+ */
 export async function describeConfigs(
   connection: ClientConnection,
   resourceType: number,

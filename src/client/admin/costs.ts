@@ -9,7 +9,7 @@ import { type Task, task } from "../plain-errors.ts";
 import { type Spent, sumZoneBucketCosts } from "./zones/zone-bucket-costs.ts";
 import { sumZoneCosts } from "./zones/zone-costs.ts";
 
-/** One report of each broker. Tries once, and rejects with a Trouble. `what` names the report if a broker is too old for it. */
+/** Reads one report from each broker. Tries once, and rejects with a Trouble. `what` names the report if a broker is too old for it. */
 export async function readFromAllBrokers<Report>(client: KafkaClient, call: OwnCall<null, Report>, what: string): Promise<Report[]> {
   const read = async (nodeId: number): Promise<Report> => {
     const failure: Task = {

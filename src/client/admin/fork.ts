@@ -18,7 +18,7 @@ export interface WantedFork extends Pick<WantedTopic, "name" | "settings"> {
 }
 
 export interface Fork {
-  /** Undefined: this user may not describe the fork's settings. */
+  /** Undefined if this user may not describe the fork's settings. */
   readonly forkedAt: Offsets | undefined;
   readonly completeFrom: Offsets | undefined;
   /** The fork has none of the source's settings, because this user may not describe them. */

@@ -95,7 +95,7 @@ function preferUnmarked(receivers: readonly Receiver[]): readonly number[] {
   return (unmarked.length > 0 ? unmarked : receivers).map(({ nodeId }) => nodeId);
 }
 
-/** By topic name: the receivers in its `weir.zone`, if there are any. */
+/** Maps each topic name to the receivers in the topic's `weir.zone`, if there are any. */
 async function findHomes(client: KafkaClient, topics: readonly LedTopic[], others: readonly Receiver[], nodeId: number): Promise<Homes> {
   if (new Set(others.map(({ rack }) => rack)).size < 2) return new Map();
   const led = topics.filter(({ partitions }) => partitions.some(({ leaderId }) => leaderId === nodeId));
@@ -111,7 +111,10 @@ async function findHomes(client: KafkaClient, topics: readonly LedTopic[], other
   );
 }
 
-/** By topic name. It lacks topics whose settings this user may not read. The balancer brings their partitions home later. */
+/**
+ * Maps topic names to their zones. It lacks topics whose settings this user may not read. The balancer later moves their partitions to
+ * their zones.
+ */
 async function readHomeZones(client: KafkaClient, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
   if (names.length === 0) return new Map();
   const results = await describeConfigs(await client.any(), ConfigResourceType.TOPIC, names, [ZONE_SETTING]);

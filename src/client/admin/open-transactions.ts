@@ -22,7 +22,10 @@ const FENCING_TIMEOUT_MS = 1;
 const END_CHECK_MS = 100;
 const END_CHECKS = 300;
 
-/** By partition and first offset. Null: of all topics. `onUnserved` is called for a broker that does not know the call. */
+/**
+ * Returns the open transactions, ordered by partition and first offset. Null selects all topics. `onUnserved` is called for a broker that
+ * does not know the call.
+ */
 export async function readOpenTransactions(
   client: KafkaClient,
   topics: readonly string[] | null,

@@ -19,7 +19,7 @@ export interface ClusterState {
   readonly history: EventsReport | undefined;
 }
 
-/** `eventCount`: how many of the newest events are wanted. */
+/** `eventCount` is how many of the newest events are wanted. */
 export async function readAttention(kafka: KafkaClient, { home, reports, missing }: BrokerAnswers, eventCount = 0): Promise<ClusterState> {
   // Without the permission, the requests would be denied, and each denial is logged.
   const [listed, history, ofApplications, ofTables] = await Promise.all([

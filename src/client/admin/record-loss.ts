@@ -37,7 +37,7 @@ const DECIDING = ["cleanup.policy", "retention.ms", "retention.bytes"];
 const TOPICS_AT_ONCE = 16;
 const MOST_TOPICS = 1_000;
 
-/** Undefined: nothing is deleted. "unknown": records may be, and they cannot be counted. */
+/** Undefined means that nothing is deleted. "unknown" means that records may be deleted, but cannot be counted. */
 export type LossFinding = RecordLoss | "unknown" | undefined;
 
 /** The loss from a change of broker defaults, summed over the topics that do not override them. */

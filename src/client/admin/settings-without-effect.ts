@@ -8,7 +8,9 @@ import { askBroker } from "../own-calls.ts";
 
 type Changes = readonly (readonly [string, string | null | undefined])[];
 
-/** One sentence for each such setting that the changes give a value. Apache Kafka does act on them, so it gets none. */
+/**
+ * Returns one sentence for each such setting that the changes give a value. Apache Kafka does act on these settings, so it gets no warning.
+ */
 export async function findSettingsWithoutEffect(client: KafkaClient, kind: string, changes: Changes): Promise<readonly string[]> {
   const warnings = changes.flatMap(([name, value]) => {
     const note = typeof value === "string" ? findNote(kind, name) : undefined;
@@ -18,7 +20,7 @@ export async function findSettingsWithoutEffect(client: KafkaClient, kind: strin
   return warnings.length > 0 && (await isWeir(client).catch(ignoreTrouble)) === true ? warnings : [];
 }
 
-/** Undefined: the setting has an effect, or is unknown. */
+/** Returns undefined if the setting has an effect, or is unknown. */
 function findNote(kind: string, name: string): string | undefined {
   if (kind === "topic") {
     const meaning = TOPIC_SETTINGS.find((each) => each.name === name)?.meaning;

@@ -17,11 +17,11 @@ const EARLY_RELEASE = "a release before 0.2.0, which drops the tables of deleted
 export interface TableRisk {
   /** A sentence. */
   readonly reason: string;
-  /** False: all running brokers keep tables, and only the start of an older one would drop them. */
+  /** False if all running brokers keep tables, and only the start of an older one would drop them. */
   readonly isPresent: boolean;
 }
 
-/** Undefined: the table of a deleted topic is kept with it. Rejects with a Trouble. */
+/** Returns undefined if the table of a deleted topic is kept with it. Rejects with a Trouble. */
 export async function findTableRisk(client: KafkaClient): Promise<TableRisk | undefined> {
   const readLevel = async (connection: Promise<ClientConnection>) => (await askBroker(await connection, FORMAT_CALL, null))?.level ?? 0;
   if ((await client.retrying(() => readLevel(client.any()))) >= KEEPING_FORMAT) return undefined;
@@ -33,7 +33,7 @@ export async function findTableRisk(client: KafkaClient): Promise<TableRisk | un
   return { reason: `Below cluster format ${KEEPING_FORMAT}, a broker can still start with ${EARLY_RELEASE}.`, isPresent: false };
 }
 
-/** By topic, as sentences. It is empty if the brokers do not list their tables, because no deletion depends on it. */
+/** Returns sentences by topic. The result is empty if the brokers do not list their tables, because no deletion depends on it. */
 export async function describeTableFates(client: KafkaClient, topics: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const answer = await tryInTime(client.options.clock, listTables(client, { topics, hasDetail: true }));
   if (answer === undefined || answer.tables.length === 0) return new Map();

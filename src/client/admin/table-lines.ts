@@ -38,7 +38,7 @@ const toOptions = (options: Properties): string[] => listSet(options).map(([name
 const isInOss = ({ scheme }: TableAddress): boolean => scheme === "oss";
 const findAwsRegion = (uri: string): string | undefined => /\.([a-z]{2}(?:-[a-z]+)+-\d+)\./.exec(uri)?.[1];
 
-/** `consoleUrl`: where readers reach a broker's HTTP listener. An outside catalog does not need it. */
+/** `consoleUrl` is where readers reach a broker's HTTP listener. An outside catalog does not need it. */
 export function writeReaderLines(
   { namespace, name, detail }: Pick<TableFields, "namespace" | "name"> & { readonly detail?: Pick<TableDetail, "location"> | null },
   reading: TableReading,
@@ -101,7 +101,10 @@ function describeDuckDbLogin({ uri, login }: TableAddress): Properties {
   }
 }
 
-/** For Python and Java. They learn where the bucket is from the catalog, and take its credentials from their own environment. */
+/**
+ * Builds the catalog properties for Python and Java. Those clients learn where the bucket is from the catalog, and take its credentials
+ * from their own environment.
+ */
 function describeCatalog({ uri, warehouse, login }: TableAddress): Properties {
   const catalog = { type: "rest", uri, warehouse };
   switch (login.kind) {

@@ -41,7 +41,7 @@ export async function describeTable(client: KafkaClient, topic: string): Promise
   throw nonRetryable("no-table", `topic ${topic} has no table`, remedy);
 }
 
-/** For a user who has given the name of a table instead of its topic. */
+/** Explains the error to a user who has given the name of a table instead of its topic. */
 async function tryExplainTableName(client: KafkaClient, given: string, { code }: Trouble): Promise<Trouble | undefined> {
   if (code !== "unknown-topic-or-partition") return undefined;
   const { tables } = await listTables(client);

@@ -62,13 +62,13 @@ function expectDone(result: Result | undefined, failure: string | Task, throttle
 
 export interface WantedTopic {
   readonly name: string;
-  /** undefined: the broker's default. */
+  /** Undefined selects the broker's default. */
   readonly partitions?: number | undefined;
   readonly replicationFactor?: number | undefined;
   readonly settings: readonly (readonly [string, string])[];
 }
 
-/** `failure`: how the message of a Trouble begins. */
+/** `failure` is how the message of a Trouble begins. */
 export async function requestTopic(
   broker: ClientConnection,
   { name, partitions = -1, replicationFactor = -1, settings }: WantedTopic,
@@ -86,7 +86,7 @@ export async function requestTopic(
 
 export interface CreatedTopic {
   readonly topicId: string;
-  /** Null: it is the broker's default, and this user may not describe the topic's settings. */
+  /** Null if it is the broker's default, and this user may not describe the topic's settings. */
   readonly partitions: number | null;
 }
 
@@ -127,15 +127,15 @@ export async function deleteTopic(client: KafkaClient, name: string, isPurged = 
   if (trouble !== undefined) throw trouble;
 }
 
-/** `failure`: how the message of a Trouble begins. */
+/** `failure` is how the message of a Trouble begins. */
 export async function purgeById(client: KafkaClient, topicId: string, failure: string): Promise<void> {
   const request = newDeleteTopicsRequest({ topics: [newDeleteTopicState({ name: null, topicId })], timeoutMs: TIMEOUT_MS, ...PURGING });
   const answer = await (await client.controller()).request(deleteTopicsApi, request, { min: DELETE_TOPICS_NAMED_STATES });
-  // The id is unknown after an attempt whose answer was lost.
+  // The id is unknown after an attempt whose response was lost.
   if (answer.responses[0]?.errorCode !== ErrorCodes.UNKNOWN_TOPIC_ID) expectDone(answer.responses[0], failure, answer.throttleTimeMs);
 }
 
-/** `total`: the new number of partitions, as in Kafka's tool. */
+/** `total` is the new number of partitions, as in Kafka's tool. */
 export async function growTopic(client: KafkaClient, name: string, total: number): Promise<void> {
   const controller = await client.controller();
   const topics = [newCreatePartitionsTopic({ name, count: total, assignments: null })];

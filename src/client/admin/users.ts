@@ -21,7 +21,7 @@ export interface ScramUser {
   readonly credentials: { readonly mechanism: ScramMechanism; readonly iterations: number }[];
 }
 
-/** null: all users. */
+/** A null name selects all users. */
 export function readUsers(client: KafkaClient, name: string | null): Promise<readonly ScramUser[]> {
   return client.retrying(async () => {
     const request = newDescribeUserScramCredentialsRequest({ users: name === null ? null : [{ name }] });

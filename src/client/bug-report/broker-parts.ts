@@ -19,7 +19,7 @@ export async function askPart<Part extends ReportPart>(connection: ClientConnect
   return answer as ReportParts[Part];
 }
 
-/** Null: the broker cannot be reached. The parts share one connection, so the slowest is the last. */
+/** Returns null if the broker cannot be reached. The parts share one connection, so the slowest is the last. */
 export async function collectBroker(run: ReportRun, { id, host, port }: BrokerPlace) {
   const name = `broker ${id}`;
   const connection = await run.collect(name, run.makeClient([{ host, port }]).any());

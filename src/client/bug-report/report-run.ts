@@ -61,7 +61,7 @@ export class ReportRun implements Disposable {
     return new KafkaClient({ ...this.#options, bootstrap });
   }
 
-  /** Null: the part is missing. `permission` is the one that it needs on the cluster. */
+  /** Returns null if the part is missing. `permission` is the one that it needs on the cluster. */
   async collect<Value>(part: string, work: Promise<Value>, permission = "DESCRIBE"): Promise<Value | null> {
     const { clock } = this.#options;
     const onLate = (): null => {

@@ -36,7 +36,7 @@ export async function collectTopics(run: ReportRun, client: KafkaClient) {
   };
 }
 
-/** Only what each topic sets itself. */
+/** Reads only the settings that each topic sets itself. */
 async function readTopicSettings(run: ReportRun, client: KafkaClient, names: readonly string[]) {
   const settings = new Map<string, Record<string, string>>();
   for (const { resourceName, errorCode, configs } of await describeConfigs(await client.any(), ConfigResourceType.TOPIC, names)) {

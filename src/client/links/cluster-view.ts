@@ -27,7 +27,7 @@ export interface LogBounds {
   /** The last stable offset. */
   readonly stable: number;
   readonly end: number;
-  /** Absent: there are none. */
+  /** Absent if the log has no gaps. */
   readonly gaps?: readonly Gap[];
 }
 
@@ -50,11 +50,11 @@ export interface ClusterView {
   readonly title: string;
   readClusterId(): Promise<string | null>;
   listTopics(): Promise<readonly string[]>;
-  /** By partition. The stable offsets are read before the ends. */
+  /** Returns the bounds of each partition. The last stable offsets are read before the end offsets. */
   readBounds(topic: string): Promise<readonly LogBounds[]>;
-  /** By partition: the first offset whose record is not older, or -1. */
+  /** Returns, for each partition, the first offset whose record is not older than `timeMs`, or -1. */
   findTime(topic: string, timeMs: bigint): Promise<readonly number[]>;
-  /** Undefined: the offset is outside the log. */
+  /** Returns undefined if the offset is outside the log. */
   fetch(topic: string, partition: number, offset: number, isCommitted: boolean): Promise<FetchedLog | undefined>;
   /** Returns the base offset of the appended batch. */
   append(topic: string, partition: number, batch: Uint8Array): Promise<number>;

@@ -19,10 +19,10 @@ export class Findings {
   readonly differences: Finding[] = [];
   /** The parts that could not be read. If there are any, the verification does not pass. */
   readonly unread: Finding[] = [];
-  /** What was left out for a reason. */
+  /** The parts that were left out for a reason. */
   readonly notes: Finding[] = [];
 
-  /** Undefined: `work` has ended with a Trouble, which is noted. */
+  /** Returns undefined if `work` has ended with a Trouble, which is noted. */
   async reading<Value>(subject: Subject, work: () => Promise<Value>): Promise<Value | undefined> {
     try {
       return await work();
@@ -38,7 +38,9 @@ export class Findings {
 const SETTLE_MS = 15_000;
 const POLL_MS = 500;
 
-/** Repeats `read` until its result is settled, or the link has had its time since `sinceMs` of the monotonic clock. Gives the last result. */
+/**
+ * Repeats `read` until its result is settled, or the link has had its time since `sinceMs` of the monotonic clock. Returns the last result.
+ */
 export async function settle<Value>(
   clock: Clock,
   sinceMs: number,

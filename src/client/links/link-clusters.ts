@@ -22,7 +22,7 @@ export interface LinkClusters {
 export const isSwitched = ({ state }: LinkedTopicStatus): boolean => state === "promoted" || state === "failed-over";
 export const isLinked = ({ state }: LinkedTopicStatus): boolean => state !== "waiting" && state !== "conflict";
 
-/** Undefined: the link has not copied the group's offsets of that topic. */
+/** Returns undefined if the link has not copied the group's offsets of that topic. */
 export function findGroupState(status: LinkedGroupStatus | undefined, topic: string): LinkedGroupStatus["state"] | undefined {
   if (status?.movedTopics === undefined) return status?.state;
   return status.movedTopics.includes(topic) ? "moved" : status.copiedTopics?.includes(topic) ? "copying" : undefined;

@@ -33,7 +33,7 @@ export interface LogBatch {
   readonly bytes: Uint8Array;
   readonly baseOffset: number;
   readonly nextOffset: number;
-  /** "open": of a transaction that had not ended when the range was chosen. */
+  /** "open" marks a batch of a transaction that had not ended when the range was chosen. */
   readonly kind: "committed" | "aborted" | "open" | "marker";
   readonly producerId: bigint;
   readonly producerEpoch: number;
@@ -69,7 +69,7 @@ export class LogCursor {
     this.#position = range.start;
   }
 
-  /** Undefined: the range has ended. The first batch may begin below the range. Rejects with a Trouble. */
+  /** Returns undefined if the range has ended. The first batch may begin below the range. Rejects with a Trouble. */
   async next(): Promise<LogBatch | undefined> {
     for (let emptyAnswers = 0; this.#batches.length === 0 && this.#position < this.#range.end; ) {
       const position = this.#position;

@@ -68,7 +68,7 @@ export function writtenByOthers({ topic, partition }: PromotedPartition, offset:
   return refusal("source-written", message, "stop that producer; the two logs have to be merged by hand");
 }
 
-/** `asked`: offsets of this cluster above the switch. Rejects with a Trouble if the source's records cannot be accounted for. */
+/** `asked` are offsets of this cluster above the switch. Rejects with a Trouble if the source's records cannot be accounted for. */
 export async function matchReturned(
   clusters: LinkClusters,
   promoted: PromotedPartition,

@@ -131,7 +131,7 @@ function dropCopied({ groups }: LinkStatus, group: string, offsets: readonly Gro
   return offsets.filter(({ topic }) => findGroupState(status, topic) !== "copying");
 }
 
-/** A group without members cannot show the link that it runs at the source again. Gives the notes. */
+/** A group without members cannot show the link that it runs at the source again. Returns the notes. */
 async function followGroups(clusters: LinkClusters, status: LinkStatus, returned: readonly ReturnedOffset[]): Promise<Finding[]> {
   const copies = new Set(status.topics.filter((each) => !isSwitched(each)).map(({ topic }) => topic));
   const notes: Finding[] = [];

@@ -26,7 +26,7 @@ const MAX_BATCH_BYTES = 512 * 1024;
 /** The maximum overhead of a record header, beyond its key and value. */
 const HEADER_BYTES = 10;
 
-/** `maxMessageBytes`: of the source's topic. Rejects with a Trouble, and some records may have been written then. */
+/** `maxMessageBytes` is the limit of the source's topic. Rejects with a Trouble, and some records may have been written then. */
 export async function returnRecords(
   clusters: LinkClusters,
   promoted: PromotedPartition,

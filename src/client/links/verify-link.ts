@@ -62,7 +62,7 @@ export interface Verification {
   readonly passed: boolean;
   readonly partitions: readonly VerifiedPartition[];
   readonly groupCount: number;
-  /** null: ACLs were not compared. */
+  /** Null if ACLs were not compared. */
   readonly aclCount: number | null;
   readonly differences: readonly Finding[];
   readonly unread: readonly Finding[];
@@ -231,7 +231,7 @@ class Verifier {
     }
   }
 
-  /** After a switch the settings may differ, which is noted. Gives what the comparison of records needs of them. */
+  /** After a switch the settings may differ, which is noted. Returns what the comparison of records needs of them. */
   async #compareSettings(topic: string, mustBeEqual: boolean, sinceMs: number): Promise<Range["compaction"]> {
     const { views, clock } = this.#clusters;
     const read = async () => ({ source: await views.source.readSettings(topic), copy: await views.copy.readSettings(topic) });

@@ -19,7 +19,7 @@ export function trimJson(bytes: Buffer): Buffer {
 
 export const looksLikeArray = (json: Buffer): boolean => json[0] === OPEN_ARRAY && json.at(-1) === CLOSE_ARRAY;
 
-/** Undefined: it is no array. The items are not checked. */
+/** Returns undefined if it is no array. The items are not checked. */
 export function trySplitArray(json: Buffer): Iterable<Buffer> | undefined {
   return looksLikeArray(json) ? splitInside(json, false) : undefined;
 }
@@ -30,7 +30,10 @@ export function findMember(json: Buffer, name: string): Buffer | undefined {
   return parts.findLast((_, index) => index % 2 === 1 && JSON.parse(parts[index - 1]!.toString()) === name);
 }
 
-/** What parsing it costs, in bytes. A string counts as its quotes, because its content is only copied. Counting stops above `most`. */
+/**
+ * Estimates the cost of parsing the JSON, in bytes. A string counts as its quotes, because its content is only copied. Counting stops above
+ * `most`.
+ */
 export function measureStructure(json: Buffer, most = json.length): number {
   let bytes = 0;
   for (let at = 0; at < json.length && bytes <= most; at++, bytes++) {
@@ -61,12 +64,12 @@ export function findStringEnd(json: Buffer, from: number): number {
   return at;
 }
 
-/** The items of an array, or in turn the names and values of an object. */
+/** Yields the items of an array, or alternately the names and values of an object. */
 export function* splitInside(json: Buffer, isObject: boolean): Generator<Buffer> {
   for (const piece of splitInSteps(json, isObject)) if (piece !== undefined) yield piece;
 }
 
-/** As `splitInside`. It also yields undefined after each STEP_BYTES, so that the caller can let the event loop run. */
+/** Works like `splitInside`. It also yields undefined after each STEP_BYTES, so that the caller can let the event loop run. */
 export function* splitInSteps(json: Buffer, isObject: boolean): Generator<Buffer | undefined> {
   const end = json.length - 1;
   let start = 1;

@@ -11,7 +11,7 @@ const HIGH_ESCAPE = /\\u(?!00[0-7])/;
 export const isKcatLine = (fields: JsonObject): boolean =>
   ("payload" in fields || "tstype" in fields) && OWN_FIELDS.every((name) => !(name in fields));
 
-/** For a line that is not UTF-8. Each character of the strings is one byte. Undefined: kcat has not written this line. */
+/** For a line that is not UTF-8. Each character of the strings is one byte. Returns undefined if kcat has not written this line. */
 export function tryParseBinaryLine(json: Buffer): JsonObject | undefined {
   const text = json.toString("latin1");
   if (!text.startsWith("{") || HIGH_ESCAPE.test(text.replaceAll("\\\\", ""))) return undefined;

@@ -41,7 +41,7 @@ export class KeyHolders {
   }
 }
 
-/** Undefined: the policy compacts. Null stands for a policy that the user may not describe. */
+/** Returns undefined if the policy compacts. Null stands for a policy that the user may not describe. */
 export function explainUncompacted(topic: string, cleanupPolicy: string | null): string | undefined {
   if (cleanupPolicy === null)
     return `the cleanup.policy of topic ${topic} is not known, and a tombstone removes records only if it includes compact`;

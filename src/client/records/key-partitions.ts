@@ -105,7 +105,7 @@ export function judgeKeys(topic: string, sampled: readonly SampledKey[] | undefi
   return { partitioner, binary, doubt: doubt(reason + hint) };
 }
 
-/** For the keys of a write that leaves their partitions to `TopicKeys.partitioner`. */
+/** Lists the warnings for the keys of a write that leaves their partitions to `TopicKeys.partitioner`. */
 export function listKeyWarnings(topic: string, { doubt, binary }: TopicKeys, keys: readonly Uint8Array[]): WriteWarning[] {
   const warnings = doubt === undefined ? [] : [doubt];
   if (binary === undefined || !keys.some((key) => key.length > 0 && key.length <= MAX_KEY_BYTES && guessDecoder(key) === "text"))
@@ -116,7 +116,7 @@ export function listKeyWarnings(topic: string, { doubt, binary }: TopicKeys, key
   ];
 }
 
-/** For records that name their partitions. Undefined: they fit this topic, or no default partitioner has placed them. */
+/** For records that name their partitions. Returns undefined if they fit this topic, or no default partitioner has placed them. */
 export function findSplitKeys(topic: string, named: readonly SampledKey[], partitionCount: number): WriteWarning | undefined {
   const sample = named.slice(0, NAMED_KEYS).filter(isTelling);
   if (listFitting(sample, partitionCount).length > 0) return undefined;

@@ -9,7 +9,7 @@ export const DECODER_CHOICES = ["auto", ...PLAIN_DECODERS] as const;
 export type DecoderChoice = (typeof DECODER_CHOICES)[number];
 
 export interface PlainText {
-  /** It differs from the chosen one after `auto`, and if the bytes do not fit the chosen one. */
+  /** The decoder that was used. It differs from the chosen one after `auto`, and if the bytes do not fit the chosen one. */
   readonly decoder: PlainDecoder;
   readonly text: string;
 }
@@ -107,7 +107,7 @@ const CODECS: Readonly<Record<PlainDecoder, Codec>> = {
 
 export const isDecoderChoice = (name: unknown): name is DecoderChoice => DECODER_CHOICES.includes(name as DecoderChoice);
 
-/** Undefined: the bytes have another length, or are not UTF-8. */
+/** Returns undefined if the bytes have another length, or are not UTF-8. */
 export function tryDecodePlain(bytes: Uint8Array, decoder: PlainDecoder): string | undefined {
   const codec = CODECS[decoder];
   return (codec.bytes ?? bytes.length) === bytes.length ? codec.tryDecode(bytes) : undefined;

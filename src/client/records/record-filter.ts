@@ -24,7 +24,7 @@ export interface RecordSearch {
   readonly text: string;
   /** The path of a field, or the name of a header. */
   readonly name?: string | undefined;
-  /** For a text, a pattern or a field. The default is all. */
+  /** Where a text, a pattern or a field is searched. The default is everywhere. */
   readonly place?: Place | undefined;
   /** How a key or a header's value was written. The default tries all that fit. */
   readonly decoder?: DecoderChoice | undefined;

@@ -42,7 +42,7 @@ export interface ShownRecord extends ConsumedRecord {
   readonly shownHeaders?: readonly (ShownPart | undefined)[] | undefined;
 }
 
-/** Undefined: the line does not say. */
+/** A field is undefined if the line does not have it. */
 export interface GivenRecord {
   readonly key?: Uint8Array | null | undefined;
   readonly value: Uint8Array | null;

@@ -11,7 +11,7 @@ export interface Reference {
   readonly version: number;
 }
 
-/** As the REST API names the fields. */
+/** The fields have the names of the REST API. */
 export interface Schema {
   /** Another registry may know more types than Weir. */
   readonly schemaType: string;
@@ -48,7 +48,7 @@ const SCHEMA_FIELDS = {
 export const SchemaShape = z.object(SCHEMA_FIELDS);
 export const VersionShape = z.object({ subject: z.string(), version: z.int(), id: z.int(), ...SCHEMA_FIELDS });
 
-/** Only Weir gives the parts of an incompatibility. */
+/** Only Weir reports an incompatibility as structured fields. */
 const ProblemShape = z.object({
   version: z.int(),
   direction: z.string(),
@@ -73,10 +73,10 @@ const REMEDIES: Readonly<Record<number, string>> = {
   [RegistryErrorCodes.VERSION_NOT_FOUND]: "`weir schema versions SUBJECT` shows its versions",
 };
 
-/** An answer with a status other than 2xx. Its code is the name of Confluent's error code, such as "subject-not-found". */
+/** A response with a status other than 2xx. Its code is the name of Confluent's error code, such as "subject-not-found". */
 export class RegistryRefusal extends Trouble {
   readonly status: number;
-  /** The status, if the answer has no `error_code`. */
+  /** The status, if the response has no `error_code`. */
   readonly errorCode: number;
   /** Why a schema is incompatible. */
   readonly problems: readonly Problem[];
@@ -118,7 +118,7 @@ export function readAnswer<Shape extends z.ZodType>(registry: string, answer: Re
   throw nonRetryable("registry-bad-answer", message, ADDRESS_REMEDY);
 }
 
-/** Undefined for an answer with one of the statuses. */
+/** Undefined for an response with one of the statuses. */
 export async function unlessRefused<Result>(asked: Promise<Result>, ...statuses: readonly number[]): Promise<Result | undefined> {
   try {
     return await asked;

@@ -32,9 +32,9 @@ export interface Verdict {
 }
 
 export interface ListOptions {
-  /** Undefined: all, of all contexts. */
+  /** Undefined selects all subjects of all contexts. */
   readonly prefix?: string | undefined;
-  /** Also soft-deleted ones. */
+  /** Whether to include soft-deleted entries. */
   readonly deleted?: boolean;
 }
 
@@ -51,7 +51,7 @@ const Ids = z.array(z.object({ context: z.string(), id: z.int() }));
 const Registered = z.object({ id: z.int(), version: z.int().nullish() });
 const ModeShape = z.object({ mode: z.string() });
 
-/** ":.NAME:" for a subject of that context, and "" for one of the default context. */
+/** Returns ":.NAME:" for a subject of that context, and "" for one of the default context. */
 export function getContextScope(subject: string): string {
   return /^:\.[^:]+:/.exec(subject)?.[0] ?? "";
 }
@@ -100,7 +100,7 @@ export class RegistryClient {
     return this.#list("/contexts", {}, Names, NAMES_OF_A_PAGE, String);
   }
 
-  /** Other registries than Weir's answer 404. */
+  /** Registries other than Weir's respond with 404. */
   listTenants(): Promise<string[]> {
     return this.#request("GET", "/v1/metadata/tenants", {}, Names);
   }
@@ -139,7 +139,7 @@ export class RegistryClient {
     return this.#request("GET", `${toSubjectPath(subject)}/versions/${version}/referencedby`, {}, Numbers);
   }
 
-  /** Undefined: the subject does not have the schema. */
+  /** Returns undefined if the subject does not have the schema. */
   async lookUp(subject: string, schema: Schema, normalize = false): Promise<SubjectVersion | undefined> {
     return unlessRefused(this.#request("POST", toSubjectPath(subject), { normalize }, VersionShape, toBody(schema)), 404);
   }
@@ -184,12 +184,12 @@ export class RegistryClient {
     await this.#request("PUT", toScopePath("config", scope), {}, z.unknown(), { compatibility: compatibilityLevel, ...rest });
   }
 
-  /** Undefined: the scope has none of its own, or the registry knows no modes. */
+  /** Returns undefined if the scope has none of its own, or the registry knows no modes. */
   async readMode(scope: string, inherited = false): Promise<string | undefined> {
     return (await unlessRefused(this.#request("GET", toScopePath("mode", scope), { defaultToGlobal: inherited }, ModeShape), 404))?.mode;
   }
 
-  /** `force`: IMPORT is set although the scope has schemas. */
+  /** With `force`, IMPORT is set even if the scope has schemas. */
   async setMode(scope: string, mode: string, force = false): Promise<void> {
     await this.#request("PUT", toScopePath("mode", scope), { force }, z.unknown(), { mode });
   }

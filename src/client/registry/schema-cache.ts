@@ -9,7 +9,7 @@ import { type Schema, type SubjectVersion, unlessRefused } from "./answers.ts";
 import { qualifyReference, type RegistryClient } from "./registry-client.ts";
 
 export interface LoadedSchema {
-  /** Undefined: only its GUID is known. */
+  /** Undefined if only the schema's GUID is known. */
   readonly id: number | undefined;
   readonly source: SchemaSource;
 }

@@ -39,7 +39,7 @@ export interface ClientSettings extends ClientSecurity {
   readonly takeoverWaitMs: number;
   /** 0 if `retries` is set. */
   readonly loadWaitMs: number;
-  /** Absent: the subcommand needs no registry, or asks the brokers. */
+  /** Absent if the subcommand needs no registry, or asks the brokers. */
   readonly registry?: HttpRegistry;
   /** Only with `ownKeys`. */
   readonly properties?: OwnProperties;
@@ -48,7 +48,7 @@ export interface ClientSettings extends ClientSecurity {
 }
 
 export interface ClientSettingsInput {
-  /** As given on the command line; undefined: the file's, else 127.0.0.1:9092. */
+  /** The value from the command line. If undefined, the file's value applies, or else 127.0.0.1:9092. */
   readonly bootstrapServer: string | undefined;
   /** Each is "KEY=VALUE", and overrides the file. */
   readonly properties: readonly string[];
@@ -67,7 +67,7 @@ export interface ClientSettingsInput {
   readonly ownKeys?: readonly string[] | undefined;
 }
 
-/** "HOST[:PORT][,...]", "[::1]:9092". As in Kafka, a listener's name before "://" has no meaning. Throws Trouble "usage". */
+/** Parses "HOST[:PORT][,...]", such as "[::1]:9092". As in Kafka, a listener's name before "://" has no meaning. Throws Trouble "usage". */
 export function parseBootstrap(text: string, name = "--bootstrap-server"): readonly Place[] {
   return text.split(",").map((each) => {
     const match = /^(?:(?!https?:)[\w.%-]+:\/\/)?(?:\[([0-9a-fA-F:.]+)\]|([^:[\]\s/]+))(?::(\d{1,5}))?$/.exec(each.trim());
@@ -179,7 +179,7 @@ function takeSettings(take: Take, input: ClientSettingsInput): Omit<ClientSettin
   };
 }
 
-/** `missing`: the keys that were looked for and are not set. Without `security.protocol`, for example, a command would use no TLS. */
+/** `missing` are the keys that were looked for and are not set. Without `security.protocol`, for example, a command would use no TLS. */
 function refuseMistypedSecurity(unused: Iterable<GivenValue>, missing: ReadonlySet<string>): void {
   const candidates = [...missing].filter((key) => /^(security|ssl|sasl)\./.test(key));
   for (const { key, source } of unused) {

@@ -25,7 +25,7 @@ const DEFAULT_SERVICE = "kafka";
  */
 const NEEDLESS = ["kinit.cmd", "min.time.before.relogin", "ticket.renew.jitter", "ticket.renew.window.factor"];
 
-/** `entry`: Java's. Without one, librdkafka's settings count. Throws Trouble "usage" or "config-bad-jaas". */
+/** `entry` is Java's JAAS entry. Without one, librdkafka's settings apply. Throws Trouble "usage" or "config-bad-jaas". */
 export function readKerberosLogin(take: Take, entry: JaasEntry | undefined, gssapi: Gssapi): ClientLogin {
   const service = chooseServiceName(entry, take(SERVICE_NAME)) ?? DEFAULT_SERVICE;
   const sources = entry === undefined ? [readLibrdkafkaSource(take)] : readJavaSources(entry);

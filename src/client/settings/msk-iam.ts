@@ -27,7 +27,7 @@ const TOKEN_SECONDS = 900;
 /** What the SDK calls a role's session if nobody has named it. */
 const GENERATED_SESSION = /^aws-sdk-js-(?:session-)?\d+$/;
 
-/** Undefined: the settings ask for another login. `jaas`: the options of `sasl.jaas.config`. Throws Trouble "usage". */
+/** Returns undefined if the settings ask for another login. `jaas` has the options of `sasl.jaas.config`. Throws Trouble "usage". */
 export function tryReadIamLogin(
   take: Take,
   mechanism: string | undefined,

@@ -39,7 +39,10 @@ function checkHeader(key: string, value: string): string {
   throw usage(`${key} has a character that HTTP does not allow`, "write it on one line, in ASCII");
 }
 
-/** Undefined: no URL is named, so the brokers are asked. `login` is the one for them. Throws Trouble "usage" or "tls-bad-certificate". */
+/**
+ * Returns undefined if no URL is named, so the brokers are asked. `login` is the one for them. Throws Trouble "usage" or
+ * "tls-bad-certificate".
+ */
 export function readRegistrySettings(
   take: Take,
   request: RegistryRequest,

@@ -34,7 +34,7 @@ const UNTRUSTED_REMEDY =
 /** These settings name Java classes whose work this file does. */
 const NEEDLESS = ["sasl.login.callback.handler.class", "sasl.oauthbearer.jwt.retriever.class"];
 
-/** `jaas`: options of `sasl.jaas.config`, which older clients have. Throws Trouble "usage". */
+/** `jaas` are options of `sasl.jaas.config`, which older clients have. Throws Trouble "usage". */
 export function readTokenSource(
   take: (key: string) => string | undefined,
   jaas: ReadonlyMap<string, string>,

@@ -49,7 +49,7 @@ export function addApplications(reported: readonly ApplicationFields[], nowMs: n
     .map(({ application }) => application);
 }
 
-/** Gives each error that its broker could not explain the cause that the transaction's coordinator has seen. */
+/** Explains each error that its broker could not explain, with the cause that the transaction's coordinator has seen. */
 export function explainByAborts(application: ApplicationFields, aborts: readonly AbortFields[]): ApplicationFields {
   const errors = application.errors.map(({ unexplainedEpoch, ...error }) => {
     const abort = aborts.find((each) => each.producerEpoch === unexplainedEpoch && each.transactionalId === error.transactionalId);

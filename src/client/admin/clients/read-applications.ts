@@ -13,7 +13,7 @@ const NO_REPORT = "it runs an earlier release";
 export interface ClusterApplications {
   readonly applications: readonly Application[];
   readonly missing: MissingBroker[];
-  /** False: every broker has responded, and none knows the request. Apache Kafka is an example. */
+  /** False if every broker has responded, and none knows the request. Apache Kafka is an example. */
   readonly isSupported: boolean;
   /** These are sums over the brokers, so an application can count more than once. */
   readonly forgottenCount: number;

@@ -19,7 +19,7 @@ import type { Finding, FindingFilter } from "./finding.ts";
 /** Without keys, Java's producer stays with a partition for up to twice its `batch.size`. Weir's docs recommend a size of 1 MB. */
 const STICKY_BYTES = 2 * 1024 * 1024;
 
-/** One for each broker. Undefined: it does not respond, or runs an earlier release. */
+/** The response of each broker. It is undefined if the broker does not respond, or runs an earlier release. */
 type Answers = readonly (ClientFindingsAnswer | undefined)[];
 export type AskBrokers = (request: ClientFindingsRequest) => Promise<Answers>;
 

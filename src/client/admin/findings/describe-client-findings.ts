@@ -29,7 +29,7 @@ function nameAll(names: readonly ApplicationName[]): NamedApplication[] {
 
 const unite = (values: readonly string[]): string[] => [...new Set(values)].slice(0, NAMED_MAX);
 
-/** `parts`: one for each broker that the application asks. */
+/** `parts` has one entry for each broker that the application asks. */
 export function describeMetadataOnly(parts: readonly MetadataOnlyFields[]): Finding {
   const { application } = parts[0]!;
   const who = application.clientId === null ? "A client without an id" : `Client ${quote(application.clientId)}`;
@@ -49,7 +49,7 @@ export function describeMetadataOnly(parts: readonly MetadataOnlyFields[]): Find
   };
 }
 
-/** `parts`: all applications and brokers of one topic. */
+/** `parts` has the entries of all applications and brokers for one topic. */
 export function describeOldTimestamps(parts: readonly OldTimestampFields[]): Finding {
   const latest = parts.reduce((best, part) => (part.agoMs < best.agoMs ? part : best));
   const { topic, timestamp, isLikeSeconds, retentionMs, agoMs } = latest;

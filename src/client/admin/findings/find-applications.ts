@@ -9,7 +9,9 @@ import type { NamedApplication } from "./finding.ts";
 
 export const toNamed = ({ id, principal, clientId }: NamedApplication): NamedApplication => ({ id, principal, clientId });
 
-/** Undefined: the server does not report applications. A reset with Weir's own tools does not make them applications of the group. */
+/**
+ * Returns undefined if the server does not report applications. A reset with Weir's own tools does not make them applications of the group.
+ */
 export async function readGroupApplications(kafka: KafkaClient, group: string): Promise<Application[] | undefined> {
   const found = await readApplications(kafka, { groups: [group] }).catch(ignoreTrouble);
   return found?.isSupported === false ? undefined : (found?.applications.filter((application) => !isTool(application)) ?? []);

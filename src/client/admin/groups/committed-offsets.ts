@@ -77,7 +77,7 @@ export async function fetchOffsets(
   return Promise.all(work);
 }
 
-/** What the group has committed, by topic. */
+/** Reads the group's committed offsets, by topic. */
 export async function readCommitted(client: KafkaClient, groupId: string): Promise<OffsetFetchResponseGroup["topics"]> {
   const [answer] = await fetchOffsets(await client.coordinator(groupId), [groupId]);
   expectNone(answer?.errorCode ?? ErrorCodes.UNKNOWN_SERVER_ERROR, `committed offsets of group ${groupId}`);
@@ -103,7 +103,7 @@ function countLag(committed: Committed, { starts, ends }: Bounds): bigint | null
   return next < end ? end - next : 0n;
 }
 
-/** In the order of `positions`. The coordinator is asked for the gaps only if a lag is large enough to contain one. */
+/** Returns the lags in the order of `positions`. The coordinator is asked for the gaps only if a lag is large enough to contain one. */
 export async function readRecordLags(client: KafkaClient, groupId: string, positions: readonly Committed[], bounds: Bounds) {
   const lags = positions.map((each) => countLag(each, bounds));
   if (!lags.some((lag) => lag !== null && lag >= SHORTEST_GAP)) return lags;

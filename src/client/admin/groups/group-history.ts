@@ -10,7 +10,7 @@ import {
 import type { KafkaClient } from "../../kafka-client.ts";
 import { askBroker } from "../../own-calls.ts";
 
-/** Undefined: the server does not know the call. Throws the coordinator's errors, so call it within `client.retrying`. */
+/** Returns undefined if the server does not know the call. Throws the coordinator's errors, so call it within `client.retrying`. */
 export async function readGroupHistory(client: KafkaClient, groupId: string): Promise<GroupHistoryFields | undefined> {
   return askBroker(await client.coordinator(groupId), GROUP_HISTORY_CALL, { group: groupId }, `history of group ${groupId}`);
 }

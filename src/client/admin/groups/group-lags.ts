@@ -39,7 +39,7 @@ export function sumLag(parts: readonly { readonly lag: bigint | null }[]): bigin
   return parts.reduce<bigint | null>((sum, { lag }) => (lag === null ? sum : (sum ?? 0n) + lag), null);
 }
 
-/** In the order of `listings`. */
+/** Returns the lags in the order of `listings`. */
 export async function readLags(client: KafkaClient, listings: readonly Listing[], onMissing: OnMissing): Promise<readonly GroupLag[]> {
   const turns = startListing(client.options);
   const entries = await collectInTurns(

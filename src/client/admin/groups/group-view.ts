@@ -39,7 +39,7 @@ export interface MemberView {
   readonly assigned: readonly AssignedPartition[];
   /** The member's target assignment. Null in a classic group and in a share group. */
   readonly target: readonly AssignedPartition[] | null;
-  /** In a streams group. `assigned` and `target` are then the input partitions of its active tasks. */
+  /** Set only in a streams group. `assigned` and `target` are then the input partitions of its active tasks. */
   readonly process?: string;
   readonly activeTasks?: readonly Task[];
   readonly standbyTasks?: readonly Task[];
@@ -56,7 +56,7 @@ export interface GroupView {
   readonly state: string;
   readonly type: GroupType;
   readonly assignor: string;
-  /** Null: a classic group does not tell its generation. */
+  /** Null in a classic group, which does not report its generation. */
   readonly epoch: number | null;
   readonly targetEpoch: number | null;
   readonly members: readonly MemberView[];
@@ -67,7 +67,7 @@ export interface GroupView {
 /** Returns one group of a response, or undefined if there is no group of that type. Throws the group's Trouble, or DecodeError. */
 export type Described = () => GroupView | undefined;
 
-/** One request for many groups of one type. The answers have the order of the ids. */
+/** Each function describes many groups of one type in one request. The results are in the order of the ids. */
 export const DESCRIBERS: Record<GroupType, (coordinator: ClientConnection, groupIds: string[]) => Promise<readonly Described[]>> = {
   async consumer(coordinator, groupIds) {
     if (!coordinator.serves(consumerGroupDescribeApi)) return [];

@@ -1,7 +1,9 @@
 /** Explains why members of a group have no partitions, if the numbers alone show it. */
 import { type GroupView, keyOf } from "./group-view.ts";
 
-/** One sentence. Null: every member has partitions, or the cause is not certain. The members of a share group share partitions. */
+/**
+ * Returns one sentence, or null if every member has partitions, or the cause is not certain. The members of a share group share partitions.
+ */
 export function explainIdleMembers({ type, state, assignor, members }: GroupView): string | null {
   const assigned = [...new Map(members.flatMap((member) => member.assigned).map((each) => [keyOf(each), each])).values()];
   const idleCount = members.filter((member) => member.assigned.length === 0).length;

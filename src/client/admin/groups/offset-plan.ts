@@ -34,7 +34,7 @@ export type ChangedGroup = Pick<GroupView, "group" | "type" | "members" | "input
 
 export interface OffsetMove extends AssignedPartition {
   readonly from: bigint | null;
-  /** Null: the offset is deleted. */
+  /** Null if the offset is deleted. */
   readonly to: bigint | null;
   readonly metadata?: string;
 }
@@ -272,7 +272,7 @@ function noOffsets(failure: string, { group }: ChangedGroup, partitions: readonl
   return reject("no-offsets", message, "the group's page shows its offsets", "`weir group describe` shows its offsets");
 }
 
-/** By `keyOf`. An offset is null where a share group has not started yet. */
+/** Returns the stored offsets by `keyOf`. An offset is null where a share group has not started yet. */
 export async function readStored(client: KafkaClient, { group, type }: ChangedGroup): Promise<ReadonlyMap<string, Stored>> {
   const stored: readonly Stored[] =
     type === "share"
@@ -288,7 +288,7 @@ export async function readStored(client: KafkaClient, { group, type }: ChangedGr
   return new Map(stored.map((each) => [keyOf(each), each]));
 }
 
-/** For a streams group, only the input topics. Its repartition topics are written again when the input is read again. */
+/** For a streams group, it lists only the input topics. Its repartition topics are written again when the input is read again. */
 function listOwnTopics({ inputTopics }: ChangedGroup, offsets: ReadonlyMap<string, Stored>): readonly Choice[] {
   return [...new Set(inputTopics ?? [...offsets.values()].map(({ topic }) => topic))].map((name) => ({ name }));
 }

@@ -29,7 +29,10 @@ export interface ShareStart extends AssignedPartition {
 
 export interface ShareRow extends ShareStart {
   readonly end: bigint | null;
-  /** By the timestamp of the record at the start offset. Null without lag, or without the permission to read the topic. */
+  /**
+   * The age is computed from the timestamp of the record at the start offset. Null without lag, or without the permission to read the
+   * topic.
+   */
   readonly oldestAgeSeconds: number | null;
   /** The number of members that the partition is assigned to. */
   readonly members: number;

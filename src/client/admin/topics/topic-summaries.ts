@@ -7,11 +7,11 @@ import type { StatsReport } from "../../../protocol/stats-report.ts";
 export interface TopicSummary {
   /** Counted by offsets, so compacted records and the markers of transactions count. Null: a leader has not reported. */
   readonly records: bigint | null;
-  /** Null: the user lacks DESCRIBE_CONFIGS, or no broker has reported it. */
+  /** Null if the user lacks DESCRIBE_CONFIGS, or no broker has reported it. */
   readonly cleanupPolicy: string | null;
 }
 
-/** `reports`: one for each broker, requested with `hasSummaries`. */
+/** `reports` has one report for each broker, requested with `hasSummaries`. */
 export async function sumTopics(turns: Turns, reports: Iterable<StatsReport>): Promise<(name: string, partitions: number) => TopicSummary> {
   const all = Iterator.from(reports).flatMap(({ summaries = [] }) => summaries);
   const byName = await groupInTurns(turns, all, ({ name }) => name);

@@ -30,7 +30,7 @@ export interface WalChoice {
   readonly expressFromBytesPerSecond: number | null;
 }
 
-/** Undefined: no broker has zone buckets. */
+/** Returns undefined if no broker has zone buckets. */
 export function sumZoneBucketCosts(reports: readonly CostReportFields[]): ZoneBucketCosts | undefined {
   if (reports.every(({ zoneBuckets }) => zoneBuckets === undefined)) return undefined;
   const spend = (kind: keyof ZoneBucketCosts, price: keyof ZoneBucketPriceFields, unit: number): Spent => {
@@ -54,7 +54,7 @@ export function sumZoneBucketCosts(reports: readonly CostReportFields[]): ZoneBu
   };
 }
 
-/** Undefined: nothing was produced, or the brokers are of an earlier release. */
+/** Returns undefined if nothing was produced, or the brokers are of an earlier release. */
 export function compareWals(reports: readonly CostReportFields[]): WalChoice | undefined {
   const dollarsPerMonth = { express: 0, peer: 0 };
   let autoDollarsPerMonth = 0;

@@ -63,14 +63,14 @@ export interface ZoneCosts {
   /** Each topic is priced as if no other topic were relayed. */
   readonly topics: readonly (Relaying & Pick<TopicZoneFields, "name" | "relay"> & { readonly advice: string })[];
   readonly allTopics: Relaying;
-  /** Without the topics that nothing was produced to. */
+  /** The advice omits the topics that nothing was produced to. */
   readonly producers: readonly ProducerAdvice[];
   readonly wal?: WalChoice;
-  /** Of the topics that are relayed now, in dollars a month. Absent: nothing was relayed. */
+  /** The costs and savings of the topics that are relayed now, in dollars a month. Absent if nothing was relayed. */
   readonly relayed?: { readonly parcels: number; readonly savedFees: number };
 }
 
-/** Undefined: the cluster has one zone, or none. */
+/** Returns undefined if the cluster has one zone, or none. */
 export function sumZoneCosts(allReports: readonly CostReportFields[]): ZoneCosts | undefined {
   const reports = allReports.filter((report): report is ZoneReport => report.zones !== undefined);
   const pairs = sumPairs(reports);
@@ -170,7 +170,7 @@ function addRelaying(left: Relaying, right: Relaying): Relaying {
   };
 }
 
-/** `together`: the mode that saves more for all topics than any topic saves alone. */
+/** `together` is the mode that saves more for all topics than any topic saves alone. */
 function advise(topic: Relaying & Pick<TopicZoneFields, "relay">, together: Mode | undefined): string {
   const { relay, savedDollarsPerMonth: saved } = topic;
   const paths = addPaths(topic.produced, topic.fetched);

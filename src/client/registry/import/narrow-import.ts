@@ -108,7 +108,9 @@ export function moveIntoTenant(source: RegistryCopy, target: readonly StoredVers
   };
 }
 
-/** For a team that is no tenant. The default context has no settings of its own, so each of its subjects gets them. */
+/**
+ * Narrows the import for a team that is not a tenant. The default context has no settings of its own, so each of its subjects gets them.
+ */
 export function keepBesideTenants(source: RegistryCopy, tenants: readonly string[]): ImportSource {
   const isAllowed = (subject: string): boolean => findTenant(subject, tenants) === undefined;
   const { versions, settings, conflicts, warnings } = select(source, isAllowed, (each) => {

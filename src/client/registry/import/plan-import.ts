@@ -136,7 +136,7 @@ function planVersions(source: ImportSource, target: RegistryCopy) {
   };
 }
 
-/** `staysInImport`: the source's roots have the mode IMPORT at the end. */
+/** With `staysInImport`, the source's roots have the mode IMPORT at the end. */
 export function planImport(source: ImportSource, target: RegistryCopy, staysInImport: boolean): ImportPlan {
   const plan = planVersions(source, target);
   const configs = new Map<string, JsonObject>();

@@ -91,7 +91,7 @@ export async function readSettings(
   scopes: readonly string[],
   progress: Progress,
 ): Promise<Map<string, Settings>> {
-  // Older registries answer for any subject with what it inherits, and some refuse to speak of modes.
+  // Older registries return the inherited settings for any subject, and some reject requests about modes.
   const inheritedConfig = await unlessRefused(registry.readConfig(NO_SUBJECT), 403);
   const hasModes = (await unlessRefused(registry.readMode(""), 405, 422)) !== undefined;
   const inheritedMode = hasModes ? await unlessRefused(registry.readMode(NO_SUBJECT), 403) : undefined;
