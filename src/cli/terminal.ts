@@ -12,7 +12,9 @@ const WRITE_TRIES = 100;
 
 let isStdoutLog = false;
 
-/** For a command that runs a broker. Its stdout is a log, and a line that is lost there neither stops it nor changes its exit code. */
+/**
+ * Call it in a command that runs a broker. Its stdout is a log, and a line that is lost there neither stops it nor changes its exit code.
+ */
 export function useStdoutAsLog(): void {
   isStdoutLog = true;
 }

@@ -48,7 +48,7 @@ const WARN_SKEW_MS = 2_000;
 const STORE_DEADLINE = { deadlineMs: 10_000 } as const;
 const AFTER_WRITE = { ...STORE_DEADLINE, waitsForKey: true } as const;
 
-/** `isRunning`: a process holds the device, so nothing is measured on it. `clusterId` is the bucket's, if that can be read. */
+/** `isRunning` says that a process holds the device, so nothing is measured on it. `clusterId` is the bucket's, if that can be read. */
 export async function checkDevice(
   config: Config,
   world: World,

@@ -29,7 +29,7 @@ export function judgeLifecycle(rules: readonly LifecycleRule[], prefix: string, 
   );
 }
 
-/** `what`: the short-lived objects that the bucket holds. `rules` is undefined if they cannot be read. */
+/** `what` are the short-lived objects that the bucket holds. `rules` is undefined if they cannot be read. */
 export function judgeVersioning(isVersioned: boolean, rules: readonly LifecycleRule[] | undefined, prefix: string, what: string): Check {
   if (!isVersioned) return ok("versioning", `deleted ${what} are not kept`);
   const ours = folderOf(prefix);

@@ -9,7 +9,7 @@ import { warn } from "../terminal.ts";
 export class StatusSource {
   get = (): LocalStatus => ({ problems: ["the broker is starting"] });
 
-  /** `isChild`: this is one of several brokers. A broker that cannot open the socket starts anyway. */
+  /** `isChild` says that this is one of several brokers. A broker that cannot open the socket starts anyway. */
   async serve(isChild: boolean): Promise<void> {
     const first = findStatusPath(readProcessEnvironment());
     if (first === undefined) return;

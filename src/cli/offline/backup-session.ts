@@ -18,7 +18,7 @@ const COLLECT_EVERY_MS = 250;
 const FULL_REMEDY = "add space or raise the quota, or delete old points with `weir backup prune URL --keep DURATION`";
 
 export interface BackupPlace {
-  /** In the syntax of `object.store`. */
+  /** The backup's URL, in the syntax of `object.store`. */
   readonly url: string;
   readonly profile: string | undefined;
   readonly bufferBytes: number | undefined;

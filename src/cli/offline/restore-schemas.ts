@@ -19,7 +19,7 @@ export interface SchemaTarget {
   readonly registry: RegistryClient;
   /** The stored name of the restored topic. */
   readonly topic: string;
-  /** True: an earlier command may have left subjects in the mode IMPORT. */
+  /** If true, an earlier command may have left subjects in the mode IMPORT. */
   readonly isRepeated: boolean;
 }
 

@@ -52,7 +52,7 @@ export interface BrokerSession {
   readonly client: KafkaClient;
   /** Undefined selects the brokers' own registry. */
   readonly registry: HttpRegistry | undefined;
-  /** Absent: the subcommand reads no client properties itself. */
+  /** Absent if the subcommand reads no client properties itself. */
   readonly properties?: OwnProperties | undefined;
   readonly output: OutputForm;
   /**

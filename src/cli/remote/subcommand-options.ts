@@ -25,7 +25,7 @@ export const collect = (value: string, previous: readonly string[]): readonly st
 
 export const withOutputOption = (command: Command): Command => command.option("--output <form>", "table or json", "table");
 
-/** For the subcommands that read a broker's configuration as `weir start` does. */
+/** Adds the options of the subcommands that read a broker's configuration as `weir start` does. */
 export function withConfigOptions(command: Command, whose = "a broker of the cluster"): Command {
   return command
     .option("--config <file>", `the properties file of ${whose}`)

@@ -215,7 +215,7 @@ function reportUndo({ warn, output }: BrokerSession, name: string, undo: Undo | 
   }
 }
 
-/** `total`: the new number of partitions, as in Kafka's tool. */
+/** `total` is the new number of partitions, as in Kafka's tool. */
 export async function addPartitions({ client, output, print }: BrokerSession, name: string, total: number): Promise<void> {
   await client.retrying(() => changes.growTopic(client, name, total));
   await print(output === "json" ? renderJson({ topic: name, partitions: total }) : `topic ${name} has ${total} partitions\n`);

@@ -4,7 +4,7 @@ import { parseEnvironmentFile, SERVICE } from "./packaged-service.ts";
 export interface ContextWorld {
   /** The standard output. Undefined: the program is missing, or has failed. */
   tryRun(command: readonly string[]): string | undefined;
-  /** Undefined: the file does not exist. Throws if it cannot be read. */
+  /** Returns undefined if the file does not exist. Throws if it cannot be read. */
   readFile(path: string): string | undefined;
 }
 
@@ -18,7 +18,7 @@ export interface ServiceContext {
 const PROPERTIES = "LoadState,User,Group,SupplementaryGroups,Environment,EnvironmentFiles,UnsetEnvironment";
 const ESCAPES: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
 
-/** Undefined: no systemd runs the unit here, as in a container. Throws if a file with variables cannot be read. */
+/** Returns undefined if no systemd runs the unit here, as in a container. Throws if a file with variables cannot be read. */
 export function tryReadServiceContext(world: ContextWorld): ServiceContext | undefined {
   const unit = world.tryRun(["systemctl", "show", SERVICE.unit, `--property=${PROPERTIES}`]) ?? "";
   const list = (name: string): string[] => [...unit.matchAll(new RegExp(`^${name}=(.+)$`, "gm"))].map(([, value = ""]) => value);

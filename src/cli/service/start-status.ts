@@ -30,7 +30,7 @@ export class StartStatus {
   readonly #reporter: ServiceReporter | undefined;
   #isStarting = true;
 
-  /** `isChild`: this is one of several brokers, which reports to their supervisor. */
+  /** `isChild` says that this is one of several brokers, which reports to their supervisor. */
   constructor(isChild: boolean) {
     const environment = readProcessEnvironment();
     const socket = environment.NOTIFY_SOCKET;

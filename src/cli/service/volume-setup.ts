@@ -18,7 +18,7 @@ export interface SetupArguments {
 export interface SetupWorld extends WalCommandWorld {
   readonly isRoot: boolean;
   run(command: readonly string[]): Promise<{ readonly exitCode: number; readonly stdout: string; readonly stderr: string }>;
-  /** Undefined: the file does not exist. */
+  /** Returns undefined if the file does not exist. */
   readFile(path: string): string | undefined;
   /** Replaces the file atomically, and creates its folder. */
   writeFile(path: string, text: string): void;

@@ -8,7 +8,7 @@ import { counted } from "../../output.ts";
 import { nameApplications } from "../client-text.ts";
 
 export interface TopicWriters {
-  /** The applications that have written in the last hour. Null: the server does not report them. */
+  /** The applications that have written in the last hour. Null if the server does not report them. */
   readonly writers: readonly Pick<Application, "principal" | "clientId" | "addresses">[] | null;
   /** The node ids of the brokers that have not reported all their writers. */
   readonly writersMissingFrom: readonly number[];

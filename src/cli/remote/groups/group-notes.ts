@@ -16,7 +16,7 @@ const MEMBER_ID_END = 8;
 export interface GroupNotes {
   readonly applications: readonly Application[];
   readonly findings: readonly Finding[];
-  /** Null: the coordinator does not report it. */
+  /** Null if the coordinator does not report it. */
   readonly history: GroupHistoryFields | null;
 }
 

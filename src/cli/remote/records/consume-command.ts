@@ -141,7 +141,7 @@ const listPlaces = (places: readonly string[]): string => listSome(places, 3, { 
 class RangeReader {
   /** Maps each partition to the offset after the last poll, including the transaction markers in it. */
   readonly reached = new Map<number, bigint>();
-  /** By partition: the offset that was next when the timeout ended the read. */
+  /** Maps each partition to the offset that was next when the timeout ended the read. */
   timedOutAt: ReadonlyMap<number, bigint> = new Map();
   readonly #session: BrokerSession;
   readonly #args: ConsumeArguments;
@@ -210,7 +210,7 @@ class RangeReader {
     return `${read}, ${left.toLocaleString("en-US")} offsets left`;
   }
 
-  /** `isLast`: the command ends now. */
+  /** `isLast` says that the command ends now. */
   #warnOfWaits({ heldAt }: Consumer, isLast: boolean): void {
     const nowMs = this.#session.client.options.clock.monotonicMs();
     const due: string[] = [];

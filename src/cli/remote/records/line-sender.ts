@@ -31,7 +31,7 @@ export class LineSender {
   readonly #stored: string;
   readonly #noun: string;
 
-  /** `noun`: what the numbers in `line` count. */
+  /** `noun` is what the numbers in `line` count. */
   constructor(producer: Pick<Producer, "send">, isAcknowledged: boolean, noun = "line") {
     this.#noun = noun;
     this.#producer = producer;

@@ -35,7 +35,7 @@ export interface Rendering {
   /** Whether records of internal topics and those that name a schema are shown as JSON. With "optional", a registry that fails causes only a warning. */
   readonly decoding: "needed" | "optional" | undefined;
   readonly decoders: Decoders;
-  /** Undefined: only the ids of the records name schemas. */
+  /** If undefined, only the ids in the records name schemas. */
   readonly decodeBySchema?: DecodeRecords | undefined;
   /** A record must match all of them. */
   readonly searches: readonly RecordSearch[];

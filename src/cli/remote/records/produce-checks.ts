@@ -42,7 +42,7 @@ export class ProduceChecks {
     this.#keys = placement.partitioner && { partitioner: placement.partitioner };
   }
 
-  /** For the keys that `check` has seen. It does not change within a command. */
+  /** The partitioner for the keys that `check` has seen. It does not change within a command. */
   get partitioner(): PartitionerName {
     return this.#keys?.partitioner ?? "murmur2";
   }

@@ -24,7 +24,10 @@ export interface InputArguments {
   readonly keepsTimestamps: boolean;
   /** The input is not text, and only a line feed ends a line. */
   readonly isRaw: boolean;
-  /** "latest": of the topic's subjects. "default": as `topic-schemas.ts` decides. Undefined: lines are written as they are. */
+  /**
+   * "latest" uses the latest versions of the topic's subjects. With "default", `topic-schemas.ts` decides. If undefined, lines are written
+   * as they are.
+   */
   readonly schemas: RecordSchemas | "latest" | "default" | undefined;
   /** A person types the lines. */
   readonly isTyped: boolean;

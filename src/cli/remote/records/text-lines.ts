@@ -14,9 +14,9 @@ export interface HeaderLayout {
 }
 
 export interface LineLayout {
-  /** Undefined: lines have no key. */
+  /** Undefined if lines have no key. */
   readonly keySeparator?: string | undefined;
-  /** Undefined: lines have no headers. */
+  /** Undefined if lines have no headers. */
   readonly headers?: HeaderLayout | undefined;
   /** A key, a value or a header's value that equals it is null. */
   readonly nullMarker?: string | undefined;

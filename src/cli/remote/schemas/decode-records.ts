@@ -14,7 +14,7 @@ export type DecodeRecords = (
   use: "shown" | "searched",
 ) => Promise<readonly (DecodedPart | undefined)[]>;
 
-/** `isDemanded`: a program expects JSON, so the failure of the registry or the decoder ends the command. */
+/** `isDemanded` says that a program expects JSON, so the failure of the registry or the decoder ends the command. */
 export function decodeWith(
   codec: Pick<RecordCodec, "decode">,
   topic: string,

@@ -14,7 +14,7 @@ type Field = Uint8Array | string | null;
 /** Whether the part is encoded already. */
 export type KeepsPart = (record: LineRecord, part: RecordPart) => boolean;
 
-/** `shared`: the headers that each record gets. */
+/** `shared` are the headers that each record gets. */
 export function namesSchema(record: LineRecord, part: RecordPart, shared: readonly Header[]): boolean {
   const bytes = record[part];
   return bytes !== null && splitSchemaId(part, bytes, [...shared, ...(record.headers ?? [])]) !== undefined;

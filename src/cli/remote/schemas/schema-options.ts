@@ -68,7 +68,7 @@ function readPart(part: RecordPart, flags: RecordSchemaFlags): PartSchema | unde
   return count === 0 ? undefined : { name, id: id === undefined ? undefined : Number(id), file, message };
 }
 
-/** Undefined: the options name no schema. Throws Trouble "usage". */
+/** Returns undefined if the options name no schema. Throws Trouble "usage". */
 export function readRecordSchemas(flags: RecordSchemaFlags, hasKeys: boolean): RecordSchemas | undefined {
   const [key, value] = [readPart("key", flags), readPart("value", flags)];
   if (key !== undefined && !hasKeys) throw usage("the key has a schema, and lines have no key", "add --key-separator");

@@ -35,14 +35,14 @@ async function listRegistered(session: BrokerSession, topic: string, parts: read
   return parts.filter((_, at) => found[at] !== undefined);
 }
 
-/** For `--schema`. Rejects with a Trouble. */
+/** Finds the schemas for `--schema`. Rejects with a Trouble. */
 export async function requireSchemas(session: BrokerSession, topic: string, parts: readonly RecordPart[]): Promise<RecordSchemas> {
   const registered = await listRegistered(session, topic, parts);
   if (registered.length > 0) return toLatestSchemas(topic, registered);
   throw usage(`the registry has no subject ${topic}-${parts.at(-1)}`, "name the schema with --value-schema, or leave out --schema");
 }
 
-/** Undefined: the registry is off, slow, or closed to this user. */
+/** Returns undefined if the registry is off, slow, or closed to this user. */
 export async function tryFindSchemas(
   session: BrokerSession,
   topic: string,

@@ -51,7 +51,7 @@ export async function showTable({ client, output, print, warn }: BrokerSession, 
   if (table.detail?.location?.startsWith("memory:")) warn(IN_MEMORY);
 }
 
-/** `brokerHost`: where this client has reached the broker that has answered. */
+/** `brokerHost` is where this client has reached the broker that has answered. */
 export function findConsoleUrl({ consoleUrl, listener: { host, port, hasTls } }: CatalogEndpoint, brokerHost: string): string {
   return consoleUrl ?? `${hasTls ? "https" : "http"}://${formatHostAndPort(host || brokerHost, port)}`;
 }
