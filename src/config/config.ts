@@ -7,7 +7,7 @@ import type { SettingName } from "./settings.ts";
 import type { TableConfig } from "./tables/table-config.ts";
 
 export interface ListenerConfig {
-  /** "PLAINTEXT", "EXTERNAL", ... */
+  /** The listener's name, such as "PLAINTEXT" or "EXTERNAL". */
   readonly name: string;
   readonly securityProtocol: SecurityProtocol;
   /** The host as written. "" means all interfaces. */

@@ -13,7 +13,10 @@ export const isMemoryMode = (config: Pick<Config, "listSources">): boolean => co
 export interface MemoryDefault {
   readonly key: SettingName;
   readonly value: string;
-  /** The setting that bounds it from below. If the user has set that one, Kafka's default stays, because `value` may be out of bounds. */
+  /**
+   * The setting that is the lower bound of this one. If the user has set that one, Kafka's default stays, because `value` may be out of
+   * bounds.
+   */
   readonly least?: SettingName;
 }
 

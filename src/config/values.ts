@@ -14,7 +14,7 @@ const INTEGER_RANGES: Readonly<Record<string, readonly [bigint, bigint]>> = {
 export interface SetValue {
   readonly value: string;
   readonly source: string;
-  /** It was read from a provider or from a file of secrets, so it may be a secret whatever its setting is. */
+  /** Whether the value was read from a provider or from a file of secrets, so it may be a secret whatever its setting is. */
   readonly isIndirect?: boolean;
 }
 

@@ -7,7 +7,7 @@ import type { Config, WalConfig } from "./config.ts";
 /** Opens the devices that WALs are stored on. */
 export interface WalOpener<Device> {
   openMemory(): Device;
-  /** `createSizeBytes`: a file that does not exist may be created with this size. */
+  /** With `createSizeBytes`, a missing file may be created with that size. */
   openPath(kind: "file" | "block", path: string, createSizeBytes?: number): Device;
 }
 

@@ -49,7 +49,7 @@ export function addJaasFile(given: Map<string, SetValue>, listeners: readonly Sa
   return [...new Set(idle)];
 }
 
-/** `known`: the sections that any listener looks for. */
+/** `known` are the sections that any listener looks for. */
 function addSection(given: Map<string, SetValue>, { name, mechanisms }: SaslListener, file: JaasFile, known: readonly string[]): string[] {
   const section = file.findSection(...sectionsOf(name));
   const isMisnamed = (other: string, entry: JaasEntry): boolean =>

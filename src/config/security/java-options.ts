@@ -48,7 +48,7 @@ export class JaasFile {
   readonly #properties: SystemProperties;
   readonly #sections: ReadonlyMap<string, readonly JaasEntry[]>;
 
-  /** `location`: a path or a `file:` URL, and what named it. Throws Trouble "config-bad-jaas". */
+  /** `location` is a path or a `file:` URL, and what named it. Throws Trouble "config-bad-jaas". */
   constructor(location: SetValue, properties: SystemProperties, files: ConfigFiles) {
     this.#path = location.value.replace(/^file:(\/\/(?=\/))?/, "");
     this.#source = location.source;

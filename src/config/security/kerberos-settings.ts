@@ -39,7 +39,7 @@ export function chooseServiceName(entry: JaasEntry | undefined, ofSetting: strin
   return ofEntry || ofSetting || undefined;
 }
 
-/** `jaas`: the listener's entry for GSSAPI. Throws Trouble "config-bad-jaas". */
+/** `jaas` is the listener's entry for GSSAPI. Throws Trouble "config-bad-jaas". */
 export function readKerberos(settings: SettingReader, jaas: string): KerberosConfig {
   const entry = parseJaasEntry(jaas);
   const refuse = (problem: string): never => {

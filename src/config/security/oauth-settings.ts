@@ -8,7 +8,7 @@ import type { SettingReader } from "./setting-reader.ts";
 export interface OAuthConfig {
   /** `https:`, `file:`, or `http:` on this machine. */
   readonly keysUrl: string;
-  /** For messages: without credentials, and without what a provider has given. */
+  /** The URL for messages, without credentials, and without any part that a provider has supplied. */
   readonly shownKeysUrl: string;
   /** Undefined accepts any issuer. */
   readonly issuer: string | undefined;

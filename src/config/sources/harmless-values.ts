@@ -37,7 +37,7 @@ export function findBrokerSetting(name: string): Setting | undefined {
   return SETTINGS.get(ofListener) ?? SETTINGS.get(ofListener.slice(ofListener.indexOf(".") + 1));
 }
 
-/** `isIndirect`: a provider or a file of secrets has given the value. */
+/** `isIndirect` says that a provider or a file of secrets has given the value. */
 export function showBrokerValue({ name, type, limits }: Setting, value: string, isIndirect = false): string {
   if (type === "password") return HIDDEN;
   if (!isFreeText(type) || limits.values !== undefined) return value;

@@ -15,7 +15,7 @@ export interface SortedVariables {
   readonly ignored: readonly EnvironmentSetting[];
 }
 
-/** `allKeys`: the keys of all sources. */
+/** `allKeys` are the keys of all sources. */
 export function sortVariables(
   variables: readonly EnvironmentSetting[],
   allKeys: readonly string[],

@@ -52,7 +52,7 @@ export function readFileSettings(file: PropertiesFile | undefined): readonly Giv
   });
 }
 
-/** `option`: "--override" or "--command-property". Throws Trouble with this `code`. */
+/** `option` is "--override" or "--command-property". Throws Trouble with this `code`. */
 export function readArgumentSettings(option: string, texts: readonly string[], code: string): readonly GivenValue[] {
   return texts.map((text, index) => {
     const place = `${option} number ${index + 1}`;

@@ -54,7 +54,7 @@ export function refuseMistypedKey({ key, value, subject, isVariable }: UnknownKe
   if (meant !== undefined) throw unknownKey(subject, `did you mean ${meant}?`);
 }
 
-/** For a broker that has TLS or SASL. Throws Trouble "config-unknown-key". */
+/** Applies to a broker that has TLS or SASL. Throws Trouble "config-unknown-key". */
 export function refuseUnknownSecurityKey({ key, value, subject }: UnknownKey, { hasTls, hasSasl }: ListenerPlan): void {
   // These switches do not exist, but the broker has the TLS or SASL that they ask for.
   if ((hasTls && /^ssl\.enabled?$/.test(key)) || (hasSasl && /^sasl\.enabled?$/.test(key))) return;

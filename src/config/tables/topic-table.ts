@@ -48,7 +48,7 @@ export function readTopicTable(topic: ConfiguredTopic): TopicTable | undefined {
   };
 }
 
-/** For keys or values without a schema id. `schema` is SUBJECT or SUBJECT:VERSION. Undefined: none is chosen. */
+/** Reads the schema for keys or values without a schema id. `schema` is SUBJECT or SUBJECT:VERSION. Returns undefined if none is chosen. */
 export function readSchemaChoice(
   configs: ConfiguredTopic["configs"],
   part: Part,

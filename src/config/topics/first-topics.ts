@@ -22,7 +22,7 @@ const ENTRY = /^([^:\s]+)(?::(\d{0,9}|-1)(?::(\d{0,4}|-1)(?::([a-z,]*))?)?)?((?:
 /** How compose files write a line break for a shell. */
 const SHELL_NEWLINE = /^\$+'\\n'$|^\\n$/;
 
-/** `separator`: each of its characters ends an entry, like a comma and a line break. If it is blank, spaces do. */
+/** Each character of `separator` ends an entry, like a comma and a line break. If it is blank, spaces do. */
 export function parseFirstTopics(text: string, separator: string): FirstTopics {
   const topics = new Map<string, FirstTopic>();
   const mistakes: string[] = [];
