@@ -9,7 +9,7 @@ export const SETTING_SUBJECTS: Subjects = {
   "Write-ahead log": "wal",
   "Object store": "object. upload. segment. merge. replaced. deleted. sweep.",
   "Memory and requests": "ring. request. block. catch. max.",
-  "Balancing and scaling": "broker. balance. scaling.",
+  "Balancing and scaling": "broker. machine. balance. scaling.",
   Zones: "zone.",
   "Topics at the start": "create.",
   "Console and HTTP API": "http. console. rest.proxy.",

@@ -130,7 +130,7 @@ export function makeSystemWorld(
     describeMachine,
     describeProcess: ({ wal }) => describeThisProcess(wal),
     neighbours: new SystemNeighbours(),
-    processor: new SystemProcessor(),
+    processor: new SystemProcessor(config.getNumber("machine.brokers")),
     profiler: new SystemProfiler(),
     routes: new SystemRoutes(readProcessEnvironment()),
     findCloud: () => tryFindCloud(config, { readTextFile: tryReadFile, connect: connectMetadataService, clock }),

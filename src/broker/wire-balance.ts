@@ -16,6 +16,7 @@ import type { VolumeWatch } from "../cluster/load/volume-watch.ts";
 import { WorkMeter } from "../cluster/load/work-meter.ts";
 import type { MoveQueue } from "../cluster/moves/move-queue.ts";
 import type { Config } from "../config/config.ts";
+import { readCapacity } from "../config/machine-share.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
@@ -55,14 +56,6 @@ export interface Balance {
   close(): void;
 }
 
-/** The work in bytes a second that one core does. */
-const CORE_CAPACITY = 250_000_000;
-/**
- * The number of cores that a broker can use. With more, the event loop is the bottleneck. For the same work, a cold read loads it the most
- * (docs/performance.md#throughput-and-cpu-time).
- */
-const USABLE_CORES = 2;
-
 export function wireBalance(inputs: BalanceInputs): Balance {
   const { config, world, metadata, peers, owned, volume, traffic, server, moves, admin, readBusyShare, getDoubt } = inputs;
   const { clock, logger, metrics, processor, onBug } = world;
@@ -82,9 +75,7 @@ export function wireBalance(inputs: BalanceInputs): Balance {
   });
   const watch = new HealthWatch({
     ...world,
-    statedCapacity: config.isSet("broker.capacity")
-      ? config.getNumber("broker.capacity")
-      : Math.round(CORE_CAPACITY * Math.min(USABLE_CORES, processor.readCores())),
+    statedCapacity: readCapacity(config, processor.readCores()),
     wal,
     admission: storage.admission,
     volume,

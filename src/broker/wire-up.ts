@@ -21,7 +21,7 @@ import { findPredecessor } from "../cluster/moves/arrival.ts";
 import { compareTokenKeys } from "../cluster/token-keys.ts";
 import type { Config } from "../config/config.ts";
 import { LiveConfig } from "../config/live-config.ts";
-import { readVolumeLimits } from "../config/volume-settings.ts";
+import { readVolumeLimits } from "../config/machine-share.ts";
 import { isMirror, usesPeers } from "../config/wal-kinds.ts";
 import { StopGate } from "../console/access/stop-gate.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";

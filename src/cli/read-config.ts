@@ -5,9 +5,11 @@ import { readProcessEnvironment } from "../base/system/process-environment.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 import { toShellWord } from "../base/text/shell-word.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
+import type { ConfigWarning } from "../config/config-warnings.ts";
 import { type ConfigInput, type LoadedConfig, loadConfig, overrideConfig, readCommandLine } from "../config/load-config.ts";
+import { listUndividedLimits } from "../config/machine-share.ts";
 import { readCoreLimit, readMemoryLimitBytes } from "../config/memory-limit.ts";
-import { type BrokerShare, type DeviceOwners, type Machine, shareAmongBrokers } from "../config/several-brokers.ts";
+import { type BrokerShare, type DeviceOwners, explainFewerBrokers, type Machine, shareAmongBrokers } from "../config/several-brokers.ts";
 import { SYSTEM_FILES } from "../config/sources/config-files.ts";
 import { readPropertiesFile } from "./properties-file.ts";
 
@@ -60,6 +62,12 @@ function readInput(options: StartOptions): ConfigInput {
 /** Returns each broker's own settings with `brokers=N`. The list is empty for a single broker. Throws a Trouble with exit code 2. */
 export function listBrokers(config: BrokerConfig, owners?: DeviceOwners): readonly BrokerShare[] {
   return shareAmongBrokers(config, readMachine(), owners);
+}
+
+/** Returns the warnings about how `count` brokers use this machine. */
+export function listMachineWarnings(config: BrokerConfig, count: number): readonly ConfigWarning[] {
+  const fewer = explainFewerBrokers(config, readMachine());
+  return [...(fewer === undefined ? [] : [{ message: fewer, names: ["brokers"] }]), ...listUndividedLimits(config, count)];
 }
 
 function readMachine(): Machine {

@@ -17,6 +17,7 @@ import { tryFindCloud } from "../cloud/find-cloud.ts";
 import { SharedAzureReads } from "../cloud/shared-azure-reads.ts";
 import { connectMetadataService, serveMetadata } from "../cloud/system-metadata-service.ts";
 import type { Config } from "../config/config.ts";
+import type { ConfigWarning } from "../config/config-warnings.ts";
 import type { BrokerShare } from "../config/several-brokers.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
 import { startBrokerProcess } from "../machine/broker-process.ts";
@@ -35,7 +36,7 @@ import { RecentLog } from "../telemetry/recent-log.ts";
 import type { LogLevel } from "../telemetry/telemetry.ts";
 import { StatusSource } from "./health/local-status.ts";
 import { followKeyStores, type Inheritance, inherit } from "./inheritance.ts";
-import { buildConfig, describeRestore, listBrokers, readBrokerConfig, type StartOptions } from "./read-config.ts";
+import { buildConfig, describeRestore, listBrokers, listMachineWarnings, readBrokerConfig, type StartOptions } from "./read-config.ts";
 import { resolveRack } from "./resolve-rack.ts";
 import { StartStatus } from "./service/start-status.ts";
 import { onStopSignal } from "./stop-signals.ts";
@@ -103,8 +104,10 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   };
   process.on("uncaughtException", endWithBug);
   process.on("unhandledRejection", endWithBug);
-  if (!isChild) for (const { message, names } of warnings) logger.warn("config.warning", message, { key: names.join(", ") });
+  const logWarning = ({ message, names }: ConfigWarning): void => logger.warn("config.warning", message, { key: names.join(", ") });
+  if (!isChild) warnings.forEach(logWarning);
   const brokers = listBrokers(config, await readDeviceOwners(config, () => makeSystemWorld(config, logger, endWithBug)));
+  listMachineWarnings(config, brokers.length).forEach(logWarning);
   if (brokers.length > 0) {
     const notices = shareNotices(config, logger);
     const shares = brokers.map((broker) => ({ ...broker, overrides: [...broker.overrides, ...notices.overrides] }));

@@ -27,7 +27,7 @@ import { readListenerSecurity, readTls } from "./security/listener-security.ts";
 import { readOidcSettings } from "./security/oidc-settings.ts";
 import type { SettingReader } from "./security/setting-reader.ts";
 import { SETTINGS, type SettingName } from "./settings.ts";
-import { parseObjectStore, parseWal, parseWalSides, splitWal } from "./storage-urls.ts";
+import { isDeviceList, parseObjectStore, parseWal, parseWalSides, splitWal } from "./storage-urls.ts";
 import { deriveWorkerCount, readTableConfig } from "./tables/read-table-config.ts";
 import type { TableConfig } from "./tables/table-config.ts";
 import { deriveTableStore } from "./tables/table-store.ts";
@@ -75,8 +75,10 @@ export class BrokerConfig implements Config {
   constructor(values: ReadonlyMap<string, SetValue>, memoryLimitBytes: number, hostName: string, cores = 1) {
     this.values = new Map(values);
     this.sources = new Map([...values].map(([name, { source }]) => [name, source]));
-    const workers = deriveWorkerCount(cores, memoryLimitBytes, this.getNumber("table.worker.memory.bytes"));
-    this.derived = { ...deriveMemoryDefaults(memoryLimitBytes), "table.workers": workers };
+    const brokerCount = this.getNumber("machine.brokers");
+    const memoryBytes = memoryLimitBytes / brokerCount;
+    const workers = deriveWorkerCount(cores / brokerCount, memoryBytes, this.getNumber("table.worker.memory.bytes"));
+    this.derived = { ...deriveMemoryDefaults(memoryBytes), "table.workers": workers };
     this.nodeId = this.resolveNodeId();
     this.rack = this.find("broker.rack") ?? undefined;
     const parsed = parseListeners({
@@ -98,8 +100,8 @@ export class BrokerConfig implements Config {
     readConnectSettings(this, this.sourceOf("console.connect.urls"));
     readOidcSettings(this, this.sourceOf("console.oidc.issuer"));
     this.peerListener = parsePeerListener(this.find("peer.listener"), this.sourceOf("peer.listener"), this.listeners);
-    const isSingle = parseBrokerCount(this.get("brokers"), this.sourceOf("brokers")) === 1;
     const { local, remote } = parseWalSides(this.get("wal"), this.sourceOf("wal"));
+    const isSingle = parseBrokerCount(this.get("brokers"), this.sourceOf("brokers")) === 1 && !isDeviceList(local);
     const [wal, ...otherWals] = (isSingle ? [local] : splitWal(local)).map((place) => parseWal(place, this.sourceOf("wal")));
     assert(wal !== undefined && otherWals.every(({ kind }) => kind === "block"), "only devices are listed");
     this.wal = wal;

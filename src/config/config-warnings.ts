@@ -66,7 +66,9 @@ export function listSecurityWarnings(config: BrokerConfig): readonly ConfigWarni
 export function listReplacedSettings(names: readonly string[]): readonly ConfigWarning[] {
   return names.flatMap((name) => {
     const setting = SETTINGS.get(name);
-    return setting?.meaning === "none" && setting.note !== "" ? [{ message: `${setting.note} Weir ignores`, names: [name] }] : [];
+    return setting?.meaning === "none" && setting.note !== ""
+      ? [{ message: `${setting.note} This setting has no effect`, names: [name] }]
+      : [];
   });
 }
 

@@ -15,6 +15,9 @@ const MEBIBYTE = 1024 ** 2;
 const GIBIBYTE = 1024 ** 3;
 export const PAGE_BYTES = 4096;
 
+/** The maximum of the setting `brokers`. */
+export const MOST_BROKERS = 64;
+
 export const DEFAULT_DECODER_TIMEOUT_MS = 2_000;
 export const DEFAULT_DECODER_MEMORY_BYTES = 512 * MEBIBYTE;
 

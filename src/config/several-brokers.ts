@@ -1,16 +1,16 @@
 /**
  * Derives each broker's configuration when one `weir start` runs several brokers (`brokers=N|auto`). Node ids and ports count up, each WAL
- * has a place of its own, and memory and cores are divided. Everything else is the same for all.
+ * has a place of its own, and `machine.brokers` makes each take its share of the machine (`machine-share.ts`). Everything else is the same
+ * for all.
  */
 
 import { formatHostAndPort } from "../base/ip-address.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import type { Config, HttpListenerConfig, ListenerConfig } from "./config.ts";
-import { deriveMemoryDefaults } from "./limits.ts";
+import { MOST_BROKERS } from "./limits.ts";
 import { listHttpListeners } from "./security/http-listeners.ts";
-import { listDevices, renderWalSides } from "./storage-urls.ts";
-import { deriveWorkerCount } from "./tables/read-table-config.ts";
-import { badValue, MOST_BROKERS, parseBrokerCount } from "./values.ts";
+import { isDeviceList, listDevices, parseWalSides, renderWalSides } from "./storage-urls.ts";
+import { badValue, parseBrokerCount } from "./values.ts";
 import { getWalKind } from "./wal-kinds.ts";
 
 export interface Machine {
@@ -21,29 +21,37 @@ export interface Machine {
 
 export interface BrokerShare {
   readonly nodeId: number;
+  /** The local part of its `wal`. */
+  readonly wal: string;
   /** Each entry is "KEY=VALUE". They override the configuration that they were derived from. */
   readonly overrides: readonly string[];
 }
 
-/** Maps each listed device to the node id in its header. */
+/** Maps each listed device, or the first file, to the node id in its header. */
 export type DeviceOwners = ReadonlyMap<string, number>;
 
-/** The cores for each broker with `auto`. A busy broker uses about four cores: event loop, compression, WAL and TLS. */
-const CORES_PER_BROKER = 4;
 /** The memory for each broker with `auto`. With less, a broker accepts only small batches (`limits.ts`). */
 const BYTES_PER_BROKER = 1024 ** 3;
 const LARGEST_PORT = 65535;
 
+/** `auto` and a list of devices need a supervisor even for one broker, because the machine may have had more. */
+export function isSupervised(config: Config): boolean {
+  return (
+    parseBrokerCount(config.get("brokers"), "the configuration") !== 1 ||
+    isDeviceList(parseWalSides(config.get("wal"), "the configuration").local)
+  );
+}
+
 /**
- * Returns one share for each broker. The list is empty for a single broker, which uses the configuration unchanged. `auto` has a share even
- * for one broker, because the cluster may have had more on a larger machine. Throws Trouble "config-bad-value".
+ * Returns one share for each broker. The list is empty for a single broker, which uses the configuration unchanged. Throws Trouble
+ * "config-bad-value".
  */
 export function shareAmongBrokers(config: BrokerConfig, machine: Machine, owners: DeviceOwners = new Map()): readonly BrokerShare[] {
   const asked = parseBrokerCount(config.get("brokers"), config.sourceOf("brokers"));
-  const count = asked === "auto" ? chooseCount(config, machine) : asked;
-  if (asked === 1) return [];
+  const count = asked === "auto" ? findLimits(config, machine)[0]!.count : asked;
+  if (!isSupervised(config)) return [];
   if (config.objectStore.keptIn === "memory") {
-    if (asked === "auto") return [];
+    if (asked === "auto" || asked === 1) return [];
     const store = `object.store=memory: (${config.sourceOf("object.store")})`;
     throw badValue(
       "brokers",
@@ -54,17 +62,14 @@ export function shareAmongBrokers(config: BrokerConfig, machine: Machine, owners
   }
   checkPorts(config, count);
   const wals = listWals(config, count, owners);
-  const memoryBytes = machine.memoryLimitBytes / count;
-  const workers = deriveWorkerCount(machine.cores / count, memoryBytes, config.table.workerMemoryBytes);
-  const divided = Object.entries({ ...deriveMemoryDefaults(memoryBytes), "table.workers": workers }).filter(
-    ([key]) => config.getStatic(key) === undefined,
-  );
+  const choosesIds = isNodeIdChosen(config) || hasChosenBefore(config, owners);
   return wals.map((wal, index) => {
     const nodeId = config.nodeId + index;
     const settings: readonly (readonly [string, string | number])[] = [
       ["brokers", 1],
       ["cluster.brokers", "many"],
-      ...(isNodeIdChosen(config) ? [] : [["node.id", nodeId] as const]),
+      ["machine.brokers", Math.max(count, config.getNumber("machine.brokers"))],
+      ...(choosesIds ? [] : [["node.id", nodeId] as const]),
       ...(config.isSet("broker.id") ? [["broker.id", nodeId] as const] : []),
       ["wal", renderWalSides({ local: wal, remote: config.walRemote }, config.get("wal"))],
       ["listeners", renderListeners(config.listeners, index)],
@@ -76,24 +81,51 @@ export function shareAmongBrokers(config: BrokerConfig, machine: Machine, owners
         ? []
         : [["schema.registry.listener", renderHttpListener(config.registryListener, index)] as const]),
       ...(config.isSet("peer.listener") ? [["peer.listener", renderPlace(config.peerListener, index)] as const] : []),
-      ...divided,
     ];
-    return { nodeId, overrides: settings.map(([key, value]) => `${key}=${value}`) };
+    return { nodeId, wal, overrides: settings.map(([key, value]) => `${key}=${value}`) };
   });
 }
 
 /** The machines of one cluster share a configuration, so each broker with a remote WAL replica chooses its id. */
 export function isNodeIdChosen(config: Config): boolean {
-  return config.walRemote !== undefined && !config.isSet("node.id") && !config.isSet("broker.id");
+  return config.walRemote !== undefined && !isNodeIdGiven(config);
 }
 
-/** Chooses the number of brokers for `auto`. It is never more than the number of devices. */
-function chooseCount(config: BrokerConfig, { cores, memoryLimitBytes }: Machine): number {
-  const devices = getWalKind(config.wal).deriveForBroker(0) === undefined ? listDevices(config).length : MOST_BROKERS;
-  return Math.max(
-    1,
-    Math.min(Math.floor(cores / CORES_PER_BROKER), Math.floor(memoryLimitBytes / BYTES_PER_BROKER), devices, MOST_BROKERS),
-  );
+/** A single broker with `cluster.brokers=many` has chosen its id, such as 7. The brokers that are added to its machine must choose too. */
+function hasChosenBefore(config: Config, owners: DeviceOwners): boolean {
+  const isShared = config.getStatic("cluster.brokers") === "many";
+  return isShared && !isNodeIdGiven(config) && owners.size > 0 && ![...owners.values()].includes(config.nodeId);
+}
+
+const isNodeIdGiven = (config: Config): boolean => config.isSet("node.id") || config.isSet("broker.id");
+
+/** Says why `brokers=auto` starts fewer brokers than the machine has cores for. Returns undefined if it does not. */
+export function explainFewerBrokers(config: BrokerConfig, machine: Machine): string | undefined {
+  if (config.get("brokers") !== "auto") return undefined;
+  const limits = findLimits(config, machine);
+  const [lowest, ofCores] = [limits[0]!, limits.find(({ reason }) => reason === undefined)!];
+  if (lowest.count >= ofCores.count) return undefined;
+  return `brokers=auto starts ${lowest.count} instead of the ${ofCores.count} brokers that ${machine.cores} cores could run, because ${lowest.reason}`;
+}
+
+/** Lists what limits the number of brokers for `auto`, the lowest limit first. That of the cores has no reason. */
+function findLimits(config: BrokerConfig, { cores, memoryLimitBytes }: Machine): readonly { count: number; reason?: string }[] {
+  const needsDevices = getWalKind(config.wal).deriveForBroker(0) === undefined;
+  const gibibytes = memoryLimitBytes / BYTES_PER_BROKER;
+  const limits = [
+    { count: cores / config.getNumber("broker.cores") },
+    config.objectStore.keptIn === "memory" && { count: 1, reason: "several processes cannot share an object store in memory" },
+    needsDevices && {
+      count: listDevices(config).length,
+      reason: "each needs a device of its own; list more in `wal`, as in block:/dev/nvme1n1,/dev/nvme2n1, or use a file",
+    },
+    { count: gibibytes, reason: `each needs 1 GiB of memory, and the limit is ${gibibytes.toFixed(1)} GiB` },
+    { count: MOST_BROKERS, reason: "that is the maximum" },
+  ];
+  return limits
+    .filter((limit) => limit !== false)
+    .map((limit) => ({ ...limit, count: Math.max(1, Math.floor(limit.count)) }))
+    .sort((left, right) => left.count - right.count);
 }
 
 function listWals(config: BrokerConfig, count: number, owners: DeviceOwners): readonly string[] {

@@ -75,6 +75,11 @@ export function splitWal(text: string): readonly string[] {
   return devices.length === 0 ? [value] : devices.map((device) => `block:${device}`);
 }
 
+/** Whether the local part of `wal` is a list even for a single broker, whose device may have a comma in its name. */
+export function isDeviceList(local: string): boolean {
+  return /^\s*block:.*,\s*\/dev\//.test(local);
+}
+
 /** The local parts of a value of `wal` that has been checked. */
 export function listDevices(config: Pick<Config, "get">): readonly string[] {
   return splitWal(parseWalSides(config.get("wal"), "the configuration").local);

@@ -2,6 +2,7 @@
 import { hideSecrets } from "../base/hide-secrets.ts";
 import { mistake, type Trouble } from "../base/trouble.ts";
 import { parseAmount, parseSettingValue } from "../base/units.ts";
+import { MOST_BROKERS } from "./limits.ts";
 import type { Setting } from "./setting.ts";
 
 const INTEGER_RANGES: Readonly<Record<string, readonly [bigint, bigint]>> = {
@@ -124,8 +125,6 @@ export function describeExpected(setting: Setting): string {
 export function isLoopbackHost(host: string): boolean {
   return /^(localhost|127\.\d+\.\d+\.\d+|\[?::1\]?)$/i.test(host);
 }
-
-export const MOST_BROKERS = 64;
 
 /** Throws Trouble "config-bad-value". */
 export function parseBrokerCount(text: string, source: string): number | "auto" {

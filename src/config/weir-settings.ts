@@ -1,6 +1,6 @@
 /** The settings that Kafka does not have. `settings.ts` joins them with Kafka's. */
 
-import { DEFAULT_DECODER_MEMORY_BYTES, DEFAULT_DECODER_TIMEOUT_MS } from "./limits.ts";
+import { DEFAULT_DECODER_MEMORY_BYTES, DEFAULT_DECODER_TIMEOUT_MS, MOST_BROKERS } from "./limits.ts";
 import { REST_PROXY_SETTING } from "./rest-proxy-setting.ts";
 import { type GroupSetting, ours } from "./setting.ts";
 import { TABLE_SETTINGS } from "./tables/table-settings.ts";
@@ -264,7 +264,37 @@ export const WEIR_SETTINGS = [
     "brokers",
     "string",
     "1",
-    "Number of brokers that `weir start` runs on this machine, each as a process of its own (see docs/one-machine.md). `auto`: one for every 4 CPU cores and 1 GiB of memory, but not more than `wal` names devices. More than one implies `cluster.brokers=many`. Their ports count up, so the ranges of two listeners must not overlap. A size that is set applies to each broker.",
+    "Number of brokers that `weir start` runs on this machine, each as a process of its own (see docs/one-machine.md). `auto`: one for every `broker.cores` cores and 1 GiB of memory, but not more than `wal` names devices. More than one implies `cluster.brokers=many`. Their ports count up, so the ranges of two listeners must not overlap. They divide the memory, the cores and the `machine.*` limits. Any other size that is set applies to each broker.",
+  ),
+  ours("broker.cores", "int", "4", "With `brokers=auto`, the CPU cores for each broker. Set 2 to use the whole machine.", {
+    min: 1,
+    max: 1024,
+  }),
+  ours(
+    "machine.brokers",
+    "int",
+    "1",
+    "Number of brokers that divide this machine's memory, cores and `machine.*` limits. `brokers` sets it. Set it yourself only for brokers that you start separately, outside of containers.",
+    { min: 1, max: MOST_BROKERS },
+    "low",
+  ),
+  ours(
+    "machine.capacity",
+    "size",
+    null,
+    "The load in bytes a second that this machine's network can carry. Set a third of the bandwidth that the machine sustains. Its brokers divide it, and none counts with more than `broker.capacity`. Default: no limit.",
+    { min: 100_000 },
+  ),
+  ours("machine.volume.iops", "int", null, "As `wal.volume.iops`, for all brokers of this machine together. They divide it.", {
+    min: 100,
+    max: 10_000_000,
+  }),
+  ours(
+    "machine.volume.bytes.per.second",
+    "size",
+    null,
+    "As `wal.volume.bytes.per.second`, for all brokers of this machine together. They divide it.",
+    { min: MEBIBYTE, max: 1024 * 1024 * MEBIBYTE },
   ),
   ours(
     "cluster.id",
@@ -361,7 +391,7 @@ export const WEIR_SETTINGS = [
     "merge.bytes.per.second",
     "size",
     "104857600",
-    "Merging and log compaction together read and write at most this much, on average. If it is not set, six times the broker's rate of uploads is added to the default. A value that is set is a fixed limit. It must exceed twice the rate at which compressed records arrive, plus four times that of compacted topics.",
+    "Merging and log compaction together read and write at most this much, on average. If it is not set, the brokers of a machine divide the default, and six times the broker's rate of uploads is added. A value that is set is a fixed limit. It must exceed twice the rate at which compressed records arrive, plus four times that of compacted topics.",
     { min: 64 * 1024 },
   ),
   ours(
@@ -453,7 +483,7 @@ export const WEIR_SETTINGS = [
     "broker.capacity",
     "size",
     null,
-    "The load in bytes a second that this broker can handle. The balancer and the metrics for autoscalers compare its load with it. The default is 250000000 for each core, and at most 500000000. It does not consider the network. Set at most a third of the bandwidth that the machine sustains.",
+    "The load in bytes a second that this broker can handle. The balancer and the metrics for autoscalers compare its load with it. The default is 250000000 for each of the broker's cores, and at most 500000000. It does not consider the network, which `machine.capacity` describes.",
     { min: 100_000 },
   ),
   ours("balance.pin.ms", "long", "86400000", "How long the balancer leaves a partition where an operator has moved it.", {

@@ -7,19 +7,26 @@ import { readCoreLimit } from "../config/memory-limit.ts";
 const TICK_MS = 10;
 
 export interface Processor {
-  /** Returns the number of cores that the process may use, which can be a fraction. */
+  /** Returns this broker's share of the cores that the process may use, which can be a fraction. */
   readCores(): number;
   /** Returns how long the event loop has run or waited for a core, or NaN if the kernel does not report it. */
   readBusyMs(): number;
   /** Processor time of all threads of this process. */
   readUsedMs(): number;
-  /** Returns the total idle time of the cores that this process may run on, or NaN if the kernel does not report it. */
+  /** Returns this broker's share of the idle time of the cores that it may run on, or NaN if the kernel does not report it. */
   readIdleMs(): number;
 }
 
 export class SystemProcessor implements Processor {
+  readonly #brokerCount: number;
+
+  /** `brokerCount` is the value of `machine.brokers`. */
+  constructor(brokerCount = 1) {
+    this.#brokerCount = brokerCount;
+  }
+
   readCores(): number {
-    return readCoreLimit(tryReadFile, availableParallelism());
+    return readCoreLimit(tryReadFile, availableParallelism()) / this.#brokerCount;
   }
 
   /** CPU time alone would hide a loop that a quota or a neighbour holds back. */
@@ -35,7 +42,7 @@ export class SystemProcessor implements Processor {
   }
 
   readIdleMs(): number {
-    return sumIdleMs(tryReadFile("/proc/stat") ?? "", tryReadFile("/proc/self/status") ?? "");
+    return sumIdleMs(tryReadFile("/proc/stat") ?? "", tryReadFile("/proc/self/status") ?? "") / this.#brokerCount;
   }
 }
 

@@ -42,7 +42,7 @@ export class MergeLimit {
     const bytesPerSecond = config.getNumber("merge.bytes.per.second");
     if (config.isSet("merge.bytes.per.second")) return bytesPerSecond;
     this.#updateAverage();
-    return bytesPerSecond + Math.round(MOVED_PER_UPLOADED_BYTE * this.#uploadedBytesPerSecond);
+    return Math.round(bytesPerSecond / config.getNumber("machine.brokers") + MOVED_PER_UPLOADED_BYTE * this.#uploadedBytesPerSecond);
   }
 
   /** The bytes since the last call count as if they had arrived at an even rate. */

@@ -6,7 +6,7 @@
 import { keepTrouble, Trouble } from "../../base/trouble.ts";
 import { withDeadline } from "../../base/waits/deadline.ts";
 import type { Config } from "../../config/config.ts";
-import { type DeviceOwners, isNodeIdChosen } from "../../config/several-brokers.ts";
+import { type DeviceOwners, isNodeIdChosen, isSupervised } from "../../config/several-brokers.ts";
 import { listDevices, parseWal } from "../../config/storage-urls.ts";
 import { getWalKind, tryWalKindAt } from "../../config/wal-kinds.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
@@ -102,12 +102,12 @@ export async function peekHeader(world: SearchWorld, place: string): Promise<Wal
 }
 
 /**
- * Reads which node id owns each device, for `brokers=N` with a list of devices. Brokers that choose their ids take them from any device, so
- * the result is empty for those.
+ * Reads which node id owns each listed device, or the first file, for `brokers=N`. Brokers that choose their ids take them from any device,
+ * so the result is empty for those.
  */
 export async function readDeviceOwners(config: Config, getWorld: () => SearchWorld): Promise<DeviceOwners> {
   const devices = listDevices(config);
-  if (devices.length < 2 || isNodeIdChosen(config)) return new Map();
+  if (!isSupervised(config) || getWalKind(config.wal).path === undefined || isNodeIdChosen(config)) return new Map();
   const world = getWorld();
   const read = async (device: string): Promise<(readonly [string, number])[]> => {
     const header = await peekHeader(world, device);

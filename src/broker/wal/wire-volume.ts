@@ -1,7 +1,7 @@
 /** Constructs the comparison of this broker's volume with those of the other brokers. */
 import { VolumeWatch } from "../../cluster/load/volume-watch.ts";
 import type { Config } from "../../config/config.ts";
-import { readVolumeLimits } from "../../config/volume-settings.ts";
+import { readVolumeLimits } from "../../config/machine-share.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { GP3_BASELINE } from "../../flow/volume/allowance.ts";
 import { listServing } from "../../metadata/broker-status.ts";
@@ -27,7 +27,8 @@ export function wireVolume({ config, world, metadata, peers, hangs, owned: { wal
   return watch;
 }
 
-/** Returns the volume's throughput in bytes a second. The default is that of a gp3 volume. */
+/** Returns this broker's share of the volume's throughput in bytes a second. The default is that of a gp3 volume. */
 export function getVolumeThroughput(config: Config): number {
-  return readVolumeLimits(config)?.bytesPerSecond ?? GP3_BASELINE.bytes;
+  const { bytesPerSecond, walCount = 1 } = readVolumeLimits(config) ?? {};
+  return bytesPerSecond ?? GP3_BASELINE.bytes / walCount;
 }

@@ -12,7 +12,7 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import { WAL_WRITE_DEPTH } from "../../broker/system-world.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
-import { readVolumeLimits } from "../../config/volume-settings.ts";
+import { readVolumeLimits } from "../../config/machine-share.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { findMemoryAt, isOnHiddenLayer } from "../../machine/memory-storage.ts";
 import { findClusterId, remainsTrouble } from "../../metadata/log/cluster-id.ts";

@@ -10,6 +10,7 @@
  *   the load needs.
  * - If the volume throttles anyway, the rate that it delivered may be its limit (`stall-watch.ts`, `throttle-detector.ts`). A trial of a
  *   few seconds confirms or rejects that (`volume-limit.ts`, `limit-trial.ts`).
+ * - Brokers whose WAL files share a volume divide what is assumed of it. With four files, each WAL usually makes 375 small writes a second.
  *
  * The budget only delays operations. Ordering and durability do not depend on it.
  */
@@ -74,6 +75,8 @@ const READ_MS = 2;
 export interface StatedVolumeLimits {
   readonly iops?: number | undefined;
   readonly bytesPerSecond?: number | undefined;
+  /** The number of brokers whose WAL files are on the volume. They divide the limits that are assumed. The default is 1. */
+  readonly walCount?: number | undefined;
 }
 
 export interface VolumeBudgetOptions {
@@ -120,9 +123,12 @@ export class VolumeBudget {
   constructor(options: VolumeBudgetOptions) {
     const { stated, clock, logger, metrics } = options;
     this.#clock = clock;
-    this.#operations = new VolumeLimit({ stated: stated.iops, assumed: GP3_BASELINE.operations, lowest: LOWEST.operations });
-    this.#bytes = new VolumeLimit({ stated: stated.bytesPerSecond, assumed: GP3_BASELINE.bytes, lowest: LOWEST.bytes });
-    this.#pace = new WritePace(Math.max(USUAL_WRITES_PER_SECOND, (stated.iops ?? 0) * WRITE_SHARE));
+    const { iops, bytesPerSecond, walCount = 1 } = stated;
+    const [assumedIops, assumedBytes] = [GP3_BASELINE.operations / walCount, GP3_BASELINE.bytes / walCount];
+    this.#operations = new VolumeLimit({ stated: iops, assumed: assumedIops, lowest: LOWEST.operations / walCount });
+    this.#bytes = new VolumeLimit({ stated: bytesPerSecond, assumed: assumedBytes, lowest: LOWEST.bytes / walCount });
+    const usualPerSecond = Math.min(USUAL_WRITES_PER_SECOND, Math.max(FEWEST_WRITES_PER_SECOND, assumedIops * WRITE_SHARE));
+    this.#pace = new WritePace(Math.max(usualPerSecond, (iops ?? 0) * WRITE_SHARE));
     this.#stalls = new StallWatch(clock);
     this.#report = new VolumeReport({ clock, logger, metrics, operations: this.#operations, bytes: this.#bytes });
     this.#reads = new ReadQueue({

@@ -296,7 +296,7 @@ describe("files of other versions and with plug-ins", () => {
           "zookeeper.connect",
         ],
       },
-      { message: "Records are stored where `wal` and `object.store` say. Weir ignores", names: ["log.dirs"] },
+      { message: "Records are stored where `wal` and `object.store` say. This setting has no effect", names: ["log.dirs"] },
     ]);
   });
 

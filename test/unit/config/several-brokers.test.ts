@@ -2,7 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { Trouble } from "../../../src/base/trouble.ts";
 import { loadConfig } from "../../../src/config/load-config.ts";
-import { type Machine, shareAmongBrokers } from "../../../src/config/several-brokers.ts";
+import { listUndividedLimits, readCapacity, readVolumeLimits } from "../../../src/config/machine-share.ts";
+import { explainFewerBrokers, type Machine, shareAmongBrokers } from "../../../src/config/several-brokers.ts";
 
 const GIBIBYTE = 1024 ** 3;
 const MACHINE: Machine = { cores: 16, memoryLimitBytes: 12 * GIBIBYTE };
@@ -79,6 +80,8 @@ describe("brokers=N", () => {
       expect(config.ringCapacityBytes).toBe(alone.ringCapacityBytes);
       expect(config.catchUpMemoryBytes).toBe(alone.catchUpMemoryBytes);
       expect(config.blockCacheBytes).toBe(64 * 1024 ** 2);
+      // A size that is set would switch off the early uploads, which keep a takeover short.
+      expect(config.isSet("upload.size.bytes")).toBe(false);
     }
   });
 
@@ -90,10 +93,60 @@ describe("brokers=N", () => {
     ]);
   });
 
+  test("a list of devices also works with one broker", () => {
+    expect(configsOf(["brokers=1", "wal=mirror:block:/dev/a,/dev/b,auto:"]).map(({ wal }) => wal)).toEqual([
+      { kind: "block", path: "/dev/a" },
+    ]);
+  });
+
+  test("brokers that join one with a chosen id choose theirs", () => {
+    const idsOf = (firstId: number, ...overrides: string[]) =>
+      shareAmongBrokers(load(["brokers=2", "wal=file:/wal", ...overrides]), MACHINE, new Map([["file:/wal", firstId]])).map((share) =>
+        share.overrides.find((override) => override.startsWith("node.id=")),
+      );
+    expect(idsOf(7, "cluster.brokers=many")).toEqual([undefined, undefined]);
+    expect(idsOf(1, "cluster.brokers=many")).toEqual(["node.id=1", "node.id=2"]);
+    expect(idsOf(7, "cluster.brokers=many", "node.id=7")).toEqual(["node.id=7", "node.id=8"]);
+  });
+
+  test("the limits of the machine are divided, and those of a broker are not", () => {
+    const capacity = (cores: number, ...overrides: string[]) => readCapacity(configsOf(["brokers=4", ...overrides])[3]!, cores);
+    expect(capacity(4, "machine.capacity=800000000")).toBe(200e6);
+    expect(capacity(0.5, "machine.capacity=800000000")).toBe(125e6);
+    expect(capacity(4, "machine.capacity=800000000", "broker.capacity=150000000")).toBe(150e6);
+    expect(capacity(4, "broker.capacity=800000000")).toBe(800e6);
+    const volume = (...overrides: string[]) => readVolumeLimits(configsOf(["brokers=2", ...overrides])[1]!);
+    expect(volume("machine.volume.iops=6000", "wal.volume.bytes.per.second=2000000")).toEqual({
+      iops: 3000,
+      bytesPerSecond: 2e6,
+      walCount: 2,
+    });
+    expect(volume("wal=block:/dev/a,/dev/b")).toEqual({ iops: undefined, bytesPerSecond: undefined, walCount: 1 });
+  });
+
+  test("a limit that each broker applies in full gets a warning", () => {
+    const warned = (count: number, ...overrides: string[]) => listUndividedLimits(load(overrides), count).flatMap(({ names }) => names);
+    const limits = ["broker.capacity=1000000", "wal.volume.iops=3000"];
+    expect(warned(2, ...limits)).toEqual(["broker.capacity", "wal.volume.iops"]);
+    expect(warned(2, ...limits, "wal=block:/dev/a", "machine.capacity=1000000")).toEqual([]);
+    expect(warned(1, ...limits)).toEqual([]);
+  });
+
+  test("auto says why it starts fewer", () => {
+    const explain = (machine: Partial<Machine>, ...overrides: string[]) =>
+      explainFewerBrokers(load(["brokers=auto", ...overrides]), { ...MACHINE, ...machine });
+    expect(explain({})).toBeUndefined();
+    expect(explain({ cores: 2 }, "wal=block:/dev/a")).toBeUndefined();
+    expect(explain({}, "wal=block:/dev/a")).toMatch(/starts 1 instead of the 4 brokers .* each needs a device/);
+    expect(explain({ memoryLimitBytes: 2.5 * GIBIBYTE }, "broker.cores=2")).toMatch(/starts 2 instead of the 8 .* limit is 2.5 GiB/);
+    expect(explain({}, "object.store=memory:")).toMatch(/starts 1 .* in memory/);
+  });
+
   test("auto: by cores, memory and devices", () => {
     const count = (machine: Partial<Machine>, ...overrides: string[]): number =>
       configsOf(["brokers=auto", ...overrides], { ...MACHINE, ...machine }).length;
     expect(count({})).toBe(4);
+    expect(count({}, "broker.cores=2")).toBe(8);
     expect(count({ cores: 2 })).toBe(1);
     expect(count({ memoryLimitBytes: 2.5 * GIBIBYTE })).toBe(2);
     expect(count({}, "wal=block:/dev/a,/dev/b")).toBe(2);

@@ -34,6 +34,10 @@ describe("the default limit", () => {
     expect(await makeModel().run(5, times * CAPACITY)).toBe(0);
   });
 
+  test("is divided among the brokers of a machine", () => {
+    expect(makeModel(["machine.brokers=4"]).limit.getBytesPerSecond()).toBe(makeModel().limit.getBytesPerSecond() / 4);
+  });
+
   test("allows for log compaction of all uploads too", async () => {
     expect(await makeModel().run(90, CAPACITY, 6)).toBe(0);
   });

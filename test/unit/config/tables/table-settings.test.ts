@@ -42,11 +42,11 @@ describe("the broker's settings", () => {
   test("workers take half of the cores and a quarter of the memory, also of each of several brokers", () => {
     const count = (cores: number, gibibytes: number) => load([], cores, gibibytes * GIBIBYTE).table.workers;
     expect([count(16, 64), count(16, 4), count(0.5, 64), count(16, 0.5), count(5, 64)]).toEqual([8, 2, 1, 1, 2]);
-    const share = (...more: string[]) =>
-      shareAmongBrokers(load(["brokers=2", ...more]), { cores: 16, memoryLimitBytes: 64 * GIBIBYTE })[1]!.overrides.filter((override) =>
-        override.startsWith("table."),
-      );
-    expect([share(), share("table.workers=7")]).toEqual([["table.workers=4"], []]);
+    const share = (...more: string[]) => {
+      const { overrides } = shareAmongBrokers(load(["brokers=2", ...more]), { cores: 16, memoryLimitBytes: 64 * GIBIBYTE })[1]!;
+      return load([...more, ...overrides], 16, 64 * GIBIBYTE).table.workers;
+    };
+    expect([share(), share("table.workers=7")]).toEqual([4, 7]);
   });
 
   test("an outside catalog", () => {

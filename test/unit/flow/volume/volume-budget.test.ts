@@ -25,6 +25,15 @@ describe("without any setting", () => {
     });
   }
 
+  test("one of four WALs on a volume keeps to a quarter of its IOPS, with the replica of another", async () => {
+    const rig = await VolumeRig.open({ ...GP3, iops: 750 }, { walCount: 4 });
+    rig.holdCopy(250, 8192);
+    const { p99, peakIops } = await rig.run(3, SMALL);
+    expect(p99).toBeLessThan(5);
+    expect(peakIops).toBeLessThan(750);
+    expect(volumeEvents(rig)).toEqual([]);
+  });
+
   test("load that catches up after pauses of the process is not taken for clients that wait", async () => {
     const rig = await VolumeRig.open({ pausesPerSecond: 5 });
     expect((await rig.run(20, { bytes: 1000, perSecond: 1300, isRandom: true })).peakIops).toBeLessThan(950);

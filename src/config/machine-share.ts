@@ -1,0 +1,67 @@
+/**
+ * One broker's share of the limits that are stated for its machine. The brokers of a machine (`machine.brokers`) get equal shares. For
+ * example, with `machine.capacity=800000000` and four brokers, each counts with at most 200 MB/s.
+ *
+ * Memory is divided in `broker-config.ts`, and cores in `machine/processor.ts`.
+ */
+import type { StatedVolumeLimits } from "../flow/volume/volume-budget.ts";
+import type { Config } from "./config.ts";
+import type { ConfigWarning } from "./config-warnings.ts";
+import type { SettingName } from "./settings.ts";
+import { getWalKind } from "./wal-kinds.ts";
+
+type Settings = Pick<Config, "isSet" | "getNumber">;
+
+/** The limits that can be stated for one broker, and their counterparts for the machine. */
+const MACHINE_SETTINGS = {
+  "broker.capacity": "machine.capacity",
+  "wal.volume.iops": "machine.volume.iops",
+  "wal.volume.bytes.per.second": "machine.volume.bytes.per.second",
+} as const satisfies Partial<Record<SettingName, SettingName>>;
+
+type Limit = keyof typeof MACHINE_SETTINGS;
+
+/** The work in bytes a second that one core does. */
+const CORE_CAPACITY = 250_000_000;
+/**
+ * The number of cores that a broker can use. With more, the event loop is the bottleneck. For the same work, a cold read loads it the most
+ * (docs/performance.md#throughput-and-cpu-time).
+ */
+const USABLE_CORES = 2;
+
+/** Returns the work in bytes a second at which the broker counts as full. `cores` is its share of the machine's. */
+export function readCapacity(config: Settings, cores: number): number {
+  return readLimit(config, "broker.capacity", Math.round(CORE_CAPACITY * Math.min(USABLE_CORES, cores)));
+}
+
+/** Returns undefined for a WAL in memory without stated limits, which has no rate limiter. */
+export function readVolumeLimits(config: Settings & Pick<Config, "wal">): StatedVolumeLimits | undefined {
+  const read = (name: Limit): number | undefined => {
+    const limit = readLimit(config, name, Number.POSITIVE_INFINITY);
+    return Number.isFinite(limit) ? limit : undefined;
+  };
+  const [iops, bytesPerSecond] = [read("wal.volume.iops"), read("wal.volume.bytes.per.second")];
+  const { path, filePath } = getWalKind(config.wal);
+  if (path === undefined && (iops ?? bytesPerSecond) === undefined) return undefined;
+  // The WAL files of a machine are in one folder.
+  return { iops, bytesPerSecond, walCount: filePath === undefined ? 1 : config.getNumber("machine.brokers") };
+}
+
+/** Warns of limits that look like the machine's, but that each of its `brokerCount` brokers applies in full. */
+export function listUndividedLimits(config: Settings & Pick<Config, "wal">, brokerCount: number): readonly ConfigWarning[] {
+  const sharesVolume = getWalKind(config.wal).filePath !== undefined;
+  return (Object.keys(MACHINE_SETTINGS) as Limit[])
+    .filter((name) => brokerCount > 1 && (name === "broker.capacity" || sharesVolume))
+    .filter((name) => config.isSet(name) && !config.isSet(MACHINE_SETTINGS[name]))
+    .map((name) => ({
+      message: `${name} applies to each of the ${brokerCount} brokers; if it describes the whole machine, set ${MACHINE_SETTINGS[name]} instead`,
+      names: [name],
+    }));
+}
+
+/** Returns the lower of the broker's own limit and its share of the machine's. */
+function readLimit(config: Settings, name: Limit, ownDefault: number): number {
+  const own = config.isSet(name) ? config.getNumber(name) : ownDefault;
+  const ofMachine = MACHINE_SETTINGS[name];
+  return config.isSet(ofMachine) ? Math.min(own, Math.ceil(config.getNumber(ofMachine) / config.getNumber("machine.brokers"))) : own;
+}
