@@ -8,6 +8,7 @@ import { getHttpListener, type HttpListenerName, listHttpListeners } from "../co
 import { HttpAuthenticator, type HttpAuthenticatorOptions } from "../console/http-authenticator.ts";
 import type { HttpHandler, HttpServer } from "../console/http-listener.ts";
 import { toScrapeBody } from "../console/scrape-body.ts";
+import { listScrapeTargets } from "../console/scrape-targets.ts";
 import { TenantScrapes } from "../console/tenant-scrape.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
 import { type Condition, toCondition, toText } from "../protocol/causes/conditions.ts";
@@ -34,6 +35,8 @@ export interface HttpListeners {
 /** The broker's state that the HTTP listeners report. */
 export interface HttpStatus extends Record<"getReadinessProblems" | "getImpairments" | "getWarnings", () => readonly Condition[]> {
   getMissingTopics?(): readonly Condition[];
+  /** Undefined until the broker has registered. */
+  readonly metadata?: Pick<BrokerMetadata, "image"> | undefined;
   /** Undefined until the broker serves. */
   readonly handlers?: HttpHandlers | undefined;
 }
@@ -82,6 +85,9 @@ export function startHttp(
             renderMetrics: async (view) =>
               view === undefined ? toScrapeBody(world.clock, await world.renderMetrics()) : scrapes.render(view),
             metricsContentType: world.metricsContentType,
+            listTargets: (callerHost) =>
+              status.metadata &&
+              listScrapeTargets(status.metadata.image, { nodeId: config.nodeId, nowMs: world.clock.wallMs(), callerHost }),
           },
         );
       const server = name === "http" && mayChooseHttpPort(config) ? openOnFreePort(wanted, open, world) : open(wanted);

@@ -25,12 +25,14 @@ import { readVolumeLimits } from "../config/machine-share.ts";
 import { isMirror, usesPeers } from "../config/wal-kinds.ts";
 import { StopGate } from "../console/access/stop-gate.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
+import type { HttpAddress } from "../metadata/maps/broker-notes.ts";
 import { GuardedStore } from "../objectstore/guarded-store.ts";
 import type { Decompress } from "../partition/batch/batch-validation.ts";
 import { BackgroundOpening } from "../partition/opening/background-opening.ts";
 import { RecoveredOpening } from "../partition/opening/recovered-opening.ts";
 import { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
 import { NoPeers } from "../peer/no-peers.ts";
+import { getPeerHost } from "../peer/open-peers.ts";
 import type { Condition } from "../protocol/causes/conditions.ts";
 import * as compression from "../protocol/compression.ts";
 import type { FirstUser } from "../security/first-users.ts";
@@ -92,11 +94,13 @@ interface Start extends StartOptions {
   readonly undo: Undo;
   readonly steps: StepTimes;
   readonly status: Status;
+  readonly httpServer: Pick<HttpAddress, "host" | "port"> | undefined;
 }
 
 /** What the HTTP listeners report. They open before there is a broker. */
 class Status implements HttpStatus {
   broker: Broker | undefined;
+  metadata: HttpStatus["metadata"];
   handlers: HttpHandlers | undefined;
   /** Returns the error that currently delays the start. */
   getAwaited = (): Trouble | undefined => undefined;
@@ -165,7 +169,7 @@ export async function buildBroker(startConfig: Config, world: World, options: St
     steps.done("openMs");
 
     // 2 to 4. The object store, the WAL's header and the metadata log.
-    const start = { ...options, undo, steps, status };
+    const start = { ...options, undo, steps, status, httpServer: http?.servers.get("http") };
     const { stores, cluster, device, header, advertisedBy } = await prepareRegistration(first, lock, start);
 
     // 5. The registration. Before it, nothing is written to a WAL that the log does not know.
@@ -277,7 +281,9 @@ async function register(
   const side = chooseFirstSide(config);
   const predecessor = findPredecessor(cluster.image, advertised, peerHost);
   const regionBytes = usesPeers(config) && regionBlocks ? regionBlocks * WAL_BLOCK_BYTES : undefined;
-  const metadata = await cluster.register({ walId, rack: config.rack, listeners: advertised, member, peers, side, regionBytes });
+  const http = { machine: getPeerHost(config), host: start.httpServer?.host ?? "", port: start.httpServer?.port ?? 0 };
+  const metadata = await cluster.register({ walId, rack: config.rack, listeners: advertised, member, peers, side, regionBytes, http });
+  start.status.metadata = metadata;
   steps.done("registerMs");
   traffic.follow(metadata);
   undo.push(() => metadata.close({ signOff: true, isWalEmpty: !wasKnown }));

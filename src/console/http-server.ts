@@ -6,6 +6,7 @@
  *              With `?strict`, which is for rolling restarts, also 503 while a part of the work fails
  *              With `?topics`, which is for `weir health`, also 503 while a topic of `create.topics` is missing
  *   /metrics   Prometheus exposition text
+ *              /metrics/targets lists the brokers that Prometheus should scrape (`scrape-targets.ts`)
  *   /registry  the schema registry (`registry-app.ts`)
  *   /iceberg   the catalog of the Iceberg tables (`iceberg/catalog-app.ts`)
  *   /v3, ...   the produce routes of the REST Proxy (`rest-proxy/proxy-app.ts`)
@@ -16,13 +17,13 @@
  * Metrics and the reasons of /readyz name topics and groups. Where ACLs protect these, `http-authenticator.ts` says who may read them.
  */
 
-import { formatRemote } from "../base/ip-address.ts";
+import { formatRemote, hostOf } from "../base/ip-address.ts";
 import { listenOn } from "../base/listen-on.ts";
 import { Trouble } from "../base/trouble.ts";
 import { noteWork } from "../base/work/loop-work.ts";
 import { HTTP_LISTENER_SETTINGS, type HttpListenerName } from "../config/security/http-listeners.ts";
 import { answerCatalogRefusal, answerRefusal, answerRegistryRefusal, type Refusal } from "./access/refusal.ts";
-import type { Access, HttpCaller } from "./http-authenticator.ts";
+import type { Access, HttpCaller, Refused } from "./http-authenticator.ts";
 import {
   type HttpHandler,
   type HttpPlace,
@@ -34,6 +35,7 @@ import {
 } from "./http-listener.ts";
 import type { HttpWorld } from "./https-server.ts";
 import { removePrefix } from "./path-prefix.ts";
+import type { ScrapeTarget } from "./scrape-targets.ts";
 import type { TenantView } from "./tenant-scrape.ts";
 
 export interface HttpSources {
@@ -48,6 +50,8 @@ export interface HttpSources {
   /** With a view, it renders only a tenant's part. */
   renderMetrics(view?: TenantView): Promise<string | ReadableStream<Uint8Array>>;
   readonly metricsContentType: string;
+  /** Returns undefined until the broker has registered. */
+  listTargets?(callerHost: string): readonly ScrapeTarget[] | undefined;
   /** Returns the handler of all other paths, or undefined until the broker serves. */
   getConsole(): HttpHandler | undefined;
   /** Decides who may read the pages that name topics and groups. If undefined, everybody may. */
@@ -80,11 +84,20 @@ async function answerReadiness({ authenticator, ...sources }: HttpSources, calle
 
 async function answerMetrics({ authenticator, renderMetrics, metricsContentType }: HttpSources, caller: HttpCaller): Promise<Response> {
   const access = (await authenticator?.check(caller)) ?? { kind: "allowed" };
-  if (access.kind !== "refused") {
-    const text = await renderMetrics(access.kind === "tenant" ? access.view : undefined);
-    return new Response(text, { headers: { "content-type": metricsContentType } });
-  }
-  const { status, message } = access;
+  if (access.kind === "refused") return refuseScraper(access);
+  const text = await renderMetrics(access.kind === "tenant" ? access.view : undefined);
+  return new Response(text, { headers: { "content-type": metricsContentType } });
+}
+
+async function answerTargets({ authenticator, listTargets }: HttpSources, caller: HttpCaller): Promise<Response> {
+  const access = await authenticator?.check(caller);
+  if (access?.kind === "refused") return refuseScraper(access);
+  const targets = listTargets?.(hostOf(caller.remote));
+  // Prometheus keeps its last list after an error. An empty list would remove all targets.
+  return targets === undefined ? answerProblems(["the broker is starting"]) : Response.json(targets);
+}
+
+function refuseScraper({ status, message }: Refused): Response {
   const headers = { ...TEXT, ...(status === 401 ? { "www-authenticate": 'Basic realm="weir", charset="UTF-8"' } : {}) };
   return new Response(`${message}\n`, { status, headers });
 }
@@ -93,6 +106,7 @@ const OWN_PATHS = new Map<string, (sources: HttpSources, caller: HttpCaller, req
   ["/healthz", () => answerProblems([])],
   ["/readyz", answerReadiness],
   ["/metrics", answerMetrics],
+  ["/metrics/targets", answerTargets],
 ]);
 
 const findOwnPath = ({ url }: Request, name: HttpListenerName) =>

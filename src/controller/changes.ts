@@ -31,6 +31,7 @@ import type {
 import type { BrokerState } from "../metadata/entities.ts";
 import { readList } from "../metadata/layout.ts";
 import type { LinkEdit } from "../metadata/links/link-edits.ts";
+import type { HttpAddress } from "../metadata/maps/broker-notes.ts";
 import type { EndedEpoch } from "../metadata/maps/ended-epochs.ts";
 import type { PageMember } from "../metadata/pages/page-members.ts";
 import type { Listener, MemberInfo, StoredWalPosition } from "../metadata/record-parts.ts";
@@ -72,6 +73,8 @@ export interface BrokerRegistration {
   readonly side?: SideListing | undefined;
   /** The size of each region in which the broker stores WAL replicas. It is undefined if the broker stores none. */
   readonly regionBytes?: number | undefined;
+  /** It is undefined if the registering process is not a broker. The failed broker's HTTP address then stays in the metadata. */
+  readonly http?: HttpAddress | undefined;
   /**
    * Set if the registering process is not a broker, but wants to recover a failed broker's WAL that has a remote replica. `expectedEpoch`
    * must then be set too.

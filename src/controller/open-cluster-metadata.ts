@@ -119,6 +119,7 @@ export interface RegisterOptions {
   readonly expectedEpoch?: number | undefined;
   readonly side?: BrokerRegistration["side"];
   readonly regionBytes?: BrokerRegistration["regionBytes"];
+  readonly http?: BrokerRegistration["http"];
   readonly takeover?: BrokerRegistration["takeover"];
   readonly witness?: BrokerRegistration["witness"];
   /**
@@ -262,7 +263,7 @@ export class OpenedCluster {
     const clients = connectToController({ log, controller, peers, nodeId, clock });
     const channel = new BrokerChannel(
       relay === undefined ? clients.own : connectThroughRecoveringBroker(relay, log, clients.own),
-      { ...registration, regionBytes: options.regionBytes },
+      { ...registration, regionBytes: options.regionBytes, http: options.http },
       reach,
     );
     signal?.throwIfAborted();

@@ -11,8 +11,16 @@ import { hasLeft, isRunning, RESTORE_WAL_ID } from "../metadata/broker-status.ts
 import { allows, allowsBucket, describeFormatNeed, FIRST_FORMAT, FORMAT_LEVELS } from "../metadata/cluster-format.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ImageDraft } from "../metadata/image-draft.ts";
-import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES, REGION_NOTES } from "../metadata/maps/broker-notes.ts";
+import {
+  EMPTY_WAL_NOTES,
+  HTTP_NOTES,
+  type HttpAddress,
+  isEmptyWalNoted,
+  MEMBER_NOTES,
+  REGION_NOTES,
+} from "../metadata/maps/broker-notes.ts";
 import { endedEpochNote } from "../metadata/maps/ended-epochs.ts";
+import { FAILURES } from "../metadata/maps/event-maps.ts";
 import { listRebootNotes } from "../metadata/maps/reboots.ts";
 import { settledCountRecord } from "../metadata/maps/settled-counts.ts";
 import { FORMER_WAL_PLACES } from "../metadata/maps/wal-places.ts";
@@ -31,7 +39,7 @@ export interface DraftEditor extends RecordEditor {
 
 export function register(evaluation: DraftEditor, { registration }: Extract<Request, { kind: "register" }>): Verdict {
   const { draft } = evaluation;
-  const { member, isNodeIdChosen: _, expectedEpoch, side, takeover, regionBytes, ...registered } = registration;
+  const { member, isNodeIdChosen: _, expectedEpoch, side, takeover, regionBytes, http, ...registered } = registration;
   const { nodeId, incarnation, walId } = registration;
   const current = draft.getBroker(nodeId);
   if (current?.incarnation === incarnation) return { kind: "registered", brokerEpoch: current.brokerEpoch };
@@ -74,6 +82,7 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
   EMPTY_WAL_NOTES.remove(evaluation, nodeId);
   if (regionBytes === undefined) REGION_NOTES.remove(evaluation, nodeId);
   else evaluation.add(REGION_NOTES.record(nodeId, { brokerEpoch, regionBytes }));
+  if (http !== undefined) noteHttpAddress(evaluation, nodeId, { ...http, brokerEpoch });
   for (const record of markRemovals(draft, nodeId)) evaluation.add(record);
   if (readQuarantine(draft, registration) !== undefined) evaluation.add(markNote({ nodeId, brokerEpoch }, "unwritable", undefined));
   // If a broker registers with a new WAL, and had fully uploaded its old WAL before it stopped, its partitions switch to the new WAL.
@@ -86,6 +95,15 @@ export function register(evaluation: DraftEditor, { registration }: Extract<Requ
     if (takeover === undefined) adoptPartitions(evaluation, nodeId, walId);
   } else evaluation.add(MEMBER_NOTES.record(nodeId, { nodeId, brokerEpoch, member }));
   return { kind: "registered", brokerEpoch };
+}
+
+/** Stores a broker's HTTP address, and removes the addresses of brokers that are neither registered nor remembered as failed. */
+function noteHttpAddress(evaluation: DraftEditor, nodeId: number, note: HttpAddress & { readonly brokerEpoch: number }): void {
+  const { draft } = evaluation;
+  for (const id of [...HTTP_NOTES.resources(draft)].map(Number)) {
+    if (draft.getBroker(id) === undefined && FAILURES.getText(draft, id) === undefined) HTTP_NOTES.remove(evaluation, id);
+  }
+  evaluation.add(HTTP_NOTES.record(nodeId, note));
 }
 
 /**

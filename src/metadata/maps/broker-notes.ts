@@ -46,6 +46,25 @@ export const REGION_NOTES = declareNote<{ readonly brokerEpoch: number; readonly
   },
 });
 
+/** Where a broker's `http.listener` is bound. Port 0 means that it has none. `machine` is the host at which other brokers reach it. */
+export interface HttpAddress {
+  readonly machine: string;
+  readonly host: string;
+  readonly port: number;
+}
+
+/**
+ * Each broker's HTTP address, as "BROKER_EPOCH PORT MACHINE HOST". An earlier release neither writes nor removes the entry, so for a
+ * running broker it counts only under that epoch. The entry outlives a failed broker's registration, because monitoring still needs it.
+ */
+export const HTTP_NOTES = declareNote<HttpAddress & { readonly brokerEpoch: number }>("http", {
+  format: ({ brokerEpoch, port, machine, host }) => `${brokerEpoch} ${port} ${machine} ${host}`,
+  parse(text) {
+    const match = /^(\d+) (\d+) (\S+) (\S*)$/.exec(text);
+    return match === null ? undefined : { brokerEpoch: Number(match[1]), port: Number(match[2]), machine: match[3]!, host: match[4]! };
+  },
+});
+
 /** Returns whether the broker has stopped cleanly, so that its WAL holds no record that was not uploaded. */
 export function isEmptyWalNoted(source: ConfigSource, { nodeId, brokerEpoch }: BrokerState): boolean {
   return EMPTY_WAL_NOTES.getText(source, nodeId) === String(brokerEpoch);

@@ -82,7 +82,7 @@ async function expectEqual(cluster: LocalBrokers, ids: readonly number[], wanted
 async function startPrometheus(cluster: LocalBrokers, folder: string) {
   const page = await Bun.file(join(repositoryRoot, "docs/operations.md")).text();
   const targets = [1, 2, 3].map((id) => `127.0.0.1:${cluster.get(id).httpPort}`);
-  const jobs = /^scrape_configs:[^`]+/m.exec(page)![0].replace(/targets: .*/, `targets: [${targets.join(", ")}]`);
+  const jobs = /^scrape_configs:[^`]+kafka-exporter[^`]+/m.exec(page)![0].replace(/targets: .*/, `targets: [${targets.join(", ")}]`);
   await Bun.write(join(folder, "prometheus.yml"), `global: { scrape_interval: 1s }\n${jobs}`);
   const address = `127.0.0.1:${getFreePortRun(1)}`;
   const child = Bun.spawn(

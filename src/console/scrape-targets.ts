@@ -1,0 +1,76 @@
+/**
+ * Lists the brokers for `/metrics/targets`, in the format of Prometheus' HTTP service discovery.
+ *
+ * A broker that cannot be scraped is still listed, so that the alert `WeirFenced` reports it. That includes a failed broker after its
+ * failover, for as long as `weir cluster` reports the loss. All brokers give a target the same labels, so Prometheus scrapes it only once.
+ */
+import { formatHostAndPort } from "../base/ip-address.ts";
+import { MOST_BROKERS } from "../config/limits.ts";
+import { isLoopbackHost } from "../config/values.ts";
+import { hasLeft, isRunning } from "../metadata/broker-status.ts";
+import type { ClusterImage } from "../metadata/image.ts";
+import { HTTP_NOTES, type HttpAddress } from "../metadata/maps/broker-notes.ts";
+import { checkFailure, FAILURES, listFailures, RECENT_MS } from "../metadata/maps/event-maps.ts";
+
+export interface ScrapeTarget {
+  readonly targets: readonly [string];
+  readonly labels: { readonly broker_id: string; readonly rack: string; readonly machine: string };
+}
+
+type Image = Pick<ClusterImage, "brokers" | "getBroker" | "getMember" | "getConfigs" | "configuredResources">;
+
+export interface TargetsRequest {
+  /** The broker that answers. */
+  readonly nodeId: number;
+  readonly nowMs: number;
+  /** The address from which Prometheus has connected. */
+  readonly callerHost: string;
+}
+
+const EVERY_INTERFACE: ReadonlySet<string> = new Set(["", "0.0.0.0", "::"]);
+
+export function listScrapeTargets(image: Image, { nodeId: ownId, nowMs, callerHost }: TargetsRequest): readonly ScrapeTarget[] {
+  const own = HTTP_NOTES.get(image, ownId);
+  const targets: ScrapeTarget[] = [];
+  for (const nodeId of listExpected(image, nowMs)) {
+    const broker = image.getBroker(nodeId);
+    const runs = broker !== undefined && isRunning(broker);
+    const note = HTTP_NOTES.get(image, nodeId);
+    const isNoted = note !== undefined && (!runs || note.brokerEpoch === broker.brokerEpoch);
+    const { machine, host, port } = isNoted ? note : guessAddress(image, nodeId, ownId);
+    if (port === 0) continue;
+    // For a Prometheus on another machine, 127.0.0.1:8080 would be some other program.
+    const isUsable = isLoopbackHost(host) ? isLoopbackHost(callerHost) && machine === own?.machine : !EVERY_INTERFACE.has(host);
+    const address = formatHostAndPort(isUsable ? host : machine, port);
+    // A broker with another node id may have taken the address of a stopped one.
+    if (!runs && targets.some((target) => target.targets[0] === address)) continue;
+    const rack = broker?.rack ?? FAILURES.get(image, nodeId)?.rack ?? "";
+    targets.push({ targets: [address], labels: { broker_id: String(nodeId), rack, machine } });
+  }
+  return targets;
+}
+
+/** Lists the brokers that should respond, the running ones first. */
+function listExpected(image: Image, nowMs: number): ReadonlySet<number> {
+  const members = image.brokers().filter((broker) => !hasLeft(broker));
+  const lost = listFailures(image).filter(
+    ([nodeId, failure]) => checkFailure(failure, image.getBroker(nodeId))?.status === "lost" && nowMs - failure.atMs < RECENT_MS,
+  );
+  return new Set([...[...members.filter(isRunning), ...members].map(({ nodeId }) => nodeId), ...lost.map(([nodeId]) => nodeId)]);
+}
+
+/**
+ * A broker of 0.4.0 does not store its HTTP address. It probably has this broker's configuration, and `brokers=N` counts all ports up
+ * together. For example, if this broker has the ports 9092 and 8080, a broker with 9093 has 8081. If not even the host is known, the
+ * result is a name that never resolves.
+ */
+function guessAddress(image: Image, nodeId: number, ownId: number): HttpAddress {
+  const [listener, ownListener] = [nodeId, ownId].map((id) => image.getBroker(id)?.listeners[0]);
+  const own = HTTP_NOTES.get(image, ownId);
+  const distance = listener && ownListener ? listener.port - ownListener.port : 0;
+  return {
+    machine: image.getMember(nodeId)?.peerHost || listener?.host || `broker-${nodeId}.invalid`,
+    host: own !== undefined && isLoopbackHost(own.host) ? own.host : "",
+    port: (own?.port ?? 0) + (Math.abs(distance) < MOST_BROKERS ? distance : 0),
+  };
+}
