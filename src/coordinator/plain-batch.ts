@@ -38,17 +38,20 @@ export function buildPlainBatch(
   producer?: TransactionalProducer,
 ): CheckedBatch {
   const timestamp = BigInt(nowMs);
-  const { producerId = -1, producerEpoch = -1 } = producer ?? {};
-  const sender = producer && { producerId: BigInt(producerId), producerEpoch, baseSequence: -1, transactional: true };
+  const sender = producer && { producerId: BigInt(producer.producerId), producerEpoch: producer.producerEpoch, transactional: true };
   const inputs = records.map(({ key, value, headers = NO_HEADERS }) => ({ timestamp, key, value, headers }));
-  const bytes = buildBatch({ records: inputs, ...sender }, crc32c);
+  return describePlainBatch(buildBatch({ records: inputs, ...sender }, crc32c), records.length, nowMs, producer);
+}
+
+/** Describes the bytes of a batch that this broker has built, so that a log can append it without validation. */
+export function describePlainBatch(bytes: Uint8Array, recordCount: number, nowMs: number, producer?: TransactionalProducer): CheckedBatch {
   return {
     kind: "checked",
     bytes,
-    recordCount: records.length,
+    recordCount,
     maxTimestampMs: nowMs,
-    producerId,
-    producerEpoch,
+    producerId: producer?.producerId ?? -1,
+    producerEpoch: producer?.producerEpoch ?? -1,
     baseSequence: -1,
     lastSequence: -1,
     isTransactional: producer !== undefined,

@@ -72,10 +72,11 @@ import type { GroupHistory } from "./history/group-history.ts";
 import { mayReplace } from "./members/replacements.ts";
 import { markLoaded } from "./moves/member-timers.ts";
 import { applyMarker, applyOffset } from "./offsets/apply-offsets.ts";
+import { tryBuildOffsetBatch } from "./offsets/offset-batch.ts";
 import { findExpiredOffsets, findRetention } from "./offsets/offset-expiry.ts";
 import { OffsetStore } from "./offsets/offset-store.ts";
 import { PendingOffsets } from "./offsets/pending-offsets.ts";
-import { sortOffsets } from "./offsets/sort-offsets.ts";
+import { sortOffsets, toCommitted } from "./offsets/sort-offsets.ts";
 import { type TransactionalCommitResult, TransactionalCommits } from "./offsets/transactional-commits.ts";
 import type { ShardOptions } from "./shard-options.ts";
 
@@ -332,16 +333,21 @@ export class CoordinatorShard implements GroupHost, LogShard {
   putOffsets(groupId: string, offsets: CommitRequest["offsets"], retentionMs?: bigint): ReturnType<CoordinatorShard["commit"]> {
     const nowMs = this.wallMs();
     const expireTimestampMs = retentionMs === undefined ? undefined : BigInt.asIntN(64, BigInt(nowMs) + retentionMs);
-    const { offsetMetadataMaxBytes } = this.#options.settings;
-    const { results, commits } = sortOffsets(offsets, offsetMetadataMaxBytes, { commitTimestampMs: nowMs, expireTimestampMs });
-    if (commits.length === 0) return Promise.resolve(results);
-    return this.#write(
-      commits.map(([at, committed]) => encodeOffset(groupId, at, committed)),
-      () => {
-        for (const [at, committed] of commits) this.#applyOffset(groupId, at, committed);
-        this.#options.metrics.commits.add(commits.length);
-      },
-    ).then((failure) => failure ?? results);
+    const { settings, maxBatchBytes, crc32c, metrics } = this.#options;
+    const { results, accepted } = sortOffsets(offsets, settings.offsetMetadataMaxBytes);
+    if (accepted.length === 0) return Promise.resolve(results);
+    const batch = expireTimestampMs === undefined ? tryBuildOffsetBatch(groupId, accepted, nowMs, maxBatchBytes(), crc32c) : undefined;
+    const batches = batch
+      ? [batch]
+      : this.#build(accepted.map((at) => encodeOffset(groupId, at, toCommitted(at, nowMs, expireTimestampMs))));
+    if (batches === undefined) return Promise.resolve("record-too-large");
+    // The group's own string is the key of its offsets, so their map compares no characters.
+    const group = this.#getOrCreate(groupId);
+    for (const at of accepted) applyOffset(this, group.groupId, at, toCommitted(at, nowMs, expireTimestampMs), undefined, false);
+    metrics.commits.add(accepted.length);
+    const { promise, resolve } = this.#answers.create<typeof results>();
+    this.#log.append(batches, () => resolve(results));
+    return promise;
   }
 
   /** Returns an error for the whole request. It checks the committer, and those offsets that are not rejected individually. */

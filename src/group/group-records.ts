@@ -28,7 +28,7 @@ import { metadataOf } from "./classic/group-roster.ts";
 import { type CommittedOffset, type GroupRecord, NO_BYTES } from "./group-types.ts";
 import { OffsetRecordReader } from "./offsets/offset-record-reader.ts";
 
-const OFFSET_VALUE_VERSION = 4;
+export const OFFSET_VALUE_VERSION = 4;
 /** This is the only version with an expiry time. It has no leader epoch and no topic id. */
 const OFFSET_VALUE_VERSION_WITH_EXPIRY = 1;
 const GROUP_VALUE_VERSION = 3;
@@ -107,7 +107,7 @@ function groupKey(group: string): Uint8Array {
 // --- batches ---
 
 /** An upper bound for the size of a record besides its key and value. */
-const RECORD_HEADROOM_BYTES = 64;
+export const RECORD_HEADROOM_BYTES = 64;
 
 /** This header marks a restated offset (`group-state-records.ts`), and has no value. Kafka's tools ignore headers. */
 const RESTATED_HEADER = "weir.restated";

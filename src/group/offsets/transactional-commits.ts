@@ -20,7 +20,7 @@ import { MARKER_BATCH_BYTES, type TransactionGate, type TransactionMarker } from
 import { MAX_VERIFICATIONS, NO_GUARD } from "../../partition/verification.ts";
 import { buildTransactionalBatch, encodeOffset } from "../group-records.ts";
 import type { CommittedOffset, GroupError, TransactionalCommitRequest, TransactionRefusal } from "../group-types.ts";
-import { sortOffsets } from "./sort-offsets.ts";
+import { sortOffsets, toCommitted } from "./sort-offsets.ts";
 
 export interface TransactionalCommitsOptions {
   readonly topicName: string;
@@ -64,8 +64,8 @@ export class TransactionalCommits {
     if (typeof guard !== "number") return done(guard);
     const { log, answers, clock, crc32c, findError, offsetMetadataMaxBytes } = this.#options;
     const nowMs = clock.latestWallMs();
-    const times = { commitTimestampMs: nowMs, expireTimestampMs: undefined };
-    const { results, commits } = sortOffsets(request.offsets, offsetMetadataMaxBytes, times);
+    const { results, accepted } = sortOffsets(request.offsets, offsetMetadataMaxBytes);
+    const commits = accepted.map((each) => [{ topic: each.topic, partition: each.partition }, toCommitted(each, nowMs)] as const);
     const refusal = findError(request);
     if (refusal !== undefined || commits.length === 0) return done(refusal ?? results);
     const records = commits.map(([at, committed]) => encodeOffset(request.groupId, at, committed));
