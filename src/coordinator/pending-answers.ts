@@ -2,7 +2,7 @@
  * A coordinator's responses that wait until a write is durable. Each ends with its value, with "not-coordinator" when the partition is
  * unloaded, or with "not-available" when the log is full for too long. The client then retries, and finds what became durable.
  */
-import type { TimerQueue } from "./timer-queue.ts";
+import type { Timer, TimerQueue } from "./timer-queue.ts";
 
 export type WaitFailure = "not-available" | "not-coordinator";
 
@@ -10,43 +10,55 @@ export interface PendingAnswer<T> {
   readonly promise: Promise<T | WaitFailure>;
   /** Only the first call has an effect. */
   readonly resolve: (value: T | WaitFailure) => void;
+  /** It is false once the response is settled, for example by its timeout. */
+  readonly isOpen: boolean;
 }
 
+interface QueuedAnswer extends Pick<PendingAnswer<never>, "resolve" | "isOpen"> {
+  readonly dueMs: number;
+}
+
+/** All responses have the same timeout, so they expire in the order of their creation, and one timer serves them all. */
 export class PendingAnswers {
   readonly #timers: TimerQueue;
   readonly #timeoutMs: number;
-  readonly #open = new Set<(failure: WaitFailure) => void>();
+  /** It is started while `#queue` is not empty, and is never due later than the first response. */
+  readonly #timer: Timer;
+  /** The oldest open response, and all that were created after it. */
+  readonly #queue: QueuedAnswer[] = [];
   #isClosed = false;
 
   constructor(timers: TimerQueue, timeoutMs: number) {
     this.#timers = timers;
     this.#timeoutMs = timeoutMs;
+    this.#timer = timers.create(() => this.#expire());
   }
 
   create<T>(): PendingAnswer<T> {
     const { promise, resolve } = Promise.withResolvers<T | WaitFailure>();
-    if (this.#isClosed) {
-      resolve("not-coordinator");
-      return { promise, resolve };
-    }
-    const deadline = this.#timers.create(() => settle("not-available"));
     const settle = (value: T | WaitFailure): void => {
-      deadline.cancel();
-      this.#open.delete(settle);
+      answer.isOpen = false;
+      while (this.#queue[0]?.isOpen === false) this.#queue.shift();
       resolve(value);
     };
-    deadline.start(this.#timeoutMs);
-    this.#open.add(settle);
-    return { promise, resolve: settle };
-  }
-
-  /** Returns false once the response is settled, for example by its timeout. */
-  isOpen<T>({ resolve }: PendingAnswer<T>): boolean {
-    return this.#open.has(resolve);
+    const answer = { promise, resolve: settle, isOpen: true, dueMs: this.#timers.nowMs + this.#timeoutMs };
+    this.#queue.push(answer);
+    if (this.#isClosed) settle("not-coordinator");
+    else if (!this.#timer.isStarted) this.#timer.start(this.#timeoutMs);
+    return answer;
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const settle of [...this.#open]) settle("not-coordinator");
+    this.#timer.cancel();
+    for (const answer of this.#queue.splice(0)) answer.resolve("not-coordinator");
+  }
+
+  #expire(): void {
+    const { nowMs } = this.#timers;
+    for (let first = this.#queue[0]; first !== undefined && !this.#timer.isStarted; first = this.#queue[0]) {
+      if (first.dueMs <= nowMs) first.resolve("not-available");
+      else this.#timer.start(first.dueMs - nowMs);
+    }
   }
 }

@@ -64,6 +64,11 @@ export class TimerQueue {
     return this.#heap.length;
   }
 
+  /** The monotonic time that due times refer to. */
+  get nowMs(): number {
+    return this.#clock.monotonicMs();
+  }
+
   create(callback: () => void): Timer {
     return new Timer(this, callback);
   }

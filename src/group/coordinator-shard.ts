@@ -123,7 +123,6 @@ export class CoordinatorShard implements GroupHost, LogShard {
       ...options,
       log,
       offsetMetadataMaxBytes: options.settings.offsetMetadataMaxBytes,
-      answers: this.#answers,
       findError: (request) => this.#findTransactionalError(request),
       putPending: (producerId, groupId, at, committed) => {
         this.#applyOffset(groupId, at, committed, producerId);

@@ -13,7 +13,7 @@ import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Crc32c } from "../../base/crc32c.ts";
 import type { MarkerResult } from "../../coordinator/marker-writer.ts";
-import type { PendingAnswer, PendingAnswers } from "../../coordinator/pending-answers.ts";
+import type { PendingAnswer } from "../../coordinator/pending-answers.ts";
 import type { ShardLog } from "../../coordinator/shard-log.ts";
 import type { TopicPartition } from "../../coordinator/topic-partition.ts";
 import { MARKER_BATCH_BYTES, type TransactionGate, type TransactionMarker } from "../../partition/transaction-ports.ts";
@@ -27,7 +27,6 @@ export interface TransactionalCommitsOptions {
   readonly topicId: string;
   readonly partition: number;
   readonly log: ShardLog;
-  readonly answers: Pick<PendingAnswers, "isOpen">;
   readonly gate: TransactionGate;
   readonly clock: Clock;
   readonly crc32c: Crc32c;
@@ -62,7 +61,7 @@ export class TransactionalCommits {
     const done = answer.resolve;
     const guard = await this.#verify(request);
     if (typeof guard !== "number") return done(guard);
-    const { log, answers, clock, crc32c, findError, offsetMetadataMaxBytes } = this.#options;
+    const { log, clock, crc32c, findError, offsetMetadataMaxBytes } = this.#options;
     const nowMs = clock.latestWallMs();
     const { results, accepted } = sortOffsets(request.offsets, offsetMetadataMaxBytes);
     const commits = accepted.map((each) => [{ topic: each.topic, partition: each.partition }, toCommitted(each, nowMs)] as const);
@@ -73,7 +72,7 @@ export class TransactionalCommits {
     if (batch === undefined) return done("record-too-large");
     const failure = await log.appendInTurn(batch.bytes.length, (reservation): GroupError | undefined => {
       // The checks are repeated, because the wait for room may have been long.
-      const lateError = answers.isOpen(answer) ? findError(request) : "not-available";
+      const lateError = answer.isOpen ? findError(request) : "not-available";
       if (lateError !== undefined) return lateError;
       const outcome = log.log.append(batch, reservation, nowMs, guard);
       if (outcome.kind === "stale-epoch") return "stale-producer-epoch";

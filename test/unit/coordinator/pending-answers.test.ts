@@ -26,6 +26,24 @@ test("an answer that waits for too long is not available", async () => {
   expect(await promise).toBe("not-available");
 });
 
+test("each answer has its own deadline, also behind answers that were given", async () => {
+  const { clock, timers, answers } = open();
+  const first = answers.create<number>();
+  await clock.advance(1_000);
+  const [second, third] = [answers.create<number>(), answers.create<number>()];
+  await clock.advance(1_000);
+  const fourth = answers.create<number>();
+  third.resolve(3);
+  first.resolve(1);
+  await clock.advance(3_999);
+  expect([second.isOpen, third.isOpen, fourth.isOpen]).toEqual([true, false, true]);
+  await clock.advance(1);
+  expect([second.isOpen, fourth.isOpen]).toEqual([false, true]);
+  await clock.advance(1_000);
+  expect(await Promise.all([first, second, third, fourth].map(({ promise }) => promise))).toEqual([1, "not-available", 3, "not-available"]);
+  expect(timers.size).toBe(0);
+});
+
 test("the end of the shard answers who waits, and who comes later", async () => {
   const { timers, answers } = open();
   const waiting = answers.create<number>();
