@@ -4,7 +4,7 @@ import { type Steps, visitInSteps } from "../base/work/steps.ts";
 import type { Assignment } from "../group/consumer/consumer-group-types.ts";
 import type { GroupError } from "../group/group-types.ts";
 import type { Refusal } from "../group/members/member-types.ts";
-import type { ImageView } from "../metadata/cluster-metadata.ts";
+import type { ImageView, TopicView } from "../metadata/cluster-metadata.ts";
 import { findQueuesFormatError } from "../metadata/features.ts";
 import { ErrorCodes, errorInfo } from "../protocol/error-codes.ts";
 import type { Assignment as DescribedAssignment } from "../protocol/messages/consumer-group-describe.ts";
@@ -95,7 +95,7 @@ export interface NamedTopic {
 }
 
 /** A topic that a request names, or gives the id of (`byId`); undefined when there is none. */
-export function resolveTopic(services: Pick<ApiServices, "metadata">, topic: NamedTopic, byId: boolean): NamedTopic | undefined {
+export function resolveTopic(services: Pick<ApiServices, "metadata">, topic: NamedTopic, byId: boolean): TopicView | undefined {
   const { image } = services.metadata;
   return byId ? image.getTopicById(topic.topicId) : image.getTopic(topic.name);
 }

@@ -34,7 +34,7 @@ export function planCommit(
     if (name !== "" && !isAllowed(services, context, right, name)) return refuseTopic(topic, right.refusal);
     if (known === undefined) return refuseTopic(topic, byId ? ErrorCodes.UNKNOWN_TOPIC_ID : ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION);
     const partitions = topic.partitions.map(({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }) => {
-      if (services.metadata.image.getPartition(known.topicId, partitionIndex) === undefined) {
+      if (partitionIndex < 0 || partitionIndex >= known.partitionCount) {
         return { partitionIndex, errorCode: ErrorCodes.UNKNOWN_TOPIC_OR_PARTITION };
       }
       const answer = { partitionIndex, errorCode: ErrorCodes.NONE };

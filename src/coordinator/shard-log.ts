@@ -46,6 +46,8 @@ export class ShardLog {
   readonly #closing = new AbortController();
   /** Each callback waits until `count` batches are durable. The lowest count comes first. */
   readonly #durableWaiters: { readonly count: number; readonly callback: () => void }[] = [];
+  /** It repeats `#closing.signal.aborted`, which takes two calls into the runtime. */
+  #isClosed = false;
   #isReserving = false;
   /** Resolves when the newest wait for room has ended. */
   #reserved: Promise<void> = Promise.resolve();
@@ -60,7 +62,7 @@ export class ShardLog {
   }
 
   get isClosed(): boolean {
-    return this.#closing.signal.aborted;
+    return this.#isClosed;
   }
 
   /** The number of batches that are not durable yet. */
@@ -142,6 +144,7 @@ export class ShardLog {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#closing.abort(new Trouble({ code: "coordinator-closed", message: "the coordinator was closed", retryable: true }));
     this.#waiting.length = 0;
     this.#durableWaiters.length = 0;

@@ -134,6 +134,17 @@ export class ShardSet<Shard extends LogShard> {
     return this.shardAt(partition);
   }
 
+  /** Returns what `shardOf` would resolve with, if that is an open and active shard. It saves a frequent request the promises. */
+  tryShardOf(key: string): Shard | undefined {
+    const { metadata, ownership, topicName } = this.#options;
+    const topic = metadata.image.getTopic(topicName);
+    if (topic === undefined || this.#isClosed) return undefined;
+    const partition = shardOfKey(key, topic.partitionCount);
+    const shard = this.#shards.get(partition);
+    const isActive = shard?.state === "active" && shard.isServing;
+    return isActive && ownership.leaderEpochOf(topic.topicId, partition) !== undefined ? shard : undefined;
+  }
+
   /** The active shard of a partition, or why there is none. */
   async shardAt(partition: number): Promise<Shard | ShardError> {
     const { metadata, ownership, topicName } = this.#options;

@@ -92,6 +92,9 @@ export interface FetchedOffset {
   readonly isUnstable: boolean;
 }
 
+/** The shard of a request. It is a promise if the request must wait, or may be rejected. */
+type Admission = CoordinatorShard | Promise<CoordinatorShard | GroupError>;
+
 export class GroupCoordinator {
   /** Set once, when the broker is constructed. */
   gate: GroupGate | undefined;
@@ -187,10 +190,10 @@ export class GroupCoordinator {
   }
 
   /** Returns the shard for a request that changes the group. Such a request must pass the gate first. */
-  #admit(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Promise<CoordinatorShard | GroupError> {
+  #admit(groupId: string, use: GroupUse, listTopics: () => UsedTopics): Admission {
     const held = this.gate?.tryHold(groupId, use, listTopics);
     return held === undefined
-      ? this.#shards.shardOf(groupId)
+      ? (this.#shards.tryShardOf(groupId) ?? this.#shards.shardOf(groupId))
       : held.then<CoordinatorShard | GroupError>((error) => error ?? this.#shards.shardOf(groupId));
   }
 
@@ -379,7 +382,8 @@ export class GroupCoordinator {
     isNewClient: boolean,
     onApplied?: () => void,
   ): Promise<GroupError | readonly (GroupError | undefined)[]> {
-    const shard = await this.#admitCommit(request);
+    const admission = this.#admitCommit(request);
+    const shard = admission instanceof CoordinatorShard ? admission : await admission;
     const durable = shard instanceof CoordinatorShard ? shard.commit(request, isNewClient) : shard;
     onApplied?.();
     const results = await durable;
@@ -425,7 +429,7 @@ export class GroupCoordinator {
     return shard instanceof CoordinatorShard ? shard.commitTransactional(request, onApplied) : shard;
   }
 
-  #admitCommit({ groupId, generation, offsets }: CommitRequest | TransactionalCommitRequest): Promise<CoordinatorShard | GroupError> {
+  #admitCommit({ groupId, generation, offsets }: CommitRequest | TransactionalCommitRequest): Admission {
     return this.#admit(groupId, generation >= 0 ? "member" : "commit", () => offsets.map(({ topic }) => topic));
   }
 

@@ -28,12 +28,18 @@ export class OffsetStore {
   }
 
   put(groupId: string, { topic, partition }: TopicPartition, committed: CommittedOffset): void {
-    const topics = this.#groups.getOrInsertComputed(groupId, () => new Map());
-    const partitions = topics.getOrInsertComputed(topic, () => new Map());
-    if (!partitions.has(partition)) this.#count += 1;
+    const partitions = this.#groups.get(groupId)?.get(topic) ?? this.#addTopic(groupId, topic);
+    const sizeBefore = partitions.size;
     partitions.set(partition, committed);
+    this.#count += partitions.size - sizeBefore;
     const { topicId } = committed;
     if (topic !== this.#last.topic || topicId !== this.#last.topicId) this.#noteTopic(topic, topicId);
+  }
+
+  #addTopic(groupId: string, topic: string): Map<number, CommittedOffset> {
+    const partitions = new Map<number, CommittedOffset>();
+    this.#groups.getOrInsertComputed(groupId, () => new Map()).set(topic, partitions);
+    return partitions;
   }
 
   #noteTopic(topic: string, topicId: string): void {

@@ -205,6 +205,7 @@ describe("commits of one connection", () => {
       expect(new Set(read(commits))).toEqual(new Set([COORDINATOR_NOT_AVAILABLE]));
     }
     api.storage.grant();
+    await client.settle();
     const last = client.commit(2n);
     await client.write();
     expect({ code: last(), offset: await fetchOffset(api) }).toEqual({ code: NONE, offset: 2n });
