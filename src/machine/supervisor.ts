@@ -6,7 +6,6 @@ import { type Backoff, drawPauseMs } from "../base/backoff.ts";
 import type { Clock } from "../base/clock.ts";
 import type { Random } from "../base/random.ts";
 import { Trouble } from "../base/trouble.ts";
-import { withDeadline } from "../base/waits/deadline.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 
 export interface BrokerEnd {
@@ -67,18 +66,13 @@ export class Supervisor {
     return this.exitCode;
   }
 
-  /** Drains one broker after another, so that none hands its partitions to one that is about to stop. The first one is the last: it uploads what is left. */
+  /** Drains all brokers at once. A broker that drains receives nothing, so each partition and each WAL replica moves once, to another machine. */
   async stop(): Promise<void> {
     if (this.stopping.signal.aborted) return;
     this.stopping.abort();
-    const { clock, nodeIds, stopWithinMs } = this.parts;
+    const { clock, stopWithinMs } = this.parts;
     const timer = clock.schedule(stopWithinMs, () => this.stopAtOnce());
-    for (const nodeId of [...nodeIds].reverse()) {
-      const broker = this.running.get(nodeId);
-      broker?.kill("SIGTERM");
-      // A broker that hangs must not use up the time of the others.
-      await withDeadline(this.parts.clock, stopWithinMs / nodeIds.length, Promise.resolve(broker?.ended));
-    }
+    for (const broker of this.running.values()) broker.kill("SIGTERM");
     await Promise.all([...this.running.values()].map(({ ended }) => ended));
     timer.cancel();
   }

@@ -104,6 +104,7 @@ function wireAmongOthers(parts: ServingParts, stalls: StallWatch, meter: WorkMet
   const arrival = new Arrival({
     ...{ ...common, listReached, predecessor: parts.predecessor },
     dnsTtlMs: config.getNumber("advertised.dns.ttl.ms"),
+    brokersPerMachine: config.getNumber("machine.brokers"),
     isAddressTaken: () => address.problem !== undefined,
     dial: (nodeId, listener, withinMs) =>
       respondsAt({ clusterId: metadata.image.clusterId, nodeId, listeners: [listener] }, world, withinMs),

@@ -11,6 +11,7 @@ import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
 import { writerEpochOf } from "../../metadata/log/keys.ts";
+import { shareMachine } from "../../metadata/machines.ts";
 import { isSettled } from "../../metadata/maps/settled-counts.ts";
 import { type PeerCall, peerCall } from "../../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
@@ -89,8 +90,11 @@ export class StoreChecks {
     const { metadata, peers, nodeId: ownId } = this.#options;
     const { image } = metadata;
     const others = listServing<BrokerState>(image).filter(({ nodeId }) => nodeId !== ownId && isAnswering(peers.getState(nodeId)));
+    // A neighbour has the same credentials and routes, so it probably fails too.
+    const rankAmongOthers = (broker: BrokerState): number =>
+      isFaulty(image, broker) ? 4 : shareMachine(image, ownId, broker.nodeId) ? 3 : 2;
     const rankOf = (broker: BrokerState): number =>
-      broker.nodeId === firstId ? 0 : broker.nodeId === this.#lastAbleId ? 1 : isFaulty(image, broker) ? 3 : 2;
+      broker.nodeId === firstId ? 0 : broker.nodeId === this.#lastAbleId ? 1 : rankAmongOthers(broker);
     return others
       .map((_, index) => others[(index + ownId + this.#turn) % others.length]!)
       .sort((left, right) => rankOf(left) - rankOf(right))

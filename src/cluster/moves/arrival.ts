@@ -19,6 +19,7 @@ import { listServing } from "../../metadata/broker-status.ts";
 import { allows } from "../../metadata/cluster-format.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
+import { shareMachine } from "../../metadata/machines.ts";
 import { peerCall } from "../../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../../peer/peer-network.ts";
 import type { Logger } from "../../telemetry/telemetry.ts";
@@ -35,6 +36,8 @@ export interface ArrivalOptions {
   readonly predecessor: Predecessor;
   /** `advertised.dns.ttl.ms` */
   readonly dnsTtlMs: number;
+  /** `machine.brokers`. A rolling restart stops that many at a time. */
+  readonly brokersPerMachine: number;
   /** Whether that broker responds at the listener's advertised address. */
   readonly dial: (nodeId: number, listener: Listener, withinMs: number) => Promise<boolean>;
   /** The listeners that clients have used after that time. Default: within the last seconds. */
@@ -182,13 +185,13 @@ export class Arrival {
   }
 
   #holdsRollout({ sinceMs, notBeforeMs, failing }: Wait): boolean {
-    const { metadata, predecessor, clock } = this.#options;
+    const { metadata, predecessor, brokersPerMachine, clock } = this.#options;
     const { image, brokerEpoch } = metadata;
     const nowMs = clock.monotonicMs();
     if (nowMs < notBeforeMs) return true;
     if (failing === undefined) return predecessor !== "none";
     if (listServing<BrokerState>(image).some((other) => other.brokerEpoch < brokerEpoch && isOutOfReach(image, other))) return true;
-    return predecessor !== "none" && this.#listReached().length < 2 && nowMs < sinceMs + LONGEST_UNREADY_MS;
+    return predecessor !== "none" && this.#listReached().length <= brokersPerMachine && nowMs < sinceMs + LONGEST_UNREADY_MS;
   }
 
   #explain({ notBeforeMs, failing = [] }: Wait): string {
@@ -238,7 +241,7 @@ export class Arrival {
 
   /** Asks other brokers to try this broker's address, and returns the next value of `failing`. */
   async #tryAddress({ sinceMs, failing: names }: Wait): Promise<readonly string[] | undefined> {
-    const { metadata, peers, clock } = this.#options;
+    const { metadata, peers, nodeId: ownId, clock } = this.#options;
     const owners = this.#listOwners();
     if (owners.length === 0 || names?.length === 0) return [];
     const ask = async ({ nodeId }: BrokerState): Promise<readonly string[]> => {
@@ -247,7 +250,10 @@ export class Arrival {
       const closed = await this.#listFailing(nodeId, failed);
       return failed.filter((name) => !closed.includes(name));
     };
-    const asked = owners.filter(({ nodeId }) => isAnswering(peers.getState(nodeId))).slice(0, ASKED_BROKERS);
+    const answering = owners.filter(({ nodeId }) => isAnswering(peers.getState(nodeId)));
+    // A connection from this machine passes no firewall.
+    const remote = answering.filter(({ nodeId }) => !shareMachine(metadata.image, ownId, nodeId));
+    const asked = (remote.length > 0 ? remote : answering).slice(0, ASKED_BROKERS);
     // Brokers of earlier releases do not know the call.
     const excuse = (error: unknown) => (keepTrouble(error).code === "peer-unsupported" && names === undefined ? [] : undefined);
     const responses = await Promise.all(asked.map((owner) => ask(owner).catch(excuse)));

@@ -129,7 +129,7 @@ export function hasReceivers(giver: Giver): boolean {
   return listReceivers(giver).length > 0;
 }
 
-function listReceivers(giver: Giver): readonly number[] {
+export function listReceivers(giver: Giver): readonly number[] {
   const { metadata, peers } = giver;
   const { image } = metadata;
   return listAnswering(giver).filter((id) => peers.getState(id)?.isDraining !== true && !isLeaving(image, image.getBroker(id)!));

@@ -3,6 +3,7 @@
  * step ends if the notice is withdrawn.
  *
  * 1. It sets the mark `leaving`, and its pings say that it is draining. It receives no partitions and no replicas.
+ *    A neighbour on its machine that has not read the notice soon after gets the mark `notice`, so that nothing moves there.
  * 2. It waits while nobody can receive. It also waits while the others would be overloaded, until a minute is left.
  * 3. It hands its partitions over, and tries again after a failure.
  * 4. The drain is due when it has owned nothing for 6 s, or when 15 s are left.
@@ -12,8 +13,11 @@
 import type { Clock, TimerHandle } from "../../base/clock.ts";
 import { type PeriodicTask, PeriodicTasks } from "../../base/periodic.ts";
 import { Trouble } from "../../base/trouble.ts";
-import { getOwnRegistration, isLeaving } from "../../metadata/balance/marks.ts";
-import { type Giver, handOverAll, hasReceivers, isEmpty, MARK_WITHIN_MS } from "./departure.ts";
+import { getOwnRegistration, hasMark, isLeaving } from "../../metadata/balance/marks.ts";
+import { allows } from "../../metadata/cluster-format.ts";
+import type { BrokerState } from "../../metadata/entities.ts";
+import { listNeighbours, shareMachine } from "../../metadata/machines.ts";
+import { type Giver, handOverAll, hasReceivers, isEmpty, listReceivers, MARK_WITHIN_MS } from "./departure.ts";
 
 export interface LeavingOptions extends Giver {
   /** Returns the utilization that the brokers without the mark would have with the whole load, or undefined if it is unknown. */
@@ -47,6 +51,8 @@ const SETTLE_MS = 1_500;
  * a refused connection.
  */
 const LINGER_MS = 6_000;
+/** A machine may end a little later than announced. If it goes on, the mark of a neighbour ends by itself after this time. */
+const MARKED_AFTER_END_MS = 60_000;
 const CHECK_EVERY_MS = 200;
 /** The backoff after a failed attempt. Each attempt may pause the partitions. */
 const RETRY_MS = 3_000;
@@ -68,6 +74,8 @@ export class Leaving {
   #mark: "none" | "unknown" | "asked" = "none";
   /** The wall-clock end of the mark `notice`, or undefined if that mark need not be set. */
   #avoidUntilMs: number | undefined;
+  /** The neighbours that this broker has marked. */
+  readonly #marked = new Map<number, BrokerState>();
   #retryMs = 0;
   #lingersUntilMs = 0;
   /** The last known utilization of the brokers that stay. Reports have gaps, for example when the planner changes. */
@@ -154,6 +162,8 @@ export class Leaving {
     const own = getOwnRegistration(this.#options);
     if (this.#mark !== "none") {
       this.#mark = "unknown";
+      await Promise.all([...this.#marked.values()].map((neighbour) => metadata.unmark(neighbour, "notice", MARK_WITHIN_MS)));
+      this.#marked.clear();
       if (isShared) await metadata.unmark(own, "leaving", MARK_WITHIN_MS);
       this.#mark = "none";
       return;
@@ -167,6 +177,7 @@ export class Leaving {
     const { clock } = this.#options;
     if (clock.monotonicMs() < this.#settledMs) return;
     if (!hasReceivers(this.#options)) return this.#logWait("no-receiver", "no other broker can receive its partitions");
+    await this.#markNeighbours(order);
     if (!isEmpty(this.#options)) {
       const use = this.#findOverload(order);
       if (use !== undefined) return this.#logWait("overload", `the others would be at ${Math.round(use * 100)} % use without a new broker`);
@@ -176,6 +187,17 @@ export class Leaving {
       this.#lingersUntilMs = clock.monotonicMs() + LINGER_MS;
     }
     if (isEmpty(this.#options) && clock.monotonicMs() >= this.#lingersUntilMs && this.#order !== undefined) this.#due.resolve(this.#order);
+  }
+
+  /** A neighbour may be unable to read notices, as in a container. Marking it is of no use unless another machine can receive. */
+  async #markNeighbours({ endsMs }: LeaveOrder): Promise<void> {
+    const { metadata, nodeId, clock } = this.#options;
+    const { image } = metadata;
+    if (!allows(image, "balance") || listReceivers(this.#options).every((id) => shareMachine(image, nodeId, id))) return;
+    const unmarked = listNeighbours(image, nodeId).filter((other) => !isLeaving(image, other) && !hasMark(image, other, "notice"));
+    const untilMs = clock.wallMs() + Math.max(0, endsMs - clock.monotonicMs()) + MARKED_AFTER_END_MS;
+    for (const neighbour of unmarked) this.#marked.set(neighbour.nodeId, neighbour);
+    await Promise.all(unmarked.map((neighbour) => metadata.mark(neighbour, "notice", MARK_WITHIN_MS, untilMs)));
   }
 
   /**

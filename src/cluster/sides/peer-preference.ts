@@ -1,7 +1,8 @@
 /**
  * Chooses the broker that stores the WAL replica (the holder) for `wal=mirror:DEVICE,peer:`. It is a serving broker in another zone and on
  * another machine, with the fewest replicas. A broker without `broker.rack` is in a zone that consists of its machine.
- * A broker that is cordoned or has a slow volume is the last resort.
+ * A broker that is cordoned or has a slow volume is the last resort. Its neighbours come just before it, because the cause is often their
+ * machine's. For example, the brokers of a machine read a spot notice up to a second apart.
  */
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
@@ -10,6 +11,7 @@ import { hasMark } from "../../metadata/balance/marks.ts";
 import { isServing, listServing } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
+import { listNeighbours } from "../../metadata/machines.ts";
 import { isInUse, listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { isAnswering, type PeerNetwork, SILENCE_MS } from "../../peer/peer-network.ts";
 import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
@@ -80,16 +82,19 @@ export class PeerPreference implements SidePreference {
         broker,
         replicaCount: listHeldBy(image.remoteWals(), broker.nodeId).length,
         rank: this.#findDrawback(broker.nodeId)?.rank ?? 0,
+        ...this.#describeNeighbours(broker),
         hasSlowWrites: this.hasSlowWrites({ kind: "peer", nodeId: broker.nodeId }),
       }))
       .filter(({ replicaCount }) => replicaCount < REGION_COUNT - 1)
       .sort(
         (left, right) =>
           left.rank - right.rank ||
+          Number(left.hasTroubledNeighbour) - Number(right.hasTroubledNeighbour) ||
           // A broker without a rack may be in this zone after all.
           Number(left.broker.rack === undefined) - Number(right.broker.rack === undefined) ||
           Number(left.hasSlowWrites) - Number(right.hasSlowWrites) ||
           left.replicaCount - right.replicaCount ||
+          left.replicasPerNeighbour - right.replicasPerNeighbour ||
           // Each owner begins after its own node id, so owners that choose at the same moment spread out.
           Number(left.broker.nodeId < nodeId) - Number(right.broker.nodeId < nodeId),
       );
@@ -145,6 +150,21 @@ export class PeerPreference implements SidePreference {
     return listServing<BrokerState>(image).filter((other) => own !== undefined && areApart(locate(image, own), locate(image, other)));
   }
 
+  #describeNeighbours({ nodeId }: BrokerState): { readonly hasTroubledNeighbour: boolean; readonly replicasPerNeighbour: number } {
+    const { metadata, peers } = this.#options;
+    const { image } = metadata;
+    const neighbours = listNeighbours(image, nodeId);
+    const isTroubled = (other: BrokerState): boolean =>
+      this.#findDrawback(other.nodeId) !== undefined || peers.getState(other.nodeId)?.isDraining === true || this.#isAvoided(other, false);
+    const replicaCount = neighbours.reduce((sum, other) => sum + listHeldBy(image.remoteWals(), other.nodeId).length, 0);
+    return { hasTroubledNeighbour: neighbours.some(isTroubled), replicasPerNeighbour: replicaCount / Math.max(1, neighbours.length) };
+  }
+
+  #isAvoided({ nodeId, brokerEpoch }: Pick<BrokerState, "nodeId" | "brokerEpoch">, isUrgent: boolean): boolean {
+    const avoidance = this.#avoided.get(nodeId);
+    return avoidance?.brokerEpoch === brokerEpoch && avoidance.failures.isPaused(this.#options.clock.monotonicMs(), isUrgent);
+  }
+
   #getRefusal({ nodeId, brokerEpoch }: BrokerState): Trouble | undefined {
     const avoidance = this.#avoided.get(nodeId);
     return avoidance?.brokerEpoch === brokerEpoch ? avoidance.refusal : undefined;
@@ -172,9 +192,8 @@ export class PeerPreference implements SidePreference {
   }
 
   #isAvailable({ nodeId, brokerEpoch, walId }: BrokerState, isUrgent: boolean): boolean {
-    const { metadata, peers, clock } = this.#options;
-    const avoidance = this.#avoided.get(nodeId);
-    if (avoidance?.brokerEpoch === brokerEpoch && avoidance.failures.isPaused(clock.monotonicMs(), isUrgent)) return false;
+    const { metadata, peers } = this.#options;
+    if (this.#isAvoided({ nodeId, brokerEpoch }, isUrgent)) return false;
     // A device-only WAL has no regions.
     if (!isInUse(metadata.image.getRemoteWal(walId)) || metadata.image.getSuspicion(nodeId) !== undefined) return false;
     if (hasMark(metadata.image, { nodeId, brokerEpoch }, "unwritable")) return false;

@@ -6,7 +6,7 @@
  * | `leaving`  | the broker, when it begins to leave           | no partitions                                       |
  * | `operator` | `weir cluster drain --keep-empty`             | only partitions that no other broker can take       |
  * | `slow`     | the balancer                                  | as with `operator`, and its capacity counts as half |
- * | `notice`   | the broker, after a warning from the cloud    | as with `operator`                                  |
+ * | `notice`   | it or a neighbour, after a cloud's warning    | as with `operator`                                  |
  *
  * The four marks below report faults (`cluster/fitness/`). A broker with one of them is chosen only after the `operator`, `slow` and
  * `notice` brokers. A release ignores a mark that it does not know.

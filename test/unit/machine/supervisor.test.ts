@@ -86,7 +86,7 @@ test("a process that the system refuses is tried again, and the other brokers go
   command.refusesProcesses = false;
   await command.clock.advance(1000);
   await command.supervisor.stop();
-  expect(command.events.slice(2)).toEqual(["start 2", "start 2", "SIGTERM 2", "SIGTERM 1"]);
+  expect(command.events.slice(2)).toEqual(["start 2", "start 2", "SIGTERM 1", "SIGTERM 2"]);
   expect(await command.exitCode).toBe(0);
 });
 
@@ -99,25 +99,24 @@ test("a fenced broker is started again, and says why it ended", async () => {
   expect(command.errors).toEqual(["weir: replaced"]);
 });
 
-test("brokers are drained one after another, the first one last", async () => {
+test("all brokers are drained", async () => {
   const command = new Command([1, 2, 3]);
   await command.supervisor.stop();
   expect(await command.exitCode).toBe(0);
-  expect(command.events.slice(3)).toEqual(["SIGTERM 3", "SIGTERM 2", "SIGTERM 1"]);
+  expect(command.events.slice(3)).toEqual(["SIGTERM 1", "SIGTERM 2", "SIGTERM 3"]);
   expect(command.clock.timerCount).toBe(0);
 });
 
-test("one that hangs leaves the others their time, and is ended at the deadline", async () => {
+test("one that hangs does not delay the others, and is ended at the deadline", async () => {
   const command = new Command([1, 2, 3]);
-  command.hanging.add(3);
+  command.hanging.add(1);
   const stopped = command.supervisor.stop();
-  await command.clock.advance(2999);
-  expect(command.events.slice(3)).toEqual(["SIGTERM 3"]);
+  expect(command.events.slice(3)).toEqual(["SIGTERM 1", "SIGTERM 2", "SIGTERM 3"]);
+  await command.clock.advance(8999);
+  expect(command.events.slice(6)).toEqual([]);
   await command.clock.advance(1);
-  expect(command.events.slice(4)).toEqual(["SIGTERM 2", "SIGTERM 1"]);
-  await command.clock.advance(6000);
   await stopped;
-  expect(command.events.slice(6)).toEqual(["SIGKILL 3"]);
+  expect(command.events.slice(6)).toEqual(["SIGKILL 1"]);
   expect(await command.exitCode).toBe(1);
 });
 

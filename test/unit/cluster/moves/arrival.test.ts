@@ -15,7 +15,7 @@ test("one failed attempt at a broker's address does not take its partitions, but
   const peers = { getState: () => ({ isConnected: true, silentMs: 0 }), request: async () => ["PLAINTEXT"], handle: () => {} };
   const arrival = new Arrival({
     ...({ metadata, peers } as unknown as Pick<ArrivalOptions, "metadata" | "peers">),
-    ...{ nodeId: 1, dnsTtlMs: 0, clock, logger: new RecordingLogger(), onBug },
+    ...{ nodeId: 1, dnsTtlMs: 0, brokersPerMachine: 1, clock, logger: new RecordingLogger(), onBug },
     predecessor: "same-place",
     dial: async () => true,
     listReached: () => [],

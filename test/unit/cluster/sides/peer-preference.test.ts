@@ -49,6 +49,22 @@ test("six brokers in three zones hold one copy each, and the loss of a zone leav
   expect([zones.holders.get(1), zones.holders.get(2)]).toEqual([5, 6]);
 });
 
+test("a replica that leaves a holder does not go to that holder's neighbour, unless nobody else can take it", () => {
+  const zones = new Zones("abbc", "xyyz");
+  const preference = prefer(zones);
+  expect(holderOf(preference)).toBe(2);
+  preference.noteLost(peer(2));
+  expect(holderOf(preference)).toBe(4);
+  zones.suspects.add(4);
+  expect(holderOf(preference)).toBe(3);
+});
+
+test("of two empty holders, the one on the machine with fewer replicas is chosen", () => {
+  const zones = new Zones("aabbcc", "xxyyzz");
+  zones.holders.set(2, 3);
+  expect(holderOf(prefer(zones))).toBe(5);
+});
+
 test("owners that choose at the same moment choose different holders", () => {
   const zones = new Zones("abcabc");
   expect([...zones.brokers.keys()].map((owner) => holderOf(prefer(zones, owner)))).toEqual([2, 3, 4, 5, 6, 1]);
