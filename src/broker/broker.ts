@@ -8,6 +8,7 @@ import { messageOf, Trouble } from "../base/trouble.ts";
 import { withDeadline } from "../base/waits/deadline.ts";
 import { findStoreCause } from "../cluster/fitness/store-cause.ts";
 import { type Lease, NO_LEASE } from "../cluster/lease.ts";
+import { MachineReadiness } from "../cluster/machine-readiness.ts";
 import type { ListenerConfig } from "../config/config.ts";
 import { describeConsole } from "../config/security/console-access.ts";
 import type { StopGate } from "../console/access/stop-gate.ts";
@@ -15,7 +16,7 @@ import { takenOverTrouble } from "../controller/broker-channel.ts";
 import type { LocalListener } from "../machine/status-socket.ts";
 import type { RecoveredOpening } from "../partition/opening/recovered-opening.ts";
 import type { FetchWaiters } from "../partition/waiters/fetch-waiters.ts";
-import { type Condition, toCondition } from "../protocol/causes/conditions.ts";
+import { type Condition, toCondition, toText } from "../protocol/causes/conditions.ts";
 import type { StorageState } from "../storage/storage.ts";
 import { SIDE_SEALED } from "../storage/wal/sides/wal-side.ts";
 import type { Relay } from "../zones/relay.ts";
@@ -85,6 +86,7 @@ export class Broker {
   /** Resolves when this broker may acknowledge nothing more, because it was replaced, or its WAL or its uploads have failed. */
   readonly whenFenced: Promise<Trouble>;
   readonly leaving: Cluster["leaving"];
+  readonly machine: MachineReadiness;
   /** After a drain: the metadata log says that this broker has stopped. */
   isStopRecorded = false;
   /** The advertised listeners. The list is empty before `start`. */
@@ -98,6 +100,12 @@ export class Broker {
   constructor(parts: BrokerParts) {
     this.parts = parts;
     this.leaving = parts.cluster.leaving;
+    this.machine = new MachineReadiness({
+      ...parts,
+      nodeId: parts.config.nodeId,
+      brokerCount: parts.config.getNumber("machine.brokers"),
+      listOwnProblems: () => [...this.getReadinessProblems(), ...this.getImpairments()].map(toText),
+    });
     this.whenFenced = this.fence.promise;
     parts.metadata.onFenced((reason) => this.fenceOff(reason));
     parts.owned.wal.onStateChange((state) => {

@@ -37,6 +37,8 @@ export interface HttpStatus extends Record<"getReadinessProblems" | "getImpairme
   getMissingTopics?(): readonly Condition[];
   /** Undefined until the broker has registered. */
   readonly metadata?: Pick<BrokerMetadata, "image"> | undefined;
+  /** As in `HttpSources`. */
+  listNeighbourProblems?(): Promise<readonly string[]>;
   /** Undefined until the broker serves. */
   readonly handlers?: HttpHandlers | undefined;
 }
@@ -79,6 +81,7 @@ export function startHttp(
             authenticator,
             getReadinessProblems: () => status.getReadinessProblems().map(toText),
             getImpairments: () => status.getImpairments().map(toText),
+            listNeighbourProblems: async () => status.listNeighbourProblems?.() ?? [],
             getMissingTopics: () => status.getMissingTopics?.().map(toText) ?? [],
             getWarnings: () => status.getWarnings().map(toText),
             getConsole: () => status.handlers?.[name],

@@ -5,7 +5,8 @@
  *   2. Open the object store, read or choose the cluster's id, and prove conditional writes. Nothing is created before this.
  *   3. Create and lock the WAL if it did not exist, and read its header. A blank file or memory WAL is formatted.
  *   4. Read the metadata log to its end, and check that no other process is alive under this node id. A WAL with a remote replica is
- *      not continued: the former one is evacuated, and a new one is formatted (`start/wal-renewal.ts`).
+ *      not continued: the former one is evacuated, and a new one is formatted (`start/wal-renewal.ts`). WALs of this machine that have
+ *      no broker any more are evacuated too (`start/surplus-wals.ts`).
  *   5. Open the Kafka listeners, where connections wait, and register the broker. That fences a former process.
  *   6. Scan the WAL from its committed position, claim it, and record where the scan ended.
  *   7. Construct storage, partitions and handlers, and serve the connections.
@@ -55,6 +56,7 @@ import { DeviceLock } from "./start/device-lock.ts";
 import { checkMovedDisk } from "./start/moved-disk.ts";
 import { StartRetry } from "./start/start-retry.ts";
 import { openCluster, probeStore, readOrFormatHeader, reportOtherWals, tryReadHeader } from "./start/start-steps.ts";
+import { type MachineWals, retireSurplusWals } from "./start/surplus-wals.ts";
 import { clearFormerWal, isDeviceNeeded, prepareEvacuator, refuseOldFormat, renewWal, saveFoundReplicas } from "./start/wal-renewal.ts";
 import { StepTimes } from "./step-times.ts";
 import { wireTables } from "./tables/wire-tables.ts";
@@ -83,6 +85,8 @@ export interface StartOptions {
   readonly startedMs?: number;
   /** Users that are created if they are missing, before any client is served. */
   readonly firstUsers?: readonly FirstUser[];
+  /** Set for the first or only broker of `weir start`, which uploads the WALs that have no broker any more. */
+  readonly machineWals?: MachineWals | undefined;
   /** Called when the node id is known. A broker without `node.id` chooses it during the start. */
   readonly onNodeId?: (nodeId: number) => void;
   /** Called when the start has learned whether records may depend on the device that it has found. */
@@ -117,6 +121,10 @@ class Status implements HttpStatus {
 
   getImpairments(): readonly Condition[] {
     return this.broker?.getImpairments() ?? [];
+  }
+
+  async listNeighbourProblems(): Promise<readonly string[]> {
+    return this.broker?.machine.listProblems() ?? [];
   }
 
   getMissingTopics(): readonly Condition[] {
@@ -170,12 +178,12 @@ export async function buildBroker(startConfig: Config, world: World, options: St
 
     // 2 to 4. The object store, the WAL's header and the metadata log.
     const start = { ...options, undo, steps, status, httpServer: http?.servers.get("http") };
-    const { stores, cluster, device, header, advertisedBy } = await prepareRegistration(first, lock, start);
+    const { stores, cluster, device, header, advertisedBy, formerNeighbours } = await prepareRegistration(first, lock, start);
 
     // 5. The registration. Before it, nothing is written to a WAL that the log does not know.
     const { walId } = header;
     const wasKnown = cluster.image.getWal(walId) !== undefined;
-    const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { header, wasKnown }, start);
+    const { parts, ...registered } = await register({ ...first, ...stores }, cluster, { header, wasKnown, formerNeighbours }, start);
     const replicas = undo.add(await wireReplicas(parts, device, header));
     const membership = undo.add(wireMembership(parts, replicas.holder));
     followConfigs(parts);
@@ -248,7 +256,10 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   await checkMovedDisk(step, foundDevice);
   start.onDeviceJudged?.(isDeviceNeeded(cluster.image, foundHeader));
   await saveFoundReplicas(step, foundDevice, retry);
-  const cleared = await clearFormerWal(step, retry, lock);
+  const [cleared, formerNeighbours] = await Promise.all([
+    clearFormerWal(step, retry, lock),
+    start.machineWals === undefined ? [] : retireSurplusWals(step, start.machineWals, retry),
+  ]);
   dismissEvacuator();
   await probeAfterQuarantine(config, world, cleared.cluster.image, retry);
   const device = await lock.take();
@@ -256,19 +267,19 @@ async function prepareRegistration({ config, world }: FirstParts, lock: DeviceLo
   limitSizes(config, world, header);
   steps.done("readLogMs");
   const stores = { store, clusterStore: cluster.clusterStore, work, unwatchedStore };
-  return { stores, cluster: cleared.cluster, device, header, advertisedBy };
+  return { stores, cluster: cleared.cluster, device, header, advertisedBy, formerNeighbours };
 }
 
 /** Step 5. `wasKnown`: the metadata log knows the WAL already. */
 async function register(
   found: FirstParts & StoreParts,
   cluster: OpenedCluster,
-  wal: { header: WalHeader; wasKnown: boolean },
+  wal: { header: WalHeader; wasKnown: boolean; formerNeighbours: readonly number[] },
   start: Start,
 ) {
   const { config, world, server, traffic, isShared } = found;
   const { undo, steps } = start;
-  const { header, wasKnown } = wal;
+  const { header, wasKnown, formerNeighbours } = wal;
   const { walId, regionBlocks } = header;
   const listeners = server.open(config.listeners);
   undo.push(() => server.abort());
@@ -282,7 +293,8 @@ async function register(
   const predecessor = findPredecessor(cluster.image, advertised, peerHost);
   const regionBytes = usesPeers(config) && regionBlocks ? regionBlocks * WAL_BLOCK_BYTES : undefined;
   const http = { machine: getPeerHost(config), host: start.httpServer?.host ?? "", port: start.httpServer?.port ?? 0 };
-  const metadata = await cluster.register({ walId, rack: config.rack, listeners: advertised, member, peers, side, regionBytes, http });
+  const registration = { walId, rack: config.rack, listeners: advertised, member, side, regionBytes, http };
+  const metadata = await cluster.register({ ...registration, peers, formerNeighbours });
   start.status.metadata = metadata;
   steps.done("registerMs");
   traffic.follow(metadata);

@@ -1,5 +1,6 @@
 /** The settings that a Weir process passes to its child processes. `machine/own-program.ts` transports them. */
 import { ignoreTrouble } from "../base/trouble.ts";
+import type { MachineWals } from "../broker/start/surplus-wals.ts";
 import type { WorldInheritance } from "../broker/system-world.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import { listHttpListeners } from "../config/security/http-listeners.ts";
@@ -14,6 +15,8 @@ export interface Inheritance extends WorldInheritance {
   /** The same as `BrokerConfig.values`, with placeholders resolved. */
   readonly values: ReadonlyMap<string, SetValue>;
   readonly firstUsers: readonly FirstUser[];
+  /** As in `StartOptions` of a broker. */
+  readonly machineWals?: MachineWals | undefined;
   /** The command line of the first process. */
   readonly origin: StartOptions;
 }

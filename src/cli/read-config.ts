@@ -1,9 +1,11 @@
 /** Reads a broker's configuration from the command line, its file, the environment and the limits of the machine. */
 
 import { availableParallelism, hostname } from "node:os";
+import { resolve } from "node:path";
 import { readProcessEnvironment } from "../base/system/process-environment.ts";
 import { tryReadFile } from "../base/system/try-read-file.ts";
 import { toShellWord } from "../base/text/shell-word.ts";
+import type { MachineWals } from "../broker/start/surplus-wals.ts";
 import type { BrokerConfig } from "../config/broker-config.ts";
 import type { ConfigWarning } from "../config/config-warnings.ts";
 import { type ConfigInput, type LoadedConfig, loadConfig, overrideConfig, readCommandLine } from "../config/load-config.ts";
@@ -11,6 +13,8 @@ import { listUndividedLimits } from "../config/machine-share.ts";
 import { readCoreLimit, readMemoryLimitBytes } from "../config/memory-limit.ts";
 import { type BrokerShare, type DeviceOwners, explainFewerBrokers, type Machine, shareAmongBrokers } from "../config/several-brokers.ts";
 import { SYSTEM_FILES } from "../config/sources/config-files.ts";
+import { listDevices, parseWal } from "../config/storage-urls.ts";
+import { getWalKind } from "../config/wal-kinds.ts";
 import { readPropertiesFile } from "./properties-file.ts";
 
 export interface StartOptions {
@@ -68,6 +72,19 @@ export function listBrokers(config: BrokerConfig, owners?: DeviceOwners): readon
 export function listMachineWarnings(config: BrokerConfig, count: number): readonly ConfigWarning[] {
   const fewer = explainFewerBrokers(config, readMachine());
   return [...(fewer === undefined ? [] : [{ message: fewer, names: ["brokers"] }]), ...listUndividedLimits(config, count)];
+}
+
+/** `brokers` is the result of `listBrokers`. */
+export function listMachineWals(config: BrokerConfig, brokers: readonly BrokerShare[]): MachineWals {
+  const toPlace = (wal: string): string => getWalKind(parseWal(wal, "the configuration")).describe(resolve);
+  if (brokers.length === 0) return { used: [getWalKind(config.wal).describe(resolve)], spare: [] };
+  const used = brokers.map(({ wal }) => toPlace(wal));
+  return {
+    used,
+    spare: listDevices(config)
+      .map(toPlace)
+      .filter((place) => !used.includes(place)),
+  };
 }
 
 function readMachine(): Machine {

@@ -36,7 +36,15 @@ import { RecentLog } from "../telemetry/recent-log.ts";
 import type { LogLevel } from "../telemetry/telemetry.ts";
 import { StatusSource } from "./health/local-status.ts";
 import { followKeyStores, type Inheritance, inherit } from "./inheritance.ts";
-import { buildConfig, describeRestore, listBrokers, listMachineWarnings, readBrokerConfig, type StartOptions } from "./read-config.ts";
+import {
+  buildConfig,
+  describeRestore,
+  listBrokers,
+  listMachineWals,
+  listMachineWarnings,
+  readBrokerConfig,
+  type StartOptions,
+} from "./read-config.ts";
 import { resolveRack } from "./resolve-rack.ts";
 import { StartStatus } from "./service/start-status.ts";
 import { onStopSignal } from "./stop-signals.ts";
@@ -108,10 +116,11 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   if (!isChild) warnings.forEach(logWarning);
   const brokers = listBrokers(config, await readDeviceOwners(config, () => makeSystemWorld(config, logger, endWithBug)));
   listMachineWarnings(config, brokers.length).forEach(logWarning);
+  const machineWals = isChild ? inheritance.machineWals : listMachineWals(config, brokers);
   if (brokers.length > 0) {
     const notices = shareNotices(config, logger);
     const shares = brokers.map((broker) => ({ ...broker, overrides: [...broker.overrides, ...notices.overrides] }));
-    return superviseBrokers(shares, inheritance, logger, status, health).finally(notices.close);
+    return superviseBrokers(shares, { ...inheritance, machineWals }, logger, status, health).finally(notices.close);
   }
 
   let mayNeedDevice = false;
@@ -128,7 +137,8 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   if (isAfterNotice) releaseSignals();
   const { firstUsers } = inheritance;
   const world = makeSystemWorld(config, logger, endWithBug, inheritance, { servesClients: true, recentLog });
-  const life = await beginLife(config, world, { startedMs: PROCESS_STARTED_MS, firstUsers, isAfterNotice, onNodeId, onDeviceJudged });
+  const start = { startedMs: PROCESS_STARTED_MS, firstUsers, machineWals, isAfterNotice };
+  const life = await beginLife(config, world, { ...start, onNodeId, onDeviceJudged });
   resumeCompiling();
   loadAddon().favourThisThread();
   listenToWork(new LoopPauses({ ...world, readCpuMs: readThreadCpuMs }).noteWork);
@@ -211,7 +221,7 @@ async function superviseBrokers(
     if (started.has(nodeId)) inheritance = followKeyStores(inheritance);
     started.add(nodeId);
     const config = buildConfig(inheritance.values, brokers.find((broker) => broker.nodeId === nodeId)!.overrides);
-    const own = { ...inheritance, values: config.values };
+    const own = { ...inheritance, values: config.values, machineWals: nodeId === nodeIds[0] ? inheritance.machineWals : undefined };
     const broker = states.watch(nodeId, (takeReport) =>
       startBrokerProcess(config.isSet("node.id") ? nodeId : undefined, own, clock, (line) => {
         if (!takeReport(line)) writeError(line);

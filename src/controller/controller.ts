@@ -42,6 +42,8 @@ export interface ControllerDependencies extends CatchUpDependencies {
   readonly metrics: Metrics;
   /** Whether more than one node id may use the cluster. The default is false, as with `cluster.brokers=one` (`sole-broker.ts`). */
   readonly allowSeveralBrokers?: boolean;
+  /** The brokers that ran beside this one before `brokers` was lowered. Their partitions do not keep a sole broker from registering. */
+  readonly formerNeighbours?: readonly number[] | undefined;
   /** The version of the metadata format that a new cluster starts with (`metadata/cluster-format.ts`). An existing cluster ignores it. */
   readonly firstFormat: number;
   /**
@@ -242,8 +244,8 @@ export class Controller {
   #answer(evaluation: Evaluation, request: Request): Verdict {
     switch (request.kind) {
       case "register": {
-        const { log, allowSeveralBrokers = false } = this.#deps;
-        const occupation = allowSeveralBrokers ? undefined : findOccupation(log.image, request.registration.nodeId);
+        const { log, allowSeveralBrokers = false, formerNeighbours } = this.#deps;
+        const occupation = allowSeveralBrokers ? undefined : findOccupation(log.image, request.registration.nodeId, formerNeighbours);
         return occupation === undefined ? register(evaluation, request) : { kind: "occupied", occupation };
       }
       case "sign-off":

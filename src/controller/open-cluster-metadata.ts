@@ -118,6 +118,8 @@ export interface RegisterOptions {
    */
   readonly expectedEpoch?: number | undefined;
   readonly side?: BrokerRegistration["side"];
+  /** As in `ControllerDependencies`. */
+  readonly formerNeighbours?: readonly number[];
   readonly regionBytes?: BrokerRegistration["regionBytes"];
   readonly http?: BrokerRegistration["http"];
   readonly takeover?: BrokerRegistration["takeover"];
@@ -180,7 +182,7 @@ export class OpenedCluster {
    * Gives access to the metadata log, for checking that the bucket has not lost entries that this broker has already read. The log may be
    * used both before and after this broker registers.
    */
-  get log(): Pick<MetadataLog, "image" | "mark" | "findLoss"> {
+  get log(): Pick<MetadataLog, "image" | "mark" | "findLoss" | "readToEnd"> {
     return this.#log;
   }
 
@@ -254,7 +256,8 @@ export class OpenedCluster {
     const store = this.clusterStore;
     const checkPresence = this.#options.checkPresence ?? checkByPing(peers, clock, (id) => log.image.getBroker(id)?.brokerEpoch);
     const common = { log, nodeId, clock, random, logger, metrics, onBug };
-    const controller = new Controller({ ...common, allowSeveralBrokers, firstFormat, checkPresence, isDraining: () => peers.isDraining });
+    const rules = { allowSeveralBrokers, formerNeighbours: options.formerNeighbours, firstFormat };
+    const controller = new Controller({ ...common, ...rules, checkPresence, isDraining: () => peers.isDraining });
     const incarnation = randomUuid(random);
     const member = { formatLevel: NEWEST_FORMAT, ...(options.member ?? UNKNOWN_MEMBER) };
     const isNodeIdChosen = typeof this.#options.nodeId !== "number";

@@ -19,14 +19,15 @@ import type { Occupation } from "./changes.ts";
 
 const TOPICS_NAMED = 3;
 
-export function findOccupation(image: ClusterImage, nodeId: number): Occupation | undefined {
+/** `formerNeighbours` have uploaded their WALs, and the registration gives their partitions to `nodeId`. */
+export function findOccupation(image: ClusterImage, nodeId: number, formerNeighbours: readonly number[] = []): Occupation | undefined {
   const brokers = image.brokers().toSorted((left, right) => right.brokerEpoch - left.brokerEpoch);
   const [newest] = brokers;
   if (newest === undefined || newest.nodeId === nodeId) return undefined;
   if (isRunning(newest)) return { by: newest, topicNames: undefined };
   // In a single-broker cluster whose last broker has stopped, any broker that still has partitions under its node id may register.
   if (listTopics(image, nodeId).length > 0) return undefined;
-  for (const by of brokers) {
+  for (const by of brokers.filter((broker) => !formerNeighbours.includes(broker.nodeId))) {
     const topicNames = listTopics(image, by.nodeId);
     if (topicNames.length > 0) return { by, topicNames };
   }

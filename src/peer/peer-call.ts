@@ -47,6 +47,7 @@ export const PEER_CALL_KINDS = [
   "group-move",
   "dial",
   "lag-fetchers",
+  "readiness",
 ] as const;
 export type PeerCallKind = (typeof PEER_CALL_KINDS)[number];
 

@@ -17,14 +17,12 @@
  */
 import { assert } from "../base/assert.ts";
 import { keepTrouble, messageOf, mistake, nonRetryable, reportTrouble, Trouble, type TroubleReport } from "../base/trouble.ts";
+import { saveRemains } from "../broker/search/save-remains.ts";
 import { StepTimes } from "../broker/step-times.ts";
 import { Undo } from "../broker/undo.ts";
 import type { World } from "../broker/world.ts";
-import { saveReplicas } from "../cluster/replicas/found-replicas.ts";
 import type { Config } from "../config/config.ts";
-import { parseWal } from "../config/storage-urls.ts";
 import type { Relay } from "../controller/controller-client.ts";
-import { Rescue } from "../controller/gc/rescue.ts";
 import type { OpenedCluster } from "../controller/open-cluster-metadata.ts";
 import { REGISTRATION_CHANGED } from "../controller/registration.ts";
 import type { EvacuationOrder } from "../machine/evacuation-order.ts";
@@ -32,12 +30,9 @@ import type { EvacuationNews, EvacuationStatus, SideWait } from "../machine/evac
 import { hasLeft } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
-import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import type { StreamId, WalPosition } from "../storage/types.ts";
-import { readHeader } from "../storage/wal/header-store.ts";
 import { noteWalEnd } from "../storage/wal/sides/wal-ends.ts";
 import type { WalDevice } from "../storage/wal/wal-device.ts";
-import { hasRemoteSide } from "../storage/wal/wal-format.ts";
 import { type ActingBroker, actAsBroker } from "./act-as-broker.ts";
 import { announceTakeover } from "./announce-takeover.ts";
 import { handOverInWaves, handOverSingly } from "./evacuation-waves.ts";
@@ -232,27 +227,6 @@ async function takeOver(step: TakeOverStep): Promise<number> {
     throw incomplete(nodeId, refusal, await unlessEnded(findDamage(acting)));
   steps.done("leaveMs");
   return movedCount;
-}
-
-/**
- * Saves data from a failed broker's volume to the bucket before the volume is deleted. It saves the replicas of other brokers' WALs that
- * the volume holds. It also saves records in the broker's own WAL that an earlier failover did not recover. Returns true if anything was
- * saved.
- */
-export async function saveRemains(devicePlace: string, { image, clusterStore }: OpenedCluster, world: World): Promise<boolean> {
-  // Opening the device locks it, which proves that no broker still writes to the WAL replicas on it.
-  const device = await world.openWalDevice(parseWal(devicePlace, "--device"));
-  try {
-    const read = await readHeader(device, world.crc32c);
-    if (read.kind !== "valid") return false;
-    const { header } = read;
-    const tools = { ...world, store: clusterStore };
-    const hadReplicas = await saveReplicas(device, header, image, tools);
-    const hasEnded = hasRemoteSide(header) && !isInUse(image.getRemoteWal(header.walId));
-    return (hasEnded && (await new Rescue(tools).run({ device, header }, image))) || hadReplicas;
-  } finally {
-    await device.close();
-  }
 }
 
 function isCareful(image: ClusterImage, walId: string): boolean {

@@ -214,7 +214,7 @@ export function isDeviceNeeded(image: ClusterImage, { walId, claimedBy }: WalHea
   return claimedBy !== undefined && (holdsRecords(image, walId) || listHeldBy(image.remoteWals(), claimedBy.nodeId).length > 0);
 }
 
-function holdsRecords(image: ClusterImage, walId: string): boolean {
+export function holdsRecords(image: ClusterImage, walId: string): boolean {
   const remoteWal = image.getRemoteWal(walId);
   if (remoteWal !== undefined) return isInUse(remoteWal);
   const broker = image.brokers().find((each) => each.walId === walId);

@@ -2,6 +2,7 @@
 import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { mistake } from "../../base/trouble.ts";
+import { saveRemains } from "../../broker/search/save-remains.ts";
 import { WalSearch } from "../../broker/search/wal-search.ts";
 import { Undo } from "../../broker/undo.ts";
 import type { World } from "../../broker/world.ts";
@@ -10,7 +11,6 @@ import { parseWal } from "../../config/storage-urls.ts";
 import { isWalReachable } from "../../config/wal-kinds.ts";
 import type { EvacuationOrder } from "../../machine/evacuation-order.ts";
 import { listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
-import { saveRemains } from "../../recovery/evacuation.ts";
 import { findCluster } from "../../recovery/existing-cluster.ts";
 import { readHeader } from "../../storage/wal/header-store.ts";
 import { hasRemoteSide } from "../../storage/wal/wal-format.ts";

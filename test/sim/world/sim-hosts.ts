@@ -65,6 +65,8 @@ export interface HostSpec {
   readonly settings?: readonly string[] | undefined;
   /** Default: a blank one. */
   readonly disk?: SimDisk | undefined;
+  /** The name of a host with which it shares its boot id, so that their brokers count as those of one machine. */
+  readonly beside?: string | undefined;
 }
 
 export interface SimHost {
@@ -72,6 +74,7 @@ export interface SimHost {
   readonly zone: string | undefined;
   readonly nodeId: number | undefined;
   readonly cloud: SimCloud;
+  readonly beside: string | undefined;
   /** Of the next start. */
   kind: WalKindName;
   settings: readonly string[];
@@ -250,9 +253,9 @@ export class SimHosts implements SimBrokers {
   }
 
   /** A new host, whose broker starts at once. */
-  add({ kind, zone, nodeId, settings = [], disk }: HostSpec): SimHost {
+  add({ kind, zone, nodeId, settings = [], disk, beside }: HostSpec): SimHost {
     const host: SimHost = {
-      ...{ name: `host-${++this.#hostCount}`, kind, zone, nodeId, settings, cloud: new SimCloud(this.#options.scheduler) },
+      ...{ name: `host-${++this.#hostCount}`, kind, zone, nodeId, settings, beside, cloud: new SimCloud(this.#options.scheduler) },
       disk: disk ?? new SimDisk(this.#options.sizes.diskBytes * (hasRegions(kind) ? REGION_COUNT : 1), true),
       ...{ address: "", bootId: "", state: "down", isHeld: false, current: undefined, hasStoppedCleanly: false },
     };
@@ -282,7 +285,8 @@ export class SimHosts implements SimBrokers {
   boot(host: SimHost): void {
     if (host.state !== "down") return;
     const number = ++this.#bootCount;
-    Object.assign(host, { state: "up", bootId: `boot-${number}`, address: `10.0.${number >> 8}.${number & 0xff}` });
+    const bootId = this.hosts.find(({ name }) => name === host.beside)?.bootId ?? `boot-${number}`;
+    Object.assign(host, { state: "up", bootId, address: `10.0.${number >> 8}.${number & 0xff}` });
     const volumeName = this.#namesOfDisks.get(host.disk) ?? `the volume of ${host.name}`;
     this.#namesOfDisks.set(host.disk, volumeName);
     this.#volumeNames.set(host.address, volumeName);

@@ -9,6 +9,7 @@ import { BALANCE } from "../../../src/cluster/balance/planner.ts";
 import { GIVE, SHARE } from "../../../src/cluster/balance/round.ts";
 import { CHECK } from "../../../src/cluster/fitness/store-checks.ts";
 import { AVERAGES, INFLOW, SURVEY, WORK } from "../../../src/cluster/load/load-report.ts";
+import { READINESS } from "../../../src/cluster/machine-readiness.ts";
 import { NUDGE } from "../../../src/cluster/membership.ts";
 import { DIAL } from "../../../src/cluster/moves/arrival.ts";
 import { REASSIGN, STATUS } from "../../../src/cluster/peer-cluster-admin.ts";
@@ -497,4 +498,5 @@ export const CALL_SAMPLES: readonly CallSample[] = [
     [[topicId, "orders", 3, "billing", "/10.0.0.7"]],
     [[{ offset: 9, idleMs: 500, firstOffset: 2, ageMs: 7000, hasAskedForEnd: false, rewind: { offset: 4, count: 5, idleMs: 800 } }]],
   ),
+  asked(READINESS, null, ["the broker is draining"]),
 ];

@@ -149,3 +149,41 @@ testIf(hasWeir, weirMissing)(
   },
   TIMEOUT_MS,
 );
+
+testIf(hasWeir, weirMissing)(
+  "the number of brokers changes with one restart, also after kill -9, and every record stays",
+  async () => {
+    using folder = new TemporaryFolder("several-brokers");
+    const ports = getFreePortRun(2 * BROKERS);
+    const wal = `file:${join(folder.path, "wal")}?size=64MiB`;
+    const values: string[] = [];
+    // The topic has one partition, and is moved to the last broker. So the only copy of its newest record is in a WAL that is left over.
+    const steps = [
+      [1, "kill"],
+      [3, "kill"],
+      [2, "kill"],
+      [1, "stop"],
+      [3, "stop"],
+      [1, "stop"],
+    ] as const;
+    let mostBrokers = 0;
+    for (const [brokers, end] of steps) {
+      const settings = { brokers: String(brokers), wal, "upload.interval.ms": "3600000" };
+      await using weir = await WeirProcess.start({ folder: folder.path, kafkaPort: ports, httpPort: ports + BROKERS, settings });
+      await waitUntil("all are ready", async () => (await fetch(`http://127.0.0.1:${weir.httpPort}/readyz?strict`)).ok);
+      const run = (args: string[], stdin = "") => mustRunTool([weirExecutable, ...args, "--bootstrap-server", weir.bootstrap], { stdin });
+      if (values.length === 0) await run(["topic", "create", "orders", "--partitions", "1"]);
+      expect((await run(["consume", "orders", "--from", "beginning", "--until-end"])).split("\n").filter(Boolean)).toEqual(values);
+      if (brokers > 1) await run(["cluster", "move", "orders:0", "--to", String(brokers)]);
+      values.push(`record ${values.length}`);
+      await run(["produce", "orders"], `${values.at(-1)}\n`);
+      expect(weir.log().match(/ wal\.surplus /g)?.length ?? 0).toBe(Math.max(0, mostBrokers - brokers));
+      mostBrokers = Math.max(mostBrokers, brokers);
+      const children = brokers > 1 ? [...findBrokers(weir).values()] : [];
+      if (end === "stop") expect(await weir.stop()).toBe(0);
+      else await weir.kill();
+      await waitUntil("all have ended", () => children.every((pid) => !existsSync(`/proc/${pid}`)));
+    }
+  },
+  TIMEOUT_MS,
+);

@@ -1,0 +1,151 @@
+/**
+ * Uploads the WALs that this machine has no broker for any more, because `brokers` was lowered. The machine's first broker does that in
+ * step 4 of its start. For example, a machine with three brokers crashes, and is started with two. The file `wal-3` then has the newest
+ * records of the third broker, and the replicas that this broker held for other machines.
+ *
+ * A file with the right header may also be an old copy. So a WAL is used only if its broker last ran on this machine, and that broker must
+ * leave a suspicion unanswered unless its process is known to be gone. Nothing is deleted or formatted.
+ */
+import { keepTrouble, Trouble } from "../../base/trouble.ts";
+import { getWalKind, tryWalKindAt } from "../../config/wal-kinds.ts";
+import { WAL_IN_USE_EXIT_CODE } from "../../machine/evacuator-process.ts";
+import { isRunning } from "../../metadata/broker-status.ts";
+import type { BrokerState } from "../../metadata/entities.ts";
+import { isRebootOf } from "../../metadata/maps/reboots.ts";
+import type { WalHeader } from "../../storage/wal/wal-format.ts";
+import { saveRemains } from "../search/save-remains.ts";
+import { peekHeader } from "../search/wal-search.ts";
+import type { StartRetry } from "./start-retry.ts";
+import { holdsRecords, isDeviceNeeded, type RenewalStep } from "./wal-renewal.ts";
+
+/** The places, as in `MemberInfo.walPlace`, that the configuration of a machine names. */
+export interface MachineWals {
+  /** One for each of its brokers. */
+  readonly used: readonly string[];
+  /** The listed devices for which no broker is started. */
+  readonly spare: readonly string[];
+}
+
+interface SurplusWal {
+  readonly place: string;
+  readonly walId: string;
+  readonly nodeId: number;
+}
+
+/** An evacuator that writes no entry of the metadata log for this long is stopped, so that it cannot keep this broker from starting. */
+const STALL_MS = 60_000;
+
+/**
+ * Returns the node ids of the brokers whose WALs were found and uploaded. It does not reject with a Trouble, because this broker's own
+ * partitions must not wait for a WAL that cannot be uploaded.
+ */
+export async function retireSurplusWals(step: RenewalStep, wals: MachineWals, retry: StartRetry): Promise<readonly number[]> {
+  const found = await findSurplus(step, wals);
+  const retired = await Promise.all(
+    found.map((wal) =>
+      retire(step, wal, retry).catch((error: unknown) => {
+        const { code, message } = keepTrouble(error);
+        // A broker that was started separately has the lock.
+        if (code !== "wal-device-busy") reportNeeded(step, wal.place, message);
+        return false;
+      }),
+    ),
+  );
+  return found.filter((_, index) => retired[index]).map(({ nodeId }) => nodeId);
+}
+
+async function findSurplus(step: RenewalStep, wals: MachineWals): Promise<readonly SurplusWal[]> {
+  const { config, world, cluster } = step;
+  const { image } = cluster;
+  if (getWalKind(config.wal).path === undefined) return [];
+  const neighbours = listFormerNeighbours(step);
+  const headers = await readUnusedHeaders(step, wals, neighbours);
+  if (headers.size === 0) return [];
+  // One device can have several names, so the headers of the used ones are compared too.
+  const usedHeaders = await Promise.all(wals.used.map((place) => peekHeader(world, place)));
+  const seenIds = new Set([
+    cluster.nodeId,
+    ...usedHeaders.map((header) => (header instanceof Trouble ? undefined : header?.claimedBy?.nodeId)),
+  ]);
+  return [...headers].flatMap(([place, header]) => {
+    if (header instanceof Trouble) {
+      const owners = neighbours.filter(({ nodeId }) => image.getMember(nodeId)?.walPlace === place);
+      if (owners.some(({ walId }) => holdsRecords(image, walId))) reportNeeded(step, place, header.message);
+      return [];
+    }
+    if (header.claimedBy?.clusterId !== image.clusterId || seenIds.has(header.claimedBy.nodeId)) return [];
+    const { nodeId } = header.claimedBy;
+    seenIds.add(nodeId);
+    const isOfMachine = image.getBroker(nodeId) === undefined || neighbours.some((neighbour) => neighbour.nodeId === nodeId);
+    if (isOfMachine) return [{ place, walId: header.walId, nodeId }];
+    if (isDeviceNeeded(image, header)) reportNeeded(step, place, `broker ${nodeId} last ran on another machine, so it may be an old copy`);
+    return [];
+  });
+}
+
+/** Lists the brokers that last ran in this boot, or in the same boot as the former process on this broker's WAL. */
+function listFormerNeighbours({ config, world, cluster: { image, previous }, header }: RenewalStep): readonly BrokerState[] {
+  const getBootId = (nodeId: number): string => image.getMember(nodeId)?.machineId ?? "";
+  const ownIds = [world.describeProcess(config).machineId, previous?.walId === header.walId ? getBootId(previous.nodeId) : ""];
+  const isOwn = (bootId: string): boolean => bootId !== "" && ownIds.some((ownId) => bootId === ownId || isRebootOf(image, bootId, ownId));
+  return image.brokers().filter(({ nodeId }) => isOwn(getBootId(nodeId)));
+}
+
+/** Returns the headers by place, of the files that follow the used ones and of the devices that no broker gets. */
+async function readUnusedHeaders(
+  { config, world, cluster: { image } }: RenewalStep,
+  { used, spare }: MachineWals,
+  neighbours: readonly BrokerState[],
+): Promise<ReadonlyMap<string, WalHeader | Trouble>> {
+  const ownPlace = world.describeProcess(config).walPlace;
+  const headers = new Map<string, WalHeader | Trouble>();
+  const tryRead = async (place: string | undefined): Promise<boolean> => {
+    const header = place === undefined ? undefined : await peekHeader(world, place);
+    if (place !== undefined && header !== undefined) headers.set(place, header);
+    return header !== undefined && !(header instanceof Trouble);
+  };
+  for (let index = used.length; await tryRead(tryWalKindAt(ownPlace)?.deriveForBroker(index)?.describe()); ) index++;
+  // A device may have been removed from the list, and a file may be missing in the middle of the series.
+  const registered = neighbours
+    .map(({ nodeId }) => image.getMember(nodeId)?.walPlace ?? "")
+    .filter((place) => place.startsWith("block:") || place.replace(/-\d+$/, "") === ownPlace);
+  for (const place of [...spare, ...registered]) if (!headers.has(place) && !used.includes(place)) await tryRead(place);
+  return headers;
+}
+
+/** Returns false if the WAL's broker is alive. Rejects with a Trouble. */
+async function retire({ world, cluster }: RenewalStep, { place, walId, nodeId }: SurplusWal, retry: StartRetry): Promise<boolean> {
+  const { clock, logger, evacuators } = world;
+  await retry.run("uploading the replicas beside a surplus WAL", () => saveRemains(place, cluster, world));
+  const broker = cluster.image.getBroker(nodeId);
+  if (broker?.walId !== walId && holdsRecords(cluster.image, walId)) throw failed(`broker ${nodeId} has used another WAL since`);
+  if (broker?.walId === walId && (isRunning(broker) || holdsRecords(cluster.image, walId))) {
+    logger.info("broker.waiting", `the records that broker ${nodeId} left in ${place} are uploaded, because no broker is started for it`, {
+      walId,
+    });
+    const stall = new AbortController();
+    let timer = clock.schedule(STALL_MS, () => stall.abort());
+    const onNews = (): void => {
+      timer.cancel();
+      timer = clock.schedule(STALL_MS, () => stall.abort());
+    };
+    const order = { nodeId, devicePlace: place, doubtsDevice: true, mayLeaveUnassigned: true, witness: { nodeId: cluster.nodeId } };
+    const parent = { onNews, onStatus: () => {}, relay: async () => undefined };
+    const exitCode = await evacuators.evacuate(order, parent, stall.signal).finally(() => timer.cancel());
+    if (exitCode === WAL_IN_USE_EXIT_CODE) return false;
+    if (exitCode !== 0) throw failed(stall.signal.aborted ? "its upload made no progress" : `its upload ended with exit code ${exitCode}`);
+    await retry.run("reading the metadata log", () => cluster.log.readToEnd());
+  }
+  logger.info("wal.surplus", `no broker is started for ${place}; its records are in the object store, so it may be deleted`, {
+    walId,
+    nodeId,
+  });
+  return true;
+}
+
+function reportNeeded({ world }: RenewalStep, place: string, reason: string): void {
+  const remedy = `raise \`brokers\` again, or run \`weir wal evacuate --device ${tryWalKindAt(place)?.path}\``;
+  world.logger.error("wal.surplus-needed", `no broker is started for ${place}, which must be kept: ${reason}`, { remedy });
+}
+
+const failed = (message: string): Trouble => new Trouble({ code: "wal-still-needed", message, retryable: false });
