@@ -44,6 +44,8 @@ export class Host extends Machine {
   readonly exitCodes: number[] = [];
   /** The setting `wal` of its last start. */
   wal: string | undefined;
+  /** The setting `brokers` of its last start. Their ports count up. */
+  brokerCount = 1;
   readonly #gateway: Gateway;
   readonly #defaults: BrokerOptions;
   #broker: { readonly wrapper: ChildProcess; readonly exited: Promise<number> } | undefined;
@@ -82,6 +84,7 @@ export class Host extends Machine {
     const { executable = weirExecutable, restarts = false } = { ...this.#defaults, ...options };
     const settings = Object.entries({ "broker.rack": this.zone, ...this.#defaults.settings, ...options.settings });
     this.wal = new Map(settings).get("wal");
+    this.brokerCount = Number(new Map(settings).get("brokers") ?? 1);
     const overrides = settings.flatMap(([key, value]) => (value === undefined ? [] : ["--override", `${key}=${value}`]));
     const [program = "", ...args] = [...this.wrapper, executable, "start", ...overrides];
     const log = openSync(this.logPath, "a");
@@ -170,11 +173,16 @@ export class Host extends Machine {
     return this.#gateway.forward(this.address, port);
   }
 
-  /** Asks the broker's HTTP listener. */
-  async get(path: string): Promise<{ readonly status: number; readonly text: string }> {
-    const url = `http://127.0.0.1:${await this.forward(HTTP_PORT)}${path}`;
+  /** Asks the HTTP listener of the first broker, or of the one with this index. */
+  async get(path: string, index = 0): Promise<{ readonly status: number; readonly text: string }> {
+    const url = `http://127.0.0.1:${await this.forward(HTTP_PORT + index)}${path}`;
     const answer = await fetch(url, { signal: AbortSignal.timeout(5000), keepalive: false });
     return { status: answer.status, text: await answer.text() };
+  }
+
+  /** Asks each of its brokers. */
+  getAll(path: string): Promise<readonly { readonly status: number; readonly text: string }[]> {
+    return Promise.all(Array.from({ length: this.brokerCount }, (_, index) => this.get(path, index)));
   }
 
   /** The sum of a metric's samples. Throws if it has none. */
@@ -192,8 +200,8 @@ export class Host extends Machine {
 
   async #watchReadiness(wrapper: ChildProcess): Promise<void> {
     while (this.#broker?.wrapper === wrapper) {
-      const answer = await this.get("/readyz").catch(() => undefined);
-      if (answer?.status === 200 && this.#broker?.wrapper === wrapper) return this.#setReady(true);
+      const answers = await this.getAll("/readyz").catch(() => undefined);
+      if (answers?.every(({ status }) => status === 200) === true && this.#broker?.wrapper === wrapper) return this.#setReady(true);
       await Bun.sleep(READY_POLL_MS);
     }
   }

@@ -203,10 +203,11 @@ export class Hosts {
    * in the cluster's bucket, and return to it while nothing else qualifies.
    */
   async hasHolders(): Promise<boolean> {
-    const shows = async (host: Host, sample: string): Promise<boolean> => (await host.get("/metrics")).text.includes(`\n${sample} 1`);
+    const shows = async (host: Host, sample: string, value = 1): Promise<boolean> =>
+      (await host.getAll("/metrics")).every(({ text }) => text.includes(`\n${sample} ${value}`));
     const hasHolder = (host: Host): Promise<boolean> | boolean => {
       if (isExpress(host.wal)) return shows(host, "weir_wal_side_fast");
-      if (host.wal === walSettings.auto.wal) return shows(host, "weir_wal_mirror_degraded").then((isDegraded) => !isDegraded);
+      if (host.wal === walSettings.auto.wal) return shows(host, "weir_wal_mirror_degraded", 0);
       return host.wal !== walSettings.peer.wal || this.present.length === 1 || shows(host, 'weir_wal_side{kind="peer"}');
     };
     return (await Promise.all(this.present.map(hasHolder))).every((has) => has);

@@ -6,6 +6,7 @@ import { disturbances } from "./scenarios/cuts.ts";
 import { leftovers } from "./scenarios/leftovers.ts";
 import { longPast } from "./scenarios/long-past.ts";
 import { losses } from "./scenarios/losses.ts";
+import { machines } from "./scenarios/machines.ts";
 import { relayFaults } from "./scenarios/relay-faults.ts";
 import { restarts } from "./scenarios/restarts.ts";
 import { servedOutage } from "./scenarios/served-outage.ts";
@@ -20,6 +21,7 @@ export const scenarios: Readonly<Record<string, Scenario>> = {
   ...leftovers,
   ...balancing,
   ...spot,
+  ...machines,
   ...longPast,
   autoscale,
   "relay-faults": relayFaults,

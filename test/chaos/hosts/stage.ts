@@ -88,8 +88,9 @@ export class Stage {
   async pick(wantsController: boolean): Promise<{ readonly host: Host; readonly nodeId: number; readonly title: string }> {
     const view = await this.describe();
     for (const host of this.hosts.present) {
-      const nodeId = findNodeId(view, host);
-      if (nodeId === undefined || (nodeId === view.controller) !== wantsController) continue;
+      const nodeIds = listNodeIds(view, host);
+      const nodeId = wantsController ? view.controller : nodeIds[0];
+      if (nodeId === undefined || nodeIds.includes(view.controller) !== wantsController) continue;
       return { host, nodeId, title: `${host.name} (broker ${nodeId}${wantsController ? ", the controller" : ""})` };
     }
     throw new Error(`no host fits: ${JSON.stringify(view.addresses)} with the controller ${view.controller}`);
@@ -133,9 +134,13 @@ export class Stage {
       const { present } = this.hosts;
       const view = await this.describe();
       // The balancer counts the partitions of all topics together, so it may leave a broker with few of the load's.
-      const share = performance.now() - beganMs > SHARE_WITHIN_MS ? 0 : Math.floor(partitions / present.length / 2);
-      const hasShare = (host: Host): boolean => host.isReady && (view.leaders[findNodeId(view, host) ?? -1] ?? 0) >= share;
-      if (view.brokers.length !== present.length || view.leaderless > 0 || !present.every(hasShare)) {
+      const brokerCount = present.reduce((sum, host) => sum + host.brokerCount, 0);
+      const share = performance.now() - beganMs > SHARE_WITHIN_MS ? 0 : Math.floor(partitions / brokerCount / 2);
+      const hasShare = (host: Host): boolean => {
+        const nodeIds = listNodeIds(view, host);
+        return host.isReady && nodeIds.length === host.brokerCount && nodeIds.every((nodeId) => (view.leaders[nodeId] ?? 0) >= share);
+      };
+      if (view.brokers.length !== brokerCount || view.leaderless > 0 || !present.every(hasShare)) {
         throw new Error(`the brokers are ${JSON.stringify(view.addresses)}, and they lead ${JSON.stringify(view.leaders)}`);
       }
       if (!(await this.hosts.hasHolders())) throw new Error("a WAL has no holder or no fast bucket");
@@ -170,7 +175,9 @@ export class Stage {
       const isExpected = failures.every((code) => code === FENCED_EXIT_CODE) && failures.length <= (this.#allowedFences.get(host) ?? 0);
       return [
         ...(isExpected ? [] : [`the broker of ${host.name} ended with ${failures.join(", ")}`]),
-        ...(host.log().match(/^.* broker\.crashed .*$/gm) ?? []).map((line) => `${host.name}: ${line.slice(0, 500)}`),
+        ...(host.log().match(/^.* (?:broker\.crashed|supervisor\.restarts|wal\.surplus-needed) .*$/gm) ?? []).map(
+          (line) => `${host.name}: ${line.slice(0, 500)}`,
+        ),
       ];
     });
   }
@@ -179,6 +186,11 @@ export class Stage {
 export function findNodeId(view: ClusterView, host: Host): number | undefined {
   const found = Object.entries(view.addresses).find(([, address]) => address === `${host.address}:${KAFKA_PORT}`);
   return found === undefined ? undefined : Number(found[0]);
+}
+
+/** The brokers of a host, which has several with `brokers=N`. */
+export function listNodeIds(view: ClusterView, host: Host): readonly number[] {
+  return Object.entries(view.addresses).flatMap(([nodeId, address]) => (address.startsWith(`${host.address}:`) ? [Number(nodeId)] : []));
 }
 
 /** Sleeps until `performance.now()` has reached this time. */

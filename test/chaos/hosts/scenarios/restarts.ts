@@ -1,18 +1,18 @@
 /** Brokers that stop in order. Clients may pause, and must see no error. */
-import type { Host } from "../host.ts";
+import type { BrokerOptions, Host } from "../host.ts";
 import { walKinds } from "../hosts.ts";
 import type { Figures, Scenario, Stage } from "../stage.ts";
 import { pickVictim } from "./losses.ts";
 
 /** The window includes the moves that give the restarted brokers their shares back. */
-async function restart(stage: Stage, hosts: readonly Host[]): Promise<Figures> {
+export async function restart(stage: Stage, hosts: readonly Host[], options: BrokerOptions = {}): Promise<Figures> {
   let longestStopMs = 0;
   await stage.inject(async () => {
     for (const host of hosts) {
       const began = performance.now();
       await host.stop();
       longestStopMs = Math.max(longestStopMs, performance.now() - began);
-      await host.start();
+      await host.start(options);
     }
     await stage.waitWhole();
   });
