@@ -1,7 +1,9 @@
 /**
- * The in-memory index of where a partition's recent batches lie in the WAL. It is a circular buffer of numbers, so a million batches are
- * one array to the garbage collector. A batch is named by its *sequence*, which counts up from 0 and is never reused. So a stale reference
- * is noticed.
+ * The in-memory index of where a partition's recent batches lie in the WAL. It is a circular buffer of numbers, so the garbage collector
+ * sees no object for each batch. The buffer consists of pages, so it grows without a copy and without the page faults of a new array.
+ *
+ * A batch is named by its *sequence*, which counts up from 0 and is never reused. So a stale reference is noticed. Its *slot* in the buffer
+ * is its sequence modulo the capacity.
  *
  * Invariant: batches ascend without gaps (the next base is the last one's lastOffset + 1).
  */
@@ -22,8 +24,17 @@ const LENGTH = 6;
 const TERM = 7;
 const ROW = 8;
 
+/** A page has 4 KiB. An index with a lower capacity has one shorter page. */
+const PAGE_SHIFT = 6;
+const PAGE_ROWS = 1 << PAGE_SHIFT;
+
+const pageOf = (slot: number): number => slot >> PAGE_SHIFT;
+/** Returns where the slot's row begins in its page. */
+const rowOf = (slot: number): number => (slot & (PAGE_ROWS - 1)) * ROW;
+
 export class BatchIndex {
-  #rows = new Float64Array(INITIAL_CAPACITY * ROW);
+  /** A page is allocated at its first use. */
+  #pages: (Float64Array | undefined)[] = [undefined];
   #mask = INITIAL_CAPACITY - 1;
   #head = 0;
   #end = 0;
@@ -43,8 +54,8 @@ export class BatchIndex {
     if (this.#end - this.#head === this.#capacity) this.#resize(this.#capacity * 2);
     assert(this.#end === this.#head || baseOffset === this.#nextOffset, "batches of a stream are contiguous");
     this.#nextOffset = assertSafe(lastOffset, "lastOffset") + 1;
-    const rows = this.#rows;
-    const row = (this.#end & this.#mask) * ROW;
+    const rows = this.#openPage(this.#end & this.#mask);
+    const row = rowOf(this.#end & this.#mask);
     rows[row + BASE_OFFSET] = baseOffset;
     rows[row + LAST_OFFSET] = lastOffset;
     rows[row + MAX_TIMESTAMP] = maxTimestampMs;
@@ -56,13 +67,13 @@ export class BatchIndex {
     this.#end += 1;
   }
 
-  /** Drops the batches below `sequence`. The array shrinks when more than three quarters of its rows are empty. */
+  /** Drops the batches below `sequence`. The buffer shrinks when more than three quarters of its rows are empty. */
   trimTo(sequence: number): void {
     assert(sequence <= this.#end, "an index is trimmed to what it holds");
     if (sequence <= this.#head) return;
     this.#head = sequence;
     const count = this.#end - this.#head;
-    if (this.#capacity > 64 && count * 4 < this.#capacity) {
+    if (this.#capacity > PAGE_ROWS && count * 4 < this.#capacity) {
       let capacity = INITIAL_CAPACITY;
       while (capacity < count * 2) capacity *= 2;
       this.#resize(capacity);
@@ -73,18 +84,28 @@ export class BatchIndex {
     return this.#mask + 1;
   }
 
+  /** Full pages change their place without a copy. Only the rows before and after them are copied. */
   #resize(capacity: number): void {
-    const rows = new Float64Array(capacity * ROW);
-    const mask = capacity - 1;
-    // The rows are copied in pieces that wrap around in neither array.
+    const [pages, mask] = [this.#pages, this.#mask];
+    this.#pages = new Array(Math.ceil(capacity / PAGE_ROWS)).fill(undefined);
+    this.#mask = capacity - 1;
     for (let sequence = this.#head; sequence < this.#end; ) {
-      const [source, target] = [sequence & this.#mask, sequence & mask];
-      const count = Math.min(this.#end - sequence, this.#capacity - source, capacity - target);
-      rows.set(this.#rows.subarray(source * ROW, (source + count) * ROW), target * ROW);
-      sequence += count;
+      const page = pages[pageOf(sequence & mask)]!;
+      if (sequence % PAGE_ROWS === 0 && sequence + PAGE_ROWS <= this.#end) {
+        this.#pages[pageOf(sequence & this.#mask)] = page;
+        sequence += PAGE_ROWS;
+        continue;
+      }
+      const target = this.#openPage(sequence & this.#mask);
+      const [from, to] = [rowOf(sequence & mask), rowOf(sequence & this.#mask)];
+      for (let field = 0; field < ROW; field++) target[to + field] = page[from + field]!;
+      sequence += 1;
     }
-    this.#rows = rows;
-    this.#mask = mask;
+  }
+
+  #openPage(slot: number): Float64Array {
+    this.#pages[pageOf(slot)] ??= new Float64Array(Math.min(this.#capacity, PAGE_ROWS) * ROW);
+    return this.#pages[pageOf(slot)]!;
   }
 
   holds(sequence: number): boolean {
@@ -93,7 +114,8 @@ export class BatchIndex {
 
   #get(sequence: number, field: number): number {
     assert(this.holds(sequence), "a batch that is asked for is in the index");
-    return this.#rows[(sequence & this.#mask) * ROW + field]!;
+    const slot = sequence & this.#mask;
+    return this.#pages[pageOf(slot)]![rowOf(slot) + field]!;
   }
 
   baseOffset(sequence: number): number {
@@ -126,14 +148,16 @@ export class BatchIndex {
 
   /**
    * Returns the sequence of the batch that contains `offset`, or else of the first batch above it. It is `endSequence` if there is none.
+   *
+   * Most readers are near the end, whose rows are in the processor's cache. So the search begins there, in growing steps.
    */
   find(offset: number): number {
     let low = this.#head;
     let high = this.#end;
-    while (low < high) {
-      const middle = low + Math.floor((high - low) / 2);
-      if (this.#rows[(middle & this.#mask) * ROW + LAST_OFFSET]! >= offset) high = middle;
-      else low = middle + 1;
+    for (let step = 1; low < high; step *= 2) {
+      const probe = Math.max(high - step, low + Math.floor((high - low) / 2));
+      if (this.lastOffset(probe) >= offset) high = probe;
+      else low = probe + 1;
     }
     return low;
   }

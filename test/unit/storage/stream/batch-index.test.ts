@@ -38,6 +38,36 @@ test("random pushes, trims and finds agree with an array, beyond 2^32 (case M5)"
   expect(() => index.push(next + 1, next + 1, 0, 0, { lsn: 0 as Lsn, ringBlock: 0, offset: 0, length: 1 })).toThrow("contiguous");
 });
 
+test("rows survive when a buffer of several pages wraps around, grows and shrinks", () => {
+  const index = new BatchIndex();
+  const push = (count: number): void => {
+    for (let left = count; left > 0; left--) {
+      const at = index.endSequence;
+      index.push(2 * at, 2 * at + 1, at, 7, { lsn: at as Lsn, ringBlock: at, offset: at, length: at + 1 });
+    }
+  };
+  const check = (): void => {
+    for (let at = index.headSequence; at < index.endSequence; at++) {
+      expect([index.baseOffset(at), index.leaderEpoch(at), index.lengthBytes(at), index.find(2 * at + 1)]).toEqual([2 * at, 7, at + 1, at]);
+    }
+    expect(index.find(-1)).toBe(index.headSequence);
+  };
+  // The second push fills the buffer, so its oldest and its newest rows share a page when it grows.
+  for (const [count, head] of [
+    [256, 100],
+    [100, 100],
+    [1_700, 1_900],
+    [600, 2_650],
+    [3, 2_659],
+    [70, 2_659],
+  ] as const) {
+    push(count);
+    check();
+    index.trimTo(head);
+    check();
+  }
+});
+
 test("a release raises just what its commits hold (case M1)", () => {
   const tracker = new ReleaseTracker();
   const a = new StreamLog(STREAM_A, 1, 0, 0);
