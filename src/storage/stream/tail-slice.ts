@@ -49,19 +49,18 @@ export class TailSlice implements RecordsSlice {
       target.set(this.#loaded.subarray(from, from + length), targetOffset);
       return true;
     }
-    let position = from;
+    assert(targetOffset + length <= target.length, "a copy fits its target");
+    const { wal } = this.#source;
     const end = from + length;
-    while (position < end) {
-      const batch = this.#tryViewBatchAt(position);
-      if (batch === undefined) return false;
-      const batchEnd = this.#cursorStart + batch.length;
-      const copyEnd = Math.min(batchEnd, end);
-      const isWhole = position === this.#cursorStart && copyEnd === batchEnd;
-      target.set(
-        isWhole ? batch : batch.subarray(position - this.#cursorStart, copyEnd - this.#cursorStart),
-        targetOffset + position - from,
-      );
-      position = copyEnd;
+    for (let position = from; position < end; ) {
+      if (!this.#moveCursorTo(position)) return false;
+      const location = this.#log.index.location(this.#cursorSequence);
+      if (!wal.isInRing(location)) return false;
+      const start = wal.findInRing(location) + position - this.#cursorStart;
+      const bytes = Math.min(this.#cursorStart + location.length, end) - position;
+      // A view of each batch for `set` would cost twice as much.
+      wal.ringMemory.copy(target, targetOffset + position - from, start, start + bytes);
+      position += bytes;
     }
     return true;
   }
@@ -69,11 +68,12 @@ export class TailSlice implements RecordsSlice {
   tryView(from: number): Uint8Array | undefined {
     assert(!this.#isReleased, "a slice is not used after its release");
     if (this.#loaded !== undefined) return this.#loaded.subarray(from);
-    return this.#tryViewBatchAt(from)?.subarray(from - this.#cursorStart);
+    if (!this.#moveCursorTo(from)) return undefined;
+    return this.#source.wal.tryView(this.#log.index.location(this.#cursorSequence))?.subarray(from - this.#cursorStart);
   }
 
-  /** Moves the cursor to the batch that contains byte `position` of the slice. Returns undefined if that batch is no longer in the ring. */
-  #tryViewBatchAt(position: number): Uint8Array | undefined {
+  /** Moves the cursor to the batch that contains byte `position` of the slice. Returns false if that batch is no longer in the index. */
+  #moveCursorTo(position: number): boolean {
     const { index } = this.#log;
     if (position < this.#cursorStart) {
       this.#cursorSequence = this.#firstSequence;
@@ -81,10 +81,10 @@ export class TailSlice implements RecordsSlice {
     }
     for (; index.holds(this.#cursorSequence); this.#cursorSequence += 1) {
       const batchEnd = this.#cursorStart + index.lengthBytes(this.#cursorSequence);
-      if (position < batchEnd) return this.#source.wal.tryView(index.location(this.#cursorSequence));
+      if (position < batchEnd) return true;
       this.#cursorStart = batchEnd;
     }
-    return undefined;
+    return false;
   }
 
   async load(): Promise<void> {

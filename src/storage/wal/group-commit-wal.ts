@@ -324,7 +324,7 @@ export class GroupCommitWal implements Wal {
     return ringBlock >= 0 && this.#ring.holds(ringBlock, offset);
   }
 
-  get ringMemory(): Uint8Array {
+  get ringMemory(): Buffer {
     return this.#ring.bytes;
   }
 

@@ -189,10 +189,10 @@ export interface Wal {
   isInRing(location: WalLocation): boolean;
 
   /**
-   * The memory of the WAL's ring buffer, for background jobs that copy payloads out of it. Appends may overwrite a payload meanwhile, so a
+   * The memory of the WAL's ring buffer, for copying payloads out of it. Appends may overwrite a payload during a background job, so a
    * job must check after its copy that the payload is still in the buffer (`isInRing`).
    */
-  readonly ringMemory: Uint8Array;
+  readonly ringMemory: Buffer;
 
   /** Returns the byte offset of a payload in `ringMemory`. The payload must still be in the ring (`isInRing`). */
   findInRing(location: WalLocation): number;
