@@ -9,7 +9,7 @@ import type { Clock } from "../../base/clock.ts";
 import { BoundedMap } from "../../base/collections/bounded-map.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { ProduceResponse } from "../../protocol/messages/produce.ts";
-import type { StreamId } from "../../storage/types.ts";
+import { type StreamId, type StreamKey, streamKey } from "../../storage/types.ts";
 
 export interface RejectingPartition extends StreamId {
   /** The error message of the last rejection. */
@@ -30,8 +30,7 @@ const MAX_SERIES = 1_000;
 export class RejectedWrites {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #findTopicId: (name: string) => string | undefined;
-  /** By topic id and partition. */
-  readonly #series = new BoundedMap<string, Series>(MAX_SERIES);
+  readonly #series = new BoundedMap<StreamKey, Series>(MAX_SERIES);
   #lastMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Pick<Clock, "monotonicMs">, findTopicId: (name: string) => string | undefined) {
@@ -45,7 +44,8 @@ export class RejectedWrites {
     for (const { name, topicId, partitionResponses } of responses) {
       for (const { index, errorCode, errorMessage } of partitionResponses) {
         if (errorCode === ErrorCodes.NOT_ENOUGH_REPLICAS) this.#noteRejection(this.#resolve(name, topicId), index, errorMessage);
-        else if (errorCode === ErrorCodes.NONE && this.#series.size > 0) this.#series.delete(`${this.#resolve(name, topicId)} ${index}`);
+        else if (errorCode === ErrorCodes.NONE && this.#series.size > 0)
+          this.#series.delete(streamKey({ topicId: this.#resolve(name, topicId), partition: index }));
       }
     }
   }
@@ -63,7 +63,7 @@ export class RejectedWrites {
   }
 
   #noteRejection(topicId: string, partition: number, reason: string | null): void {
-    const [key, nowMs] = [`${topicId} ${partition}`, this.#clock.monotonicMs()];
+    const [key, nowMs] = [streamKey({ topicId, partition }), this.#clock.monotonicMs()];
     const known = this.#series.get(key);
     const { firstMs, count } = known !== undefined && nowMs - known.lastMs < FORGET_MS ? known : { firstMs: nowMs, count: 0 };
     this.#series.set(key, { topicId, partition, reason, firstMs, lastMs: nowMs, count: count + 1 });
