@@ -44,7 +44,6 @@ import { NO_GUARD } from "../../partition/verification.ts";
 import { ErrorCodes } from "../../protocol/error-codes.ts";
 import type { Records } from "../../protocol/field-types.ts";
 import {
-  newPartitionProduceResponse,
   newProduceResponse,
   newTopicProduceResponse,
   type PartitionProduceResponse,
@@ -64,6 +63,7 @@ import {
   answerNotAppended,
   describeRefusal,
   finishProduce,
+  newAnswer,
   type PendingAppend,
   type Produce,
   refuseSeveralProducers,
@@ -201,7 +201,7 @@ export class ProduceHandler implements PipelinedHandler<ProduceRequest, ProduceR
       const partitions: PartitionProduceResponse[] = [];
       topics.push(newTopicProduceResponse({ name: topicData.name, topicId: topicData.topicId, partitionResponses: partitions }));
       for (const { index, records } of topicData.partitionData) {
-        const answer = newPartitionProduceResponse({ index, baseOffset: -1n });
+        const answer = newAnswer(index);
         partitions.push(answer);
         if (typeof firstLook === "object") describeRefusal(answer, firstLook, -1);
         else if (refusedTransaction) answer.errorCode = ErrorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;

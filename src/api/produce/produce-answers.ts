@@ -72,6 +72,23 @@ export interface Produce {
   failure?: Trouble;
 }
 
+/** All answers share the nested objects of this one, so these must be replaced and never mutated. */
+const BLANK = newPartitionProduceResponse();
+
+/** Returns the answer for a batch that has no offset and no error yet. `newPartitionProduceResponse` would make four objects. */
+export function newAnswer(index: number): PartitionProduceResponse {
+  return {
+    index,
+    errorCode: ErrorCodes.NONE,
+    baseOffset: -1n,
+    logAppendTimeMs: -1n,
+    logStartOffset: -1n,
+    recordErrors: BLANK.recordErrors,
+    errorMessage: null,
+    currentLeader: BLANK.currentLeader,
+  };
+}
+
 export function describeRefusal(answer: PartitionProduceResponse, refusal: BatchRefusal, logStartOffset: number): void {
   const { stage } = refusal;
   answer.errorCode = REFUSAL_CODES[refusal.reason];
@@ -170,7 +187,7 @@ async function confirm(
   if (isConfirmed) return response;
   for (const answer of answers) {
     const errorCode = answer.errorCode === ErrorCodes.NONE ? ErrorCodes.REQUEST_TIMED_OUT : ErrorCodes.NOT_LEADER_OR_FOLLOWER;
-    Object.assign(answer, newPartitionProduceResponse({ index: answer.index, baseOffset: -1n, errorCode }));
+    Object.assign(answer, newAnswer(answer.index), { errorCode });
   }
   return response;
 }
