@@ -22,6 +22,8 @@
  * behind gets its share (`flow/catch-up-share.ts`). Only bytes that are sent count for it. A client above its quota gets an empty response
  * with the throttle time, before anything is read.
  *
+ * While the event loop is busy, a consumer that is up to date gets fewer and larger responses (`flow/fetch-pace.ts`).
+ *
  * For a relayed topic, the leader sends a client of another zone to the relay there (KIP-392), which asks the leader
  * (`relay/relayed-fetch.ts`).
  *
@@ -55,7 +57,9 @@ import { RelayedFetch } from "../relay/relayed-fetch.ts";
 import type { ApiServices } from "../services.ts";
 import { measureRead, type RecordCountServices, RecordCounts } from "../topics/record-counts.ts";
 
-type Services = FetchWaitServices & RecordCountServices & Pick<ApiServices, "admin" | "quotas" | "random" | "relay" | "storage">;
+type Services = FetchWaitServices &
+  RecordCountServices &
+  Pick<ApiServices, "admin" | "fetchPace" | "quotas" | "random" | "relay" | "storage">;
 
 const REPLICAS_FROM_VERSION = 11;
 const UNKNOWN_ENDS = { highWatermark: -1, lastStableOffset: -1, logStartOffset: -1 };
@@ -127,7 +131,9 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       const sessionId = fetch.kind === "incremental" ? fetch.session.id : NO_SESSION;
       return newFetchResponse({ throttleTimeMs: room.throttleMs, sessionId });
     }
-    const { catchUp } = this.services.storage.admission;
+    const { fetchPace, storage, waiters } = this.services;
+    const { catchUp } = storage.admission;
+    const paceMs = request.minBytes > 0 ? Math.min(fetchPace.getPauseMs(context.connection), request.maxWaitMs - waitedMs) : 0;
     const share = catchUp.findLimit(context.connection);
     const shareBytes = Math.max(share?.maxBytes ?? Number.POSITIVE_INFINITY, request.minBytes);
     const maxBytes = Math.min(request.maxBytes, this.#maxBytes, room.maxBytes, shareBytes);
@@ -139,18 +145,21 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
       minBytes: request.minBytes,
       maxBytes,
       maxWaitMs: request.maxWaitMs,
-      waitedMs,
+      waitedMs: waitedMs + Math.max(paceMs, 0),
       stopWaiting: context.stopWaiting ?? context.connection.closed,
       findReplica: this.#chooseReplicas(request, context),
     };
-    if (share !== undefined && share.pauseMs > 0) await this.services.waiters.wait([], 1, Math.ceil(share.pauseMs), options.stopWaiting);
+    const pauseMs = Math.max(Math.ceil(share?.pauseMs ?? 0), paceMs);
+    if (pauseMs > 0) await waiters.wait([], 1, pauseMs, options.stopWaiting);
     const read = await this.#read(fetch, options);
     if (hasClosed(context.connection)) {
       releaseRead(read);
       return undefined;
     }
     if (context.apiVersion >= REPLICAS_FROM_VERSION) this.#followReplicas(read, context, request.rackId);
-    catchUp.noteResponse(context.connection, read.bytes, listBehind(read));
+    const behind = listBehind(read);
+    catchUp.noteResponse(context.connection, read.bytes, behind);
+    if (read.bytes > 0 && behind === undefined && !read.reads.some(isRelayed)) fetchPace.noteUpToDate(context.connection);
     return this.#answer(fetch, read, context, isReadCommitted);
   }
 
@@ -177,8 +186,8 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
         this.#ignored.note(context.connection, streamKey(log));
       }
       if (errorCode !== ErrorCodes.NOT_LEADER_OR_FOLLOWER || topic === undefined) continue;
-      const isRelayed = relay.routes.findOwner(topic, target.partition, false) !== undefined;
-      one.replica = isRelayed ? undefined : findWayBack(this.services, context, topic, target);
+      const hasRoute = relay.routes.findOwner(topic, target.partition, false) !== undefined;
+      one.replica = hasRoute ? undefined : findWayBack(this.services, context, topic, target);
       if (one.replica !== undefined) Object.assign(one, { errorCode: ErrorCodes.NONE, ends: UNKNOWN_ENDS, isUnverified: false });
     }
   }
@@ -239,6 +248,9 @@ export class FetchHandler extends BaseHandler<Services, FetchRequest, FetchRespo
     if (leaders.length > 0) response.nodeEndpoints = listNodeEndpoints(image, leaders, context.connection.listenerName);
   }
 }
+
+/** `listBehind` does not know whether the reader of a relayed partition is at its end. */
+const isRelayed = ({ ends }: TargetRead): boolean => ends !== undefined;
 
 /** The logs whose end the response does not reach. Undefined: there are none. */
 function listBehind({ reads }: FetchRead): PartitionLog[] | undefined {

@@ -1,5 +1,6 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { type FetchReadOptions, readTargets } from "../../../src/api/fetch/fetch-read.ts";
+import { SAMPLE_MS } from "../../../src/flow/fetch-pace.ts";
 import { OwnResourceType } from "../../../src/metadata/own-resources.ts";
 import type { PartitionLog } from "../../../src/partition/partition-log.ts";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
@@ -214,6 +215,51 @@ describe("Fetch", () => {
     await api.clock.advance(10);
     expect(rows(await timed)).toEqual([[0, 0, []]]);
     expect(heldSlices(api)).toBe(2);
+  });
+
+  describe("on a busy event loop", () => {
+    /** The client has just received offset 0, and offset 1 is there. */
+    async function busyHarness(isBehind = false): Promise<ApiHarness> {
+      let busyMs = 0;
+      const api = new ApiHarness({}, undefined, undefined, undefined, { readBusyMs: () => busyMs });
+      api.metadata.addTopic("t", 1);
+      await produce(api, 0);
+      if (isBehind) await produce(api, 0);
+      busyMs = SAMPLE_MS;
+      await api.clock.advance(SAMPLE_MS);
+      expect(rows(await fetch(api, ask([{ maxBytes: 1 }], { maxWaitMs: 500 })))).toEqual([[0, 0, [0]]]);
+      if (!isBehind) await produce(api, 0);
+      return api;
+    }
+
+    test("a consumer that is up to date gets the records of an interval in one response", async () => {
+      const api = await busyHarness();
+      const paused = fetch(api, ask([{ offset: 1n }], { maxWaitMs: 500 }));
+      await api.clock.advance(4);
+      await produce(api, 0);
+      await api.clock.advance(6);
+      expect(rows(await paused)).toEqual([[0, 0, [1, 2]]]);
+    });
+
+    test.each([
+      ["is behind", true, { maxWaitMs: 500 }],
+      ["allows no wait", false, { maxWaitMs: 0 }],
+      ["asks for no bytes", false, { maxWaitMs: 500, minBytes: 0 }],
+    ])("a consumer that %s is not delayed", async (_, isBehind, fields) => {
+      const api = await busyHarness(isBehind);
+      const response = fetch(api, ask([{ offset: 1n }], fields));
+      await settle();
+      expect(api.waiters.size).toBe(0);
+      expect(rows(await response)).toEqual([[0, 0, [1]]]);
+    });
+
+    test("the pause is part of the fetch's wait", async () => {
+      const api = await busyHarness();
+      const empty = fetch(api, ask([{ offset: 2n }], { maxWaitMs: 5 }));
+      for (let ms = 0; ms < 9; ms++) await api.clock.advance(1);
+      expect(api.waiters.size).toBe(0);
+      expect(rows(await empty)).toEqual([[0, 0, []]]);
+    });
   });
 
   test("a fetch holds nothing while it waits", async () => {

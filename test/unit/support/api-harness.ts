@@ -11,6 +11,7 @@ import type { Profiler } from "../../../src/base/work/profiler.ts";
 import { readAuthorizerSettings } from "../../../src/config/security/authorizer-settings.ts";
 import { GROUPS_TOPIC } from "../../../src/config/topics/topic-names.ts";
 import type { ShareOwnersPort, ShareStatePort } from "../../../src/coordinator/share-state-port.ts";
+import { FetchPace } from "../../../src/flow/fetch-pace.ts";
 import { GroupCoordinator } from "../../../src/group/group-coordinator.ts";
 import type { MovePorts } from "../../../src/group/moves/group-moves.ts";
 import type { Forwarder } from "../../../src/link/forward/forwarder.ts";
@@ -65,6 +66,7 @@ export interface HarnessParts {
   readonly ranges?: CommittedRangesPort;
   readonly fencing?: Fencing;
   readonly profiler?: Profiler;
+  readonly readBusyMs?: () => number;
   readonly shareOwners?: ShareOwnersPort;
   readonly deadLetters?: DeadLetterPort;
   readonly shareMetrics?: Metrics;
@@ -240,6 +242,7 @@ export class ApiHarnessOver<Held extends Storage> {
       blockCodecs,
       clientMetrics,
       waiters: this.waiters,
+      fetchPace: new FetchPace({ ...shared, processor: { readBusyMs: parts.readBusyMs ?? (() => 0) } }),
       groups,
       transactions: coordinator,
       gate,

@@ -1,0 +1,67 @@
+/**
+ * Spaces the responses to consumers that are up to date, while the event loop is busy. A response costs about the same with one batch as
+ * with ten, so fewer and larger responses leave more of the loop for records.
+ *
+ * The interval rises by 5 ms after each sample in which the loop was 90 % busy, up to 20 ms. It falls by 5 ms for each sample below 85 %.
+ * It counts from a consumer's last response with records. So a consumer that is behind, that takes longer than the interval to ask again,
+ * or that has waited for a rare record, is never delayed.
+ *
+ * Samples are taken when responses are made, so an idle broker has no timer. `saturation.ts` needs 20 s for its verdict, which is too slow
+ * here, but it has the same measure.
+ */
+import type { Clock } from "../base/clock.ts";
+import type { Metrics } from "../telemetry/telemetry.ts";
+import { type LoopTime, wasLoopBusy } from "./saturation.ts";
+
+/** The kernel updates its count of the busy time every few milliseconds, so a shorter sample would be inexact. */
+export const SAMPLE_MS = 250;
+const STEP_MS = 5;
+const MAX_INTERVAL_MS = 20;
+const CALM_SHARE = 0.85;
+
+export interface FetchPaceOptions {
+  readonly clock: Pick<Clock, "monotonicMs">;
+  /** As `Processor` of `machine/processor.ts`. If the busy time is NaN, no fetch is delayed. */
+  readonly processor: { readBusyMs(): number };
+  readonly metrics: Metrics;
+}
+
+export class FetchPace {
+  readonly #options: FetchPaceOptions;
+  /** The earliest time of each consumer's next response. */
+  readonly #dueMs = new WeakMap<object, number>();
+  #last: LoopTime;
+  #intervalMs = 0;
+
+  constructor(options: FetchPaceOptions) {
+    this.#options = options;
+    this.#last = { atMs: options.clock.monotonicMs(), busyMs: options.processor.readBusyMs() };
+    const help = "Least time between two responses to a consumer that is up to date. It is 0 unless the event loop is busy.";
+    options.metrics.observedGauge("weir_fetch_interval_seconds", help, () => this.#readIntervalMs(options.clock.monotonicMs()) / 1000);
+  }
+
+  /** Notes a response with records that reaches the end of all its partitions. */
+  noteUpToDate(consumer: object): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    const intervalMs = this.#readIntervalMs(nowMs);
+    if (intervalMs > 0) this.#dueMs.set(consumer, nowMs + intervalMs);
+  }
+
+  /** Returns how long the consumer's next fetch waits before it reads. */
+  getPauseMs(consumer: object): number {
+    if (this.#intervalMs === 0) return 0;
+    return Math.max(0, (this.#dueMs.get(consumer) ?? 0) - this.#options.clock.monotonicMs());
+  }
+
+  #readIntervalMs(nowMs: number): number {
+    const last = this.#last;
+    const elapsedMs = nowMs - last.atMs;
+    if (elapsedMs < SAMPLE_MS) return this.#intervalMs;
+    const now = { atMs: nowMs, busyMs: this.#options.processor.readBusyMs() };
+    this.#last = now;
+    const isLoaded = now.busyMs - last.busyMs >= CALM_SHARE * elapsedMs;
+    if (wasLoopBusy(last, now)) this.#intervalMs = Math.min(this.#intervalMs + STEP_MS, MAX_INTERVAL_MS);
+    else if (!isLoaded) this.#intervalMs = Math.max(this.#intervalMs - STEP_MS * Math.floor(elapsedMs / SAMPLE_MS), 0);
+    return this.#intervalMs;
+  }
+}
