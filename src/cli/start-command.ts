@@ -21,6 +21,7 @@ import type { ConfigWarning } from "../config/config-warnings.ts";
 import type { BrokerShare } from "../config/several-brokers.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
 import { startBrokerProcess } from "../machine/broker-process.ts";
+import { ChosenIds, renderIdLine } from "../machine/chosen-ids.ts";
 import { resumeCompiling } from "../machine/compiler.ts";
 import { whenDeleted } from "../machine/deleted-file.ts";
 import { prepareToRunAgain, releaseSignals } from "../machine/run-again.ts";
@@ -88,6 +89,7 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   const commonFields = { broker: config.isSet("node.id") || config.isSet("broker.id") ? config.nodeId : undefined };
   const onNodeId = (nodeId: number): void => {
     commonFields.broker = nodeId;
+    if (isChild) writeLine(2, renderIdLine(nodeId));
   };
   const recentLog = new RecentLog();
   const logger = new StructuredLogger({
@@ -213,7 +215,9 @@ async function superviseBrokers(
   const clock = new SystemClock({ holdsProcess: true });
   const writeError = (line: string): void => writeLine(2, line, line.startsWith("weir: warning: ") ? "warn" : "error");
   const nodeIds = brokers.map(({ nodeId }) => nodeId);
-  const states = new BrokerStates(nodeIds, { clock, logger, watchdogMs: status.watchdogMs });
+  const chosen = new ChosenIds(brokers.flatMap(({ nodeId, choosesId }) => (choosesId ? [nodeId] : [])));
+  const { nameBroker } = chosen;
+  const states = new BrokerStates(nodeIds, { clock, logger, watchdogMs: status.watchdogMs, nameBroker });
   const started = new Set<number>();
   const processIds = new Map<number, number>();
   let inheritance = first;
@@ -224,7 +228,7 @@ async function superviseBrokers(
     const own = { ...inheritance, values: config.values, machineWals: nodeId === nodeIds[0] ? inheritance.machineWals : undefined };
     const broker = states.watch(nodeId, (takeReport) =>
       startBrokerProcess(config.isSet("node.id") ? nodeId : undefined, own, clock, (line) => {
-        if (!takeReport(line)) writeError(line);
+        if (!takeReport(line) && !chosen.takeLine(nodeId, line)) writeError(line);
       }),
     );
     if (broker.processId !== undefined) processIds.set(nodeId, broker.processId);
@@ -236,6 +240,7 @@ async function superviseBrokers(
     random: new SystemRandom(),
     logger,
     nodeIds,
+    nameBroker,
     start,
     writeError,
     describeTrouble: renderTrouble,

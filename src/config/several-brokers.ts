@@ -21,6 +21,8 @@ export interface Machine {
 
 export interface BrokerShare {
   readonly nodeId: number;
+  /** If true, `nodeId` only tells the brokers of this machine apart. */
+  readonly choosesId: boolean;
   /** The local part of its `wal`. */
   readonly wal: string;
   /** Each entry is "KEY=VALUE". They override the configuration that they were derived from. */
@@ -62,14 +64,14 @@ export function shareAmongBrokers(config: BrokerConfig, machine: Machine, owners
   }
   checkPorts(config, count);
   const wals = listWals(config, count, owners);
-  const choosesIds = isNodeIdChosen(config) || hasChosenBefore(config, owners);
+  const choosesId = isNodeIdChosen(config) || hasChosenBefore(config, owners);
   return wals.map((wal, index) => {
     const nodeId = config.nodeId + index;
     const settings: readonly (readonly [string, string | number])[] = [
       ["brokers", 1],
       ["cluster.brokers", "many"],
       ["machine.brokers", Math.max(count, config.getNumber("machine.brokers"))],
-      ...(choosesIds ? [] : [["node.id", nodeId] as const]),
+      ...(choosesId ? [] : [["node.id", nodeId] as const]),
       ...(config.isSet("broker.id") ? [["broker.id", nodeId] as const] : []),
       ["wal", renderWalSides({ local: wal, remote: config.walRemote }, config.get("wal"))],
       ["listeners", renderListeners(config.listeners, index)],
@@ -82,7 +84,7 @@ export function shareAmongBrokers(config: BrokerConfig, machine: Machine, owners
         : [["schema.registry.listener", renderHttpListener(config.registryListener, index)] as const]),
       ...(config.isSet("peer.listener") ? [["peer.listener", renderPlace(config.peerListener, index)] as const] : []),
     ];
-    return { nodeId, wal, overrides: settings.map(([key, value]) => `${key}=${value}`) };
+    return { nodeId, choosesId, wal, overrides: settings.map(([key, value]) => `${key}=${value}`) };
   });
 }
 

@@ -27,7 +27,10 @@ export interface SupervisorParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  /** One for each broker. Brokers that choose their ids have these only here. */
   readonly nodeIds: readonly number[];
+  /** Returns the name for log lines, which is the chosen id of such a broker. The default is `nodeId` itself. */
+  readonly nameBroker?: (nodeId: number) => number | string;
   /** Throws a Trouble if the system starts no process. */
   readonly start: (nodeId: number) => BrokerProcess;
   readonly writeError: (line: string) => void;
@@ -60,7 +63,8 @@ export class Supervisor {
   /** Resolves when all brokers have ended: 0 after a drain of all, 2 when one cannot start because of its configuration, else 1 or what the last one ended with. */
   async run(): Promise<number> {
     const { nodeIds, logger } = this.parts;
-    logger.info("supervisor.started", "the supervisor starts the brokers, each in its own process", { nodeIds: nodeIds.join(",") });
+    const fields = { nodeIds: nodeIds.map((nodeId) => this.name(nodeId)).join(",") };
+    logger.info("supervisor.started", "the supervisor starts the brokers, each in its own process", fields);
     await Promise.all(nodeIds.map((nodeId) => this.keepRunning(nodeId)));
     logger.info("supervisor.stopped", "the supervisor stops, because all its brokers have exited", { exitCode: this.exitCode });
     return this.exitCode;
@@ -99,10 +103,14 @@ export class Supervisor {
       failures = wasSteady ? 1 : failures + 1;
       const pauseMs = failures === 1 ? 0 : Math.round(drawPauseMs(RESTART, failures - 1, random));
       const { exitCode, signal } = end;
-      const facts = { broker: nodeId, processId: broker.processId, exitCode, signal, pauseMs };
+      const facts = { broker: this.name(nodeId), processId: broker.processId, exitCode, signal, pauseMs };
       logger.warn("supervisor.restarts", "a broker process has exited, and the supervisor restarts it", facts);
       await clock.sleep(pauseMs, stopping).catch(() => {});
     }
+  }
+
+  private name(nodeId: number): number | string {
+    return this.parts.nameBroker?.(nodeId) ?? nodeId;
   }
 
   /** A process that cannot be started counts as one that has failed at once. The other brokers go on. */

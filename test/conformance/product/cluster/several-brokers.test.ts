@@ -146,6 +146,15 @@ testIf(hasWeir, weirMissing)(
       Array.from(weir.log().matchAll(/broker\.started .* broker=(\d+) .* nodeId=(\d+) /g), ([, broker, nodeId]) => `${broker}:${nodeId}`);
     await waitUntil("all have logged their start", () => listStarted().length === BROKERS);
     expect(listStarted().sort()).toEqual(["1:1", "2:2", "3:3"]);
+    await weir.stop();
+
+    // Ids are never reused, so these are not the brokers' positions.
+    await using next = (await Command.start(options)).weir;
+    const [child] = readFileSync(`/proc/${next.pid}/task/${next.pid}/children`, "utf8").trim().split(" ");
+    process.kill(Number(child), "SIGKILL");
+    await next.waitForLog("supervisor.restarts");
+    expect(next.log()).toMatch(/ supervisor\.restarts .* broker=[456] /);
+    expect(next.errorOutput()).toBe("");
   },
   TIMEOUT_MS,
 );
