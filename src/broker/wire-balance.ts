@@ -18,6 +18,7 @@ import type { MoveQueue } from "../cluster/moves/move-queue.ts";
 import type { Config } from "../config/config.ts";
 import { readCapacity } from "../config/machine-share.ts";
 import type { BrokerMetadata } from "../controller/broker-metadata.ts";
+import type { IdleCores } from "../flow/idle-cores.ts";
 import type { PeerNetwork } from "../peer/peer-network.ts";
 import type { KafkaServer } from "../server/kafka-server.ts";
 import type { ZoneTraffic } from "../zones/zone-traffic.ts";
@@ -42,6 +43,7 @@ export interface BalanceInputs {
   readonly readBusyShare: () => number | undefined;
   /** As in `LoadReport`. */
   readonly getDoubt: () => string | undefined;
+  readonly idleCores?: IdleCores;
 }
 
 export interface Balance {
@@ -78,6 +80,7 @@ export function wireBalance(inputs: BalanceInputs): Balance {
     statedCapacity: readCapacity(config, processor.readCores()),
     wal,
     admission: storage.admission,
+    idleCores: inputs.idleCores,
     volume,
     walKind: config.wal.kind,
     getSideKind: () => wal.sides?.listed.side.listing.place.kind,

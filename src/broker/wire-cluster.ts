@@ -29,6 +29,7 @@ import type { Service } from "./services.ts";
 import type { Mirror } from "./wal/wire-mirror.ts";
 import { wireVolume } from "./wal/wire-volume.ts";
 import { wireBalance } from "./wire-balance.ts";
+import { makeIdleCores, wireLoneSaturation } from "./wire-saturation.ts";
 
 export interface Membership {
   readonly offline: OfflinePartitions;
@@ -125,13 +126,17 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
   const askAuthorizerModes = (deadlineMs: number) => admin.listStances(deadlineMs);
   const access = isShared ? new AccessWatch({ askAuthorizerModes, clock, logger, metrics, onBug }) : undefined;
   const volume = isShared ? wireVolume(parts) : undefined;
-  const balance = isShared ? wireBalance({ ...parts, volume, moves, admin, readBusyShare, getDoubt: () => fitness.getDoubt() }) : undefined;
+  const getDoubt = () => fitness.getDoubt();
+  const balance = isShared
+    ? wireBalance({ ...parts, volume, moves, admin, readBusyShare, getDoubt, idleCores: makeIdleCores(parts) })
+    : undefined;
+  const load = balance ?? wireLoneSaturation(parts);
   const fitness: Fitness = wireFitness(parts, balance && { meter: balance.meter });
   membership.followFitness(fitness.store);
   const giver = { metadata, peers, owned, getWork: (id: StreamId) => balance?.meter.getWork(id) ?? 0, nodeId, logger };
   const leaving = new Leaving({ ...giver, getUseOfStaying: () => balance?.load.getUseOfStaying(), isShared, clock, onBug });
   const beginDrain = (): void => {
-    balance?.close();
+    load?.close();
     access?.close();
     moves.close();
     void fitness.beginDrain();
@@ -145,7 +150,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
     start() {
       logRelayObstacles({ config, metadata, isShared, logger });
       loop.start();
-      balance?.start();
+      load?.start();
       access?.start();
       fitness.start();
     },
@@ -153,7 +158,7 @@ export function wireCluster(parts: ServingParts, membership: Membership, holder:
       const difference = access?.difference;
       const ofAccess = difference === undefined ? [] : [`the brokers of the cluster differ in how they authorize clients: ${difference}`];
       const ofLeaving = leaving.status?.isReady === true ? [leaving.status.text] : [];
-      const ofOthers = [...membership.getWarnings(), ...(balance?.getWarnings() ?? [])];
+      const ofOthers = [...membership.getWarnings(), ...(load?.getWarnings() ?? [])];
       return [...[...ofLeaving, ...ofAccess].map(toCondition), ...fitness.describe().warnings, ...ofOthers.map(toCondition)];
     },
     beginDrain,

@@ -28,6 +28,7 @@ import type { Clock } from "../base/clock.ts";
 import type { Logger } from "../telemetry/telemetry.ts";
 import type { Admission } from "./admission.ts";
 import { RESOURCES, type Resource } from "./bottleneck.ts";
+import type { IdleCores } from "./idle-cores.ts";
 
 const CAUSES = {
   "event-loop": "its event loop is 90 % busy",
@@ -39,14 +40,15 @@ const CAUSES = {
 type Cause = keyof typeof CAUSES;
 
 export interface SaturationOptions {
-  /** The value of `broker.capacity`. */
-  readonly statedCapacity: number;
+  /** The value of `broker.capacity`. It is undefined for a broker without a balancer, whose capacity nobody uses. */
+  readonly statedCapacity: number | undefined;
   /** The lowest capacity that waits for the network or the volume can result in. */
   readonly leastCapacity: number;
   readonly admission: Pick<Admission, "waitedMs">;
   readonly processor: { readBusyMs(): number };
   readonly clock: Pick<Clock, "monotonicMs">;
   readonly logger: Logger;
+  readonly idleCores?: Pick<IdleCores, "sample" | "advice"> | undefined;
 }
 
 interface Limit {
@@ -137,7 +139,15 @@ export class Saturation {
   get warning(): string | undefined {
     const limit = this.#limit;
     if (limit === undefined) return undefined;
-    return `this broker has been saturated (${CAUSES[limit.cause]}), so its capacity counts as ${(limit.capacity / 1e6).toFixed(1)} MB/s`;
+    const advice = this.#advise(limit.cause);
+    const saturated = `this broker has been saturated (${CAUSES[limit.cause]})`;
+    if (this.#options.statedCapacity === undefined) return advice === "" ? undefined : saturated + advice;
+    return `${saturated}, so its capacity counts as ${(limit.capacity / 1e6).toFixed(1)} MB/s${advice}`;
+  }
+
+  #advise(cause: Cause): string {
+    const advice = cause === "event-loop" ? this.#options.idleCores?.advice : undefined;
+    return advice === undefined ? "" : `; ${advice}`;
   }
 
   /** Call it every 2 s with the short average of the broker's work. A wait says nothing about this broker while `isStoreFailing`. */
@@ -146,6 +156,7 @@ export class Saturation {
     this.#last = now;
     const awaited = RESOURCES.find((each) => now[each] - last[each] > WAITING_SHARE * (now.atMs - last.atMs));
     const cause = wasLoopBusy(last, now) ? "event-loop" : (awaited ?? (waitsForRoom ? "wal-room" : undefined));
+    this.#options.idleCores?.sample(cause === "event-loop");
     if (!this.isWarm && cause !== awaited) return;
     this.#samples = isStoreFailing ? [] : [...this.#samples.slice(1 - SAMPLES.window), { cause, work }];
     const overloaded = this.#samples.filter((sample) => sample.cause !== undefined);
@@ -160,7 +171,7 @@ export class Saturation {
   }
 
   #measure(overloaded: readonly Sample[]): Limit {
-    const { statedCapacity, leastCapacity } = this.#options;
+    const { statedCapacity = 0, leastCapacity } = this.#options;
     const cause = overloaded.at(-1)!.cause!;
     const isMeasured = cause === "network" || cause === "volume";
     // Only the newest samples count for the network and the volume, because the average work lags behind a limit that has just dropped.
@@ -179,8 +190,10 @@ export class Saturation {
       this.#beganMs = nowMs;
     }
     const { cause, work, capacity } = limit;
-    const message = `this broker is saturated: ${CAUSES[cause]}; the balancer and autoscalers count with a lower capacity`;
-    if (this.#limit?.cause !== cause) logger.warn("broker.saturated", message, { cause, work: Math.round(work), capacity, statedCapacity });
+    const effect = statedCapacity === undefined ? "" : "; the balancer and autoscalers count with a lower capacity";
+    const message = `this broker is saturated: ${CAUSES[cause]}${effect}${this.#advise(cause)}`;
+    const fields = statedCapacity === undefined ? { cause } : { cause, work: Math.round(work), capacity, statedCapacity };
+    if (this.#limit?.cause !== cause) logger.warn("broker.saturated", message, fields);
     this.#limit = limit;
     this.#samples = [];
   }
@@ -199,7 +212,7 @@ export class Saturation {
     const wasWronglyDisproved = this.#relapseCount > 0 && this.#ended.isDisproved;
     const isDisproved = calmMs >= DISPROOF.calmMs && work >= DISPROOF.workShare * limit.work && !wasWronglyDisproved;
     if (!isDisproved && calmMs < holdMs) {
-      this.#limit = { ...limit, capacity: Math.min(statedCapacity, Math.max(limit.capacity, Math.round(work))) };
+      this.#limit = { ...limit, capacity: Math.min(statedCapacity ?? 0, Math.max(limit.capacity, Math.round(work))) };
       return;
     }
     this.#limit = undefined;

@@ -8,6 +8,7 @@ import type { VolumeWatch } from "./volume-watch.ts";
 import { P99_OF_FIVE_PERIODS, WriteTimes } from "./write-times.ts";
 
 export interface HealthWatchOptions extends Omit<SaturationOptions, "leastCapacity"> {
+  readonly statedCapacity: number;
   readonly wal: Pick<Wal, "state" | "onStateChange" | "onCommitTime">;
   readonly bandwidth: Pick<Bandwidth, "isCongested">;
   readonly volume: Pick<VolumeWatch, "isSlow" | "onDelay"> | undefined;

@@ -1,0 +1,30 @@
+/** Constructs the watch for a full event loop beside idle cores. A broker with a balancer has that watch in `wire-balance.ts`. */
+import { PeriodicTasks } from "../base/periodic.ts";
+import { SURVEY_EVERY_MS } from "../cluster/load/load-report.ts";
+import { LOAD_WORK } from "../cluster/load/load-reporter.ts";
+import { getWalKind } from "../config/wal-kinds.ts";
+import { IdleCores } from "../flow/idle-cores.ts";
+import { Saturation } from "../flow/saturation.ts";
+import type { FirstParts } from "./parts.ts";
+
+type Parts = Pick<FirstParts, "config" | "world">;
+
+export function makeIdleCores({ config, world }: Parts): IdleCores {
+  const needsDevices = getWalKind(config.wal).deriveForBroker(0) === undefined;
+  return new IdleCores({ ...world, brokerCount: config.getNumber("machine.brokers"), needsDevices });
+}
+
+/** For a broker with `cluster.brokers=one`. Returns undefined if its object store is in memory, which a second broker could not share. */
+export function wireLoneSaturation(parts: Parts) {
+  const { config, world } = parts;
+  if (config.objectStore.keptIn === "memory") return undefined;
+  // A full network, volume or WAL has a warning of its own, so only the event loop counts here.
+  const admission = { waitedMs: { network: 0, volume: 0 } };
+  const saturation = new Saturation({ ...world, statedCapacity: undefined, leastCapacity: 0, admission, idleCores: makeIdleCores(parts) });
+  const tasks = new PeriodicTasks(world, LOAD_WORK);
+  return {
+    getWarnings: (): readonly string[] => (saturation.warning === undefined ? [] : [saturation.warning]),
+    start: () => void tasks.every(SURVEY_EVERY_MS, () => saturation.sample(0, { waitsForRoom: false, isStoreFailing: false })),
+    close: () => tasks.close(),
+  };
+}

@@ -1,0 +1,53 @@
+/**
+ * Finds out whether more brokers on this machine would relieve a full event loop, and says which settings start them. All times and cores
+ * are this broker's share of the machine's (`machine/processor.ts`).
+ */
+import type { Clock } from "../base/clock.ts";
+
+export interface IdleCoresOptions {
+  readonly processor: { readCores(): number; readUsedMs(): number; readIdleMs(): number };
+  readonly clock: Pick<Clock, "monotonicMs">;
+  /** The value of `machine.brokers`. */
+  readonly brokerCount: number;
+  /** True if the WAL is on a block device, which brokers cannot share. */
+  readonly needsDevices: boolean;
+}
+
+/** The recommended value of `broker.cores`. */
+const CORES_PER_BROKER = 2;
+/** A process that uses fewer cores than this has a loop that waits for a core. More brokers would only wait too. */
+const LEAST_USED_CORES = 0.8;
+
+export class IdleCores {
+  readonly #options: IdleCoresOptions;
+  #last: { readonly atMs: number; readonly usedMs: number; readonly idleMs: number } | undefined;
+  /** The number of the machine's cores that were idle between the last two samples, and that its brokers may use. */
+  #idleCount = 0;
+
+  constructor(options: IdleCoresOptions) {
+    this.#options = options;
+  }
+
+  /** Undefined unless a core was idle at the last busy sample, and the settings would start more brokers. */
+  get advice(): string | undefined {
+    // The count is NaN if the kernel does not report idle time.
+    if (!(this.#idleCount >= 1)) return undefined;
+    const needs = `each needs 1 GiB of memory${this.#options.needsDevices ? " and a device of its own in `wal`" : ""}`;
+    const idle = this.#idleCount === 1 ? "1 core is idle" : `${this.#idleCount} cores are idle`;
+    return `${idle}, so set brokers=auto and broker.cores=${CORES_PER_BROKER} to run more brokers on this machine (${needs})`;
+  }
+
+  /** The kernel is asked only while the event loop is busy. */
+  sample(isLoopBusy: boolean): void {
+    const { processor, clock, brokerCount } = this.#options;
+    const last = this.#last;
+    const now = isLoopBusy ? { atMs: clock.monotonicMs(), usedMs: processor.readUsedMs(), idleMs: processor.readIdleMs() } : undefined;
+    this.#last = now;
+    if (last === undefined || now === undefined) return;
+    const tookMs = now.atMs - last.atMs;
+    const [used, idle, cores] = [(now.usedMs - last.usedMs) / tookMs, (now.idleMs - last.idleMs) / tookMs, processor.readCores()];
+    const wouldHelp = used >= LEAST_USED_CORES && Math.round(cores * brokerCount) >= (brokerCount + 1) * CORES_PER_BROKER;
+    // Under a CPU quota, the machine can have idle cores that this process may not use.
+    this.#idleCount = wouldHelp ? Math.floor(Math.min(idle, cores - used) * brokerCount) : 0;
+  }
+}
