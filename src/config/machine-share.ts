@@ -47,6 +47,23 @@ export function readVolumeLimits(config: Settings & Pick<Config, "wal">): Stated
   return { iops, bytesPerSecond, walCount: filePath === undefined ? 1 : config.getNumber("machine.brokers") };
 }
 
+/** A limit of a whole volume. `source` quotes the setting that it follows from. */
+export interface VolumeTotal {
+  readonly value: number;
+  readonly setting: SettingName;
+  readonly source: string;
+}
+
+/** Returns the stated limit of the broker's volume for all WAL files on it together, or undefined if none is stated. */
+export function readVolumeTotal(config: Settings & Pick<Config, "wal">, name: Exclude<Limit, "broker.capacity">): VolumeTotal | undefined {
+  const share = readLimit(config, name, Number.POSITIVE_INFINITY);
+  if (!Number.isFinite(share)) return undefined;
+  const walCount = readVolumeLimits(config)?.walCount ?? 1;
+  const setting = config.isSet(name) && config.getNumber(name) === share ? name : MACHINE_SETTINGS[name];
+  const each = setting === name && walCount > 1 ? ` for each of ${walCount} WAL files` : "";
+  return { value: share * walCount, setting, source: `${setting} is ${config.getNumber(setting)}${each}` };
+}
+
 /** Warns of limits that look like the machine's, but that each of its `brokerCount` brokers applies in full. */
 export function listUndividedLimits(config: Settings & Pick<Config, "wal">, brokerCount: number): readonly ConfigWarning[] {
   const sharesVolume = getWalKind(config.wal).filePath !== undefined;

@@ -12,7 +12,7 @@ import { withDeadline } from "../../base/waits/deadline.ts";
 import { WAL_WRITE_DEPTH } from "../../broker/system-world.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
-import { readVolumeLimits } from "../../config/machine-share.ts";
+import { readVolumeTotal } from "../../config/machine-share.ts";
 import { getWalKind } from "../../config/wal-kinds.ts";
 import { findMemoryAt, isOnHiddenLayer } from "../../machine/memory-storage.ts";
 import { findClusterId, remainsTrouble } from "../../metadata/log/cluster-id.ts";
@@ -96,7 +96,7 @@ export async function checkDevice(
 }
 
 /** A broker allocates the whole file when it starts. */
-async function refuseFullDisk(place: string, path: string, sizeBytes: number): Promise<void> {
+export async function refuseFullDisk(place: string, path: string, sizeBytes: number): Promise<void> {
   const { blocks, bsize, bfree, bavail } = await statfs(dirname(path));
   const freeBytes = bsize * (process.geteuid?.() === 0 ? bfree : bavail);
   // Some file systems report no sizes.
@@ -157,7 +157,9 @@ async function measureOpen(place: string, path: string, device: WalDevice, confi
   const rows = [judgeDevice(path, `${place}: ${device.description}${cache}`), await measureFlushes(path, device, world)];
   const block = world.allocateRing(WAL_BLOCK_BYTES);
   const write = (): Promise<void> => inTime(device.write(block, SCRATCH_BLOCK * WAL_BLOCK_BYTES), world, "a write");
-  rows.push(await measureVolume({ write, depth: WAL_WRITE_DEPTH, clock: world.clock, statedIops: readVolumeLimits(config)?.iops }));
+  rows.push(
+    await measureVolume({ write, depth: WAL_WRITE_DEPTH, clock: world.clock, statedIops: readVolumeTotal(config, "wal.volume.iops") }),
+  );
   // The device is not closed after a failure, because closing waits for a hung write. The process ends soon anyway.
   await device.close();
   return rows;

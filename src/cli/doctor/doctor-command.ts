@@ -20,7 +20,7 @@ import type { ObjectStore } from "../../objectstore/object-store.ts";
 import { StructuredLogger } from "../../telemetry/logger.ts";
 import { type OutputForm, renderJson, renderTable } from "../output.ts";
 import { showWait } from "../progress.ts";
-import { buildConfig, listBrokers, readBrokerConfig, type StartOptions } from "../read-config.ts";
+import { buildConfig, listBrokers, listMachineWarnings, readBrokerConfig, type StartOptions } from "../read-config.ts";
 import { printAll } from "../remote/broker-session.ts";
 import { resolveRack } from "../resolve-rack.ts";
 import { endWithBug, writeLine } from "../terminal.ts";
@@ -35,6 +35,7 @@ import { checkFindings } from "./doctor-findings.ts";
 import { findRunningHttpListener } from "./doctor-http-port.ts";
 import { checkKerberos } from "./doctor-kerberos.ts";
 import { checkBucketRules, checkZoneBucketRules } from "./doctor-lifecycle.ts";
+import { checkRoomForWals, namePortsToOpen } from "./doctor-machine.ts";
 import { checkAdvertisedHosts, checkPeers, findRunningNodeId } from "./doctor-peers.ts";
 import { checkPorts } from "./doctor-ports.ts";
 import { type Check, failedBy, ok, warning } from "./doctor-rows.ts";
@@ -76,6 +77,8 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   const others: Check[] = [];
   const ownNodeIds = new Set<number>();
   const ownConfigs = listConfigs(config, await readDeviceOwners(config, () => world));
+  for (const { message } of listMachineWarnings(config, ownConfigs.length))
+    rows.push(warning("machine", message, "see docs/one-machine.md"));
   for (const [broker, own] of ownConfigs) {
     const found = await checkBroker(own, store, world, addon);
     const ofBroker = (row: Check): Check => (broker === undefined ? row : { ...row, broker });
@@ -83,6 +86,8 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
     others.push(...found.ofNetwork.map(ofBroker));
     if (found.nodeId !== undefined) ownNodeIds.add(found.nodeId);
   }
+  const configs = ownConfigs.map(([, own]) => own);
+  rows.push(...(await checkRoomForWals(configs, world, rows)));
   rows.push(...store.rows.map((row) => warnOfMemory(row, config.objectStore)));
   step = "buckets and zones";
   if (store.folder !== undefined) rows.push(...(await checkDirectRequests(config, world, store.folder)));
@@ -96,7 +101,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   rows.push(...(await checkZones(config, world)));
   step = "the store and the catalog of tables";
   rows.push(...(await checkTables(config, world)));
-  rows.push(...others);
+  rows.push(...others, ...namePortsToOpen(configs));
   step = "the cloud and other brokers";
   rows.push(...(await checkCloud(config, world)));
   if (store.image !== undefined && isShared(config)) rows.push(...(await checkPeers(config, store.image, ownNodeIds, world)));

@@ -33,7 +33,7 @@ function warnOfChange(port: number): Check {
   return warning("ports", `port ${port} is in use, so the console will take another port`, FIXED_PORT_REMEDY);
 }
 
-function listPlaces(config: Config) {
+export function listPlaces(config: Config) {
   return [
     ...config.listeners.map(({ host, port }) => ({ setting: "listeners", host, port })),
     ...listHttpListeners(config).map(({ setting, host, port }) => ({ setting, host, port })),

@@ -7,7 +7,7 @@ import { ignoreTrouble } from "../../base/trouble.ts";
 import { sizeRegions } from "../../broker/start/wal-renewal.ts";
 import type { World } from "../../broker/world.ts";
 import type { Config } from "../../config/config.ts";
-import { readVolumeLimits } from "../../config/machine-share.ts";
+import { readVolumeLimits, readVolumeTotal } from "../../config/machine-share.ts";
 import { findSideStore } from "../../config/storage-urls.ts";
 import { getWalKind, usesPeers } from "../../config/wal-kinds.ts";
 import { GP3_BASELINE } from "../../flow/volume/allowance.ts";
@@ -188,8 +188,9 @@ export function judgeRegions(config: Config, capacityBytes: number): Check {
 }
 
 async function checkThroughput(config: Config, world: World, addon: Addon, isRunning: boolean): Promise<Check> {
-  const stated = readVolumeLimits(config)?.bytesPerSecond;
-  if (stated !== undefined) return judgeThroughput(stated, "by wal.volume.bytes.per.second");
+  const stated = readVolumeTotal(config, "wal.volume.bytes.per.second");
+  const walCount = readVolumeLimits(config)?.walCount;
+  if (stated !== undefined) return judgeThroughput(stated.value, `by ${stated.setting}`, walCount);
   if (isRunning)
     return unknown("device throughput", "not measured beside a running broker; the device needs twice the producers' traffic", null);
   const { path = "", filePath } = getWalKind(config.wal);
@@ -208,7 +209,7 @@ async function checkThroughput(config: Config, world: World, addon: Addon, isRun
   const bytes = world.allocateRing(TRANSFER_BYTES);
   const rate = await measureRate((_, worker) => device.write(bytes, worker * TRANSFER_BYTES), world);
   await device.close();
-  return judgeThroughput(rate, `in ${nameWrites(filePath, "writes")}`);
+  return judgeThroughput(rate, `in ${nameWrites(filePath, "writes")}`, walCount);
 }
 
 /** Returns bytes per second. Each worker has one transfer in flight. */
@@ -225,9 +226,16 @@ async function measureRate(transfer: (index: number, worker: number) => Promise<
   return (count * TRANSFER_BYTES * 1000) / (clock.monotonicMs() - startedMs);
 }
 
-export function judgeThroughput(bytesPerSecond: number, source: string): Check {
+/** `bytesPerSecond` is that of the whole volume, which holds the WALs of `walCount` brokers. */
+export function judgeThroughput(bytesPerSecond: number, source: string, walCount = 1): Check {
   const [whole, half] = [bytesPerSecond, bytesPerSecond / 2].map((rate) => Math.round(rate / 1e6));
-  const detail = `${whole} MB/s ${source}; with one replica of another WAL, that carries ${half} MB/s from producers`;
+  const detail = `${whole} MB/s ${source}; with one replica of another WAL, that carries ${half} MB/s from producers${
+    walCount > 1 ? ` to the ${walCount} brokers on this volume together` : ""
+  }`;
   if (bytesPerSecond >= TOLERATED_SHARE * GP3_BASELINE.bytes) return ok("device throughput", detail);
-  return warning("device throughput", detail, "give the volume twice the throughput that producers send to one broker");
+  return warning(
+    "device throughput",
+    detail,
+    `give the volume twice the throughput that producers send to ${walCount > 1 ? "this machine" : "one broker"}`,
+  );
 }

@@ -5,6 +5,7 @@ import { formatHostAndPort } from "../../base/ip-address.ts";
 import { messageOf } from "../../base/trouble.ts";
 import type { AskWeb } from "../../base/web.ts";
 import type { HttpListenerConfig } from "../../config/config.ts";
+import type { VolumeTotal } from "../../config/machine-share.ts";
 import { GP3_BASELINE } from "../../flow/volume/allowance.ts";
 import { StallWatch } from "../../flow/volume/stall-watch.ts";
 import { ThrottleDetector } from "../../flow/volume/throttle-detector.ts";
@@ -24,7 +25,7 @@ export interface VolumeProbe {
   readonly write: () => Promise<void>;
   readonly depth: number;
   readonly clock: Clock;
-  readonly statedIops: number | undefined;
+  readonly statedIops: VolumeTotal | undefined;
 }
 
 export async function measureVolume({ write, depth, clock, statedIops }: VolumeProbe): Promise<Check> {
@@ -45,8 +46,8 @@ export async function measureVolume({ write, depth, clock, statedIops }: VolumeP
   await Promise.all(Array.from({ length: depth }, keepWriting)).finally(() => stalls.close());
   const rate = Math.round(limit ?? (writes * 1000) / (clock.monotonicMs() - startedMs));
   const detail = limit === undefined ? `the volume took ${rate} small writes a second` : `the volume throttles at ${rate} IOPS`;
-  if (statedIops !== undefined && limit !== undefined && rate < TOLERATED_SHARE * statedIops) {
-    return warning(CHECK, `${detail}, and wal.volume.iops is ${statedIops}`, "correct or remove wal.volume.iops");
+  if (statedIops !== undefined && limit !== undefined && rate < TOLERATED_SHARE * statedIops.value) {
+    return warning(CHECK, `${detail}, and ${statedIops.source}`, `correct or remove ${statedIops.setting}`);
   }
   const wanted = limit === undefined ? USUAL_WRITES_PER_SECOND : GP3_BASELINE.operations;
   if (rate >= TOLERATED_SHARE * wanted) return ok(CHECK, detail);

@@ -1,9 +1,11 @@
 import { describe, expect, test } from "bun:test";
 import { askForVolume, measureVolume } from "../../../../src/cli/doctor/doctor-volume.ts";
+import { buildConfig } from "../../../../src/cli/read-config.ts";
+import { readVolumeTotal } from "../../../../src/config/machine-share.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
 /** A volume that takes `iops` writes a second, with a budget for each 100 ms. */
-async function measure(iops: number, statedIops?: number) {
+async function measure(iops: number, ...overrides: string[]) {
   const clock = new ManualClock();
   let [period, used] = [0, 0];
   const write = (): Promise<void> => {
@@ -11,6 +13,7 @@ async function measure(iops: number, statedIops?: number) {
     used += 1;
     return clock.sleep(Math.max(0, period * 100 - clock.monotonicMs()) + 0.2);
   };
+  const statedIops = readVolumeTotal(buildConfig(new Map(), ["wal=file:/var/wal", ...overrides]), "wal.volume.iops");
   const row = measureVolume({ write, depth: 4, clock, statedIops });
   await clock.advance(1000);
   return row;
@@ -24,7 +27,14 @@ describe("a volume without a broker", () => {
 
   test("gets a warning for a lower limit, and for a setting above the limit", async () => {
     expect(await measure(1000)).toMatchObject({ verdict: "warning", detail: "the volume throttles at 1000 IOPS" });
-    expect(await measure(3000, 6000)).toMatchObject({ verdict: "warning", remedy: "correct or remove wal.volume.iops" });
+    expect(await measure(3000, "wal.volume.iops=6000")).toMatchObject({ verdict: "warning", remedy: "correct or remove wal.volume.iops" });
+  });
+
+  test("is compared with the limits of all its WAL files together, and the remedy names the setting that they come from", async () => {
+    const measureFour = (setting: string) => measure(3000, "machine.brokers=4", setting);
+    expect((await measureFour("machine.volume.iops=3000")).verdict).toBe("ok");
+    expect((await measureFour("machine.volume.iops=6000")).remedy).toBe("correct or remove machine.volume.iops");
+    expect((await measureFour("wal.volume.iops=3000")).detail).toEndWith("wal.volume.iops is 3000 for each of 4 WAL files");
   });
 });
 

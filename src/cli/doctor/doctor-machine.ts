@@ -1,0 +1,47 @@
+/** `weir doctor`: the checks that concern all brokers of this machine together. */
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import type { World } from "../../broker/world.ts";
+import type { Config } from "../../config/config.ts";
+import { isLoopbackHost } from "../../config/values.ts";
+import { getWalKind } from "../../config/wal-kinds.ts";
+import { inTime, refuseFullDisk } from "./doctor-checks.ts";
+import { listPlaces } from "./doctor-ports.ts";
+import { type Check, failedBy, ok } from "./doctor-rows.ts";
+
+const CALLERS: Readonly<Record<string, string>> = {
+  listeners: "clients",
+  "http.listener": "monitoring and the console",
+  "schema.registry.listener": "clients of the schema registry",
+  "peer.listener": "other brokers",
+};
+
+/** `configs` has the configuration of each broker. There is no row if all listeners are on loopback. */
+export function namePortsToOpen(configs: readonly Config[]): readonly Check[] {
+  const [first, last] = [configs[0]!, configs.at(-1)!];
+  const lastPlaces = listPlaces(last);
+  const hasPeers = first.get("cluster.brokers") === "many";
+  const ranges = listPlaces(first).flatMap(({ setting, host, port }, at) => {
+    if (isLoopbackHost(host) || (setting === "peer.listener" && !hasPeers)) return [];
+    if (port === 0) return [`a random port for ${CALLERS[setting]} (give ${setting} a fixed port if there is a firewall)`];
+    return [`${configs.length === 1 ? port : `${port}-${lastPlaces[at]!.port}`} for ${CALLERS[setting]}`];
+  });
+  return ranges.length === 0 ? [] : [ok("ports to open", `TCP ${ranges.join(", ")}`)];
+}
+
+/** The WAL files of a machine are in one folder. `checkDevice` has compared each single file with the free space. */
+export async function checkRoomForWals(configs: readonly Config[], world: World, devices: readonly Check[]): Promise<readonly Check[]> {
+  // The file system may hang if the check of a device has failed.
+  if (devices.some(({ check, verdict }) => check === "device" && verdict === "failed")) return [];
+  const missing = configs.map(({ wal }) => getWalKind(wal)).filter(({ filePath }) => filePath !== undefined && !existsSync(filePath));
+  if (missing.length < 2) return [];
+  const path = missing[0]!.filePath!;
+  const sizeBytes = missing.reduce((sum, { createSizeBytes = 0 }) => sum + createSizeBytes, 0);
+  const what = `${missing.length} new WAL files in ${dirname(path)}`;
+  try {
+    await inTime(refuseFullDisk(`creating ${what}`, path, sizeBytes), world, `looking at ${path}`);
+    return [];
+  } catch (error) {
+    return [failedBy("free space", error, "check the path and the permissions of this user")];
+  }
+}
