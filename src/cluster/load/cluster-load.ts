@@ -4,6 +4,7 @@ import type { BrokerMetadata } from "../../controller/broker-metadata.ts";
 import type { Loads } from "../../controller/placement/placement.ts";
 import { isFaulty, isLeaving } from "../../metadata/balance/marks.ts";
 import { listServing } from "../../metadata/broker-status.ts";
+import { countBrokersPerMachine } from "../../metadata/machines.ts";
 import type { Metrics } from "../../telemetry/telemetry.ts";
 import { type ClusterStats, FRESH_MS, type ScalingStats } from "./load-report.ts";
 
@@ -26,8 +27,12 @@ export class ClusterLoad {
     const use =
       "Load, with relaying and the overhead of requests without records, divided by the capacity of the brokers that are not cordoned by a mark";
     const wanted = "How many average brokers would be 60 % utilized, as the highest number within `scaling.window.ms`";
-    this.#export("weir_cluster_use", "weir_zone_use", "use", use);
-    this.#export("weir_cluster_brokers_wanted", "weir_zone_brokers_wanted", "brokersWanted", wanted);
+    const machines = "How many machines the wanted brokers need, with the median number of brokers on each";
+    this.#export("weir_cluster_use", "weir_zone_use", use, (stats) => stats.use);
+    this.#export("weir_cluster_brokers_wanted", "weir_zone_brokers_wanted", wanted, (stats) => stats.brokersWanted);
+    this.#export("weir_cluster_machines_wanted", "weir_zone_machines_wanted", machines, ({ brokersWanted }, zone) =>
+      Math.ceil(brokersWanted / countBrokersPerMachine(options.metadata.image, ({ rack }) => zone === undefined || rack === zone)),
+    );
   }
 
   /** The latest stats, or undefined if the planner has sent none recently. */
@@ -68,15 +73,15 @@ export class ClusterLoad {
     return this.#options.clock.monotonicMs() - atMs;
   }
 
-  #export(clusterName: string, zoneName: string, field: keyof ScalingStats, help: string): void {
+  #export(clusterName: string, zoneName: string, help: string, getValue: (stats: ScalingStats, zone?: string) => number): void {
     const { metrics } = this.#options;
     const absent = "Absent while reports of brokers are missing.";
     metrics.observedSeries(clusterName, `${help}. ${absent}`, [], () => {
       const cluster = this.stats?.scaling?.cluster;
-      return cluster === undefined ? [] : [{ labels: {}, value: cluster[field] }];
+      return cluster === undefined ? [] : [{ labels: {}, value: getValue(cluster) }];
     });
     metrics.observedSeries(zoneName, `${help}, for each broker.rack. ${absent}`, ["zone"], () =>
-      Array.from(this.stats?.scaling?.zones ?? [], ([zone, stats]) => ({ labels: { zone }, value: stats[field] })),
+      Array.from(this.stats?.scaling?.zones ?? [], ([zone, stats]) => ({ labels: { zone }, value: getValue(stats, zone) })),
     );
   }
 }

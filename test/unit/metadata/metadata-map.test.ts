@@ -14,7 +14,14 @@ import {
   PRODUCER_ID_FLOOR,
 } from "../../../src/metadata/links/link-maps.ts";
 import { LINKED_PERMISSIONS } from "../../../src/metadata/links/linked-permissions.ts";
-import { EMPTY_WAL_NOTES, isEmptyWalNoted, MEMBER_NOTES, REGION_NOTES, TOKEN_KEY_NOTES } from "../../../src/metadata/maps/broker-notes.ts";
+import {
+  EMPTY_WAL_NOTES,
+  HTTP_NOTES,
+  isEmptyWalNoted,
+  MEMBER_NOTES,
+  REGION_NOTES,
+  TOKEN_KEY_NOTES,
+} from "../../../src/metadata/maps/broker-notes.ts";
 import { CLUSTER_DEFAULTS } from "../../../src/metadata/maps/cluster-defaults.ts";
 import { ENDED_EPOCHS, electionNotes, isAwaitingSweep } from "../../../src/metadata/maps/ended-epochs.ts";
 import { EVENTS, FAILURES } from "../../../src/metadata/maps/event-maps.ts";
@@ -96,6 +103,7 @@ const ROWS = [
   row(MEMBER_NOTES, 3, { nodeId: 3, brokerEpoch: 5, member: MEMBER }, 200, "3", "member", "AwUKAW0CL3cHAXMBaAkBZg"),
   row(EMPTY_WAL_NOTES, 3, 5, 200, "3", "empty-wal", "5"),
   row(REGION_NOTES, 3, { brokerEpoch: 5, regionBytes: 4096 }, 200, "3", "region-bytes", "5 4096"),
+  row(HTTP_NOTES, 3, { brokerEpoch: 5, machine: "m", host: "::", port: 8080 }, 200, "3", "http", "5 8080 m ::"),
   row(TOKEN_KEY_NOTES, 3, "0a1b", 200, "3", "token-key", "0a1b"),
   row(ACLS, ACL, true, 201, "2:4:a:", "3:2:%3A%3A1:User:b", "1"),
   row(CREDENTIALS, ["alice", "SCRAM-SHA-512"], CREDENTIAL, 202, "alice", "SCRAM-SHA-512", "4096,YQ==,Yg==,Yw=="),

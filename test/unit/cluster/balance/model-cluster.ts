@@ -38,6 +38,7 @@ export interface ModelOptions extends Pick<ImagePlan, "formatLevel" | "topicConf
 
 export interface JoinOptions {
   readonly rack?: string;
+  readonly machineId?: string;
   readonly settings?: ModelOptions["settings"];
   /** Its release knows no balancer. */
   readonly isOld?: boolean;
@@ -119,9 +120,9 @@ export class ModelCluster {
       ...this.#options,
       formatLevel,
       topicConfigs: this.topicConfigs,
-      brokers: Array.from(this.brokers.values(), ({ nodeId, options: { rack, isOld } }) => ({
+      brokers: Array.from(this.brokers.values(), ({ nodeId, options: { rack, isOld, machineId = "" } }) => ({
         ...{ nodeId, brokerEpoch: nodeId, rack },
-        member: { formatLevel: isOld ? formatLevel : NEWEST_FORMAT },
+        member: { formatLevel: isOld ? formatLevel : NEWEST_FORMAT, machineId },
       })),
       configs: this.#notes,
       getLeaderEpoch: (topic, partition) => this.#leaderEpochs.get(`${topic}:${partition}`) ?? 0,

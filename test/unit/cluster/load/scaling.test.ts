@@ -22,6 +22,16 @@ test("they follow the work, whatever the processor shows, for the cluster and fo
   }
 });
 
+test("the wanted machines follow from the usual number of brokers on one, which a half-started machine does not lower", async () => {
+  const cluster = new ModelCluster({ brokers: 0, topics: { a: spread(35, 7) }, getWork: () => 16.9 * MB, settings });
+  for (const machineId of ["a", "a", "a", "b", "b", "b"]) cluster.join(1, { rack: "x", machineId });
+  cluster.join(1, { rack: "y", machineId: "c" });
+  await cluster.pass(200);
+  const names = [WANTED, "weir_cluster_machines_wanted", 'weir_zone_machines_wanted{zone="x"}', 'weir_zone_machines_wanted{zone="y"}'];
+  const [brokers, machines, inX, inY] = await Promise.all(names.map((name) => cluster.get(2).read(name)));
+  expect({ brokers, machines, inX, inY }).toEqual({ brokers: 10, machines: 4, inX: 3, inY: 2 });
+});
+
 test("the wanted number rises at once, falls after the window, and is at least 1", async () => {
   const cluster = await start(0);
   expect(await cluster.get(2).read(WANTED)).toBe(1);
