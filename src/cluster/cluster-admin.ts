@@ -3,6 +3,7 @@
 import type { WalRemoteConfig } from "../config/config.ts";
 import type { MemoryStorage } from "../machine/memory-storage.ts";
 import type { SupportedFeature } from "../metadata/features.ts";
+import type { MachineName } from "../metadata/machines.ts";
 import type { BalanceReport, BalanceRequest } from "../protocol/balance-report.ts";
 import type { BuildReport, WalReport } from "../protocol/broker-report.ts";
 import type { StreamId } from "../storage/types.ts";
@@ -63,6 +64,7 @@ export interface BrokerReport {
   readonly waits?: readonly KnownWait[] | undefined;
   /** Which of its paths are kept in memory. Undefined when it does not answer, or runs an earlier release. */
   readonly inMemory?: MemoryStorage | undefined;
+  readonly machine?: MachineName | undefined;
 }
 
 export interface ClusterAdmin {

@@ -14,6 +14,7 @@ import { FAULT_MARKS, hasMark, isLeaving, isOutOfReach } from "../metadata/balan
 import { isRunning, listServing, statusOf } from "../metadata/broker-status.ts";
 import type { BrokerState } from "../metadata/entities.ts";
 import { SUPPORTED_FEATURES, type SupportedFeature } from "../metadata/features.ts";
+import { nameMachines } from "../metadata/machines.ts";
 import { isInUse } from "../metadata/takeovers/remote-wals.ts";
 import { type PeerCall, peerCall } from "../peer/peer-call.ts";
 import { isAnswering, type PeerNetwork } from "../peer/peer-network.ts";
@@ -182,6 +183,7 @@ export class PeerClusterAdmin implements ClusterAdmin {
       .brokers()
       .filter(({ nodeId }) => !image.isGone(nodeId))
       .sort((left, right) => left.nodeId - right.nodeId);
+    const machines = nameMachines(image);
     return brokers.map((broker) => {
       const { nodeId, walId } = broker;
       const status = statuses.get(nodeId);
@@ -192,7 +194,19 @@ export class PeerClusterAdmin implements ClusterAdmin {
       const formatLevel = image.getMember(nodeId)?.formatLevel;
       const build = status && (status.build ?? { version: tryFindEarlyVersion(formatLevel) ?? SOME_EARLY_VERSION, commit: null });
       const ofWal = { walId, walPlace, walRemote, sideReason, sideObstacle, waits };
-      return { nodeId, condition, ...ofWal, formatLevel, startedAtMs, slot, features, build, busyShare, inMemory };
+      return {
+        nodeId,
+        condition,
+        ...ofWal,
+        formatLevel,
+        startedAtMs,
+        slot,
+        features,
+        build,
+        busyShare,
+        inMemory,
+        machine: machines.get(nodeId),
+      };
     });
   }
 

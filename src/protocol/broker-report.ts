@@ -76,6 +76,10 @@ export interface BrokerReportFields extends Partial<WalReport>, Partial<BuildRep
   readonly marks?: readonly string[];
   /** The busy share of its event loop, from 0 to 1, or null if that is unknown. Earlier releases do not say it. */
   readonly busyShare?: number | null;
+  /** The host by which people know the broker's machine, or null if that is unknown. Missing before version 0.5.0. */
+  readonly machine?: string | null;
+  /** It is the same for the brokers of one machine, and changes at a reboot. Null if it is unknown. Missing before version 0.5.0. */
+  readonly machineId?: string | null;
 }
 
 export const BROKERS_CALL = ownCall(10_100, EMPTY, json<readonly BrokerReportFields[]>());

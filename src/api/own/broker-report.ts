@@ -34,7 +34,7 @@ async function reportBrokers({ metadata, admin, clock }: Services): Promise<read
   const reports = await admin.describeBrokers(REPORT_WITHIN_MS);
   const wals = await admin.describeWals(reports);
   const counts = await countsOfImage.getOrInsertComputed(metadata.image, (image) => countPartitions(image, startReport({ clock })));
-  return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs, build, busyShare }) => ({
+  return reports.map(({ nodeId, condition, walPlace, walId, startedAtMs, build, busyShare, machine }) => ({
     id: nodeId,
     rack: racks.get(nodeId) ?? null,
     state: condition,
@@ -47,6 +47,8 @@ async function reportBrokers({ metadata, admin, clock }: Services): Promise<read
     version: build?.version ?? null,
     commit: build?.commit ?? null,
     busyShare: busyShare ?? null,
+    machine: machine?.name ?? null,
+    machineId: machine?.id ?? null,
   }));
 }
 

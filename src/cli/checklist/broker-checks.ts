@@ -1,4 +1,5 @@
 /** The rows of the checklist about the brokers themselves: their number, zones, health, releases, storage and limits. */
+import { nameBrokers } from "../../client/admin/machines.ts";
 import { formatUpgradeCommand } from "../../metadata/cluster-format.ts";
 import type { BrokerReportFields } from "../../protocol/broker-report.ts";
 import { type Check, failed, ok, unknown, warning } from "../doctor/doctor-rows.ts";
@@ -6,7 +7,7 @@ import { counted } from "../output.ts";
 import { type ClusterFacts, findHealthGap, findSamples, findStore, pickSettings, Unread } from "./facts.ts";
 import { type BrokerRule, describeByBroker, type Fault, ifRead, judgeEachBroker, unread } from "./rows.ts";
 
-/** The minimum number of brokers. After the loss of one of three, each WAL still has its replica in another zone. */
+/** The minimum number of machines with brokers. After the loss of one of three, each WAL still has its replica in another zone. */
 export const LEAST_BROKERS = 3;
 /**
  * The minimum limit of open files. A thousand applications open about 6,000 connections. The usual defaults of 1,024 and 4,096 are too few.
@@ -35,14 +36,30 @@ export function checkBrokers(facts: ClusterFacts): readonly Check[] {
 const isServing = ({ state }: BrokerReportFields): boolean => state === "serving";
 
 function checkCount(check: string, reports: readonly BrokerReportFields[]): Check {
-  const count = reports.filter(isServing).length;
-  const detail = count === 1 ? "1 broker serves" : `${count} brokers serve`;
-  return count >= LEAST_BROKERS ? ok(check, detail) : failed(check, detail, `run at least ${LEAST_BROKERS} brokers`);
+  const serving = reports.filter(isServing);
+  const [count, machines] = [serving.length, listMachines(serving)];
+  const where = machines.length < count ? ` on ${counted(machines.length, "machine")}` : "";
+  const detail = count === 1 ? "1 broker serves" : `${count} brokers serve${where}`;
+  if (machines.length < LEAST_BROKERS) return failed(check, detail, `run brokers on at least ${LEAST_BROKERS} machines`);
+  // If the machines are not reported, only different zones show that they differ.
+  const hasZones = new Set(serving.flatMap(({ rack }) => rack || [])).size >= LEAST_BROKERS;
+  const isKnown = hasZones || machines.filter(([first]) => first!.machineId).length >= LEAST_BROKERS;
+  return isKnown ? ok(check, detail) : unknown(check, `${detail}, and may share machines`, null);
+}
+
+/** A broker whose machine is unknown counts as a machine of its own. */
+function listMachines(reports: readonly BrokerReportFields[]): readonly (readonly BrokerReportFields[])[] {
+  return [...Map.groupBy(reports, ({ id, machineId }) => machineId ?? id).values()];
 }
 
 function checkZones(check: string, reports: readonly BrokerReportFields[]): Check {
   const lacking = reports.filter(({ rack }) => !rack).map(({ id }) => ({ id, text: "broker.rack is not set" }));
   if (lacking.length > 0) return failed(check, describeByBroker(lacking), "set broker.rack to the machine's zone");
+  const split = listMachines(reports.filter(isServing)).find((brokers) => brokers.some(({ rack }) => rack !== brokers[0]!.rack));
+  if (split !== undefined) {
+    const detail = `${nameBrokers(split.map(({ id }) => id))} share a machine, and differ in broker.rack`;
+    return failed(check, detail, "set broker.rack to the machine's zone");
+  }
   const zones = [...new Set(reports.filter(isServing).map(({ rack }) => rack))].sort();
   const detail = `brokers serve in ${counted(zones.length, "zone")}: ${zones.join(", ")}`;
   return zones.length >= LEAST_BROKERS ? ok(check, detail) : failed(check, detail, `run brokers in ${LEAST_BROKERS} zones`);

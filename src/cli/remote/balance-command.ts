@@ -4,6 +4,7 @@
 
 import { listSome } from "../../base/text/list-some.ts";
 import { describeBalance, orderMark } from "../../client/admin/brokers.ts";
+import { findMachine, nameBrokers } from "../../client/admin/machines.ts";
 import type { BalanceReport, NamedPartition } from "../../protocol/balance-report.ts";
 import { renderFields, renderJson, renderTable } from "../output.ts";
 import type { BrokerSession } from "./broker-session.ts";
@@ -19,6 +20,13 @@ export async function showBalance({ client, output, print }: BrokerSession, isEx
 export async function undrainBroker(session: BrokerSession, nodeId: number): Promise<void> {
   await orderMark(session.client, { nodeId, isKeptEmpty: false });
   await session.print(session.output === "json" ? renderJson({ undrained: nodeId }) : `broker ${nodeId} is not kept empty any more\n`);
+}
+
+export async function undrainMachine({ client, output, print }: BrokerSession, nodeId: number): Promise<void> {
+  const { name, nodeIds } = await findMachine(client, nodeId);
+  for (const id of nodeIds) await orderMark(client, { nodeId: id, isKeptEmpty: false });
+  const text = `machine ${name} (${nameBrokers(nodeIds)}) is not kept empty any more\n`;
+  await print(output === "json" ? renderJson({ undrained: nodeId, machine: name, brokers: nodeIds }) : text);
 }
 
 const percent = (use: number | null): string | null => (use === null ? null : `${(use * 100).toFixed(1)} %`);

@@ -6,6 +6,7 @@ import { PLAIN_DECODERS } from "../../client/records/plain-decoders.ts";
 import type { ChecklistOptions } from "../checklist/checklist-command.ts";
 import type { BrokerFlags } from "./broker-session.ts";
 import type { ClientsOptions } from "./clients/clients-command.ts";
+import type { BrokersOptions } from "./cluster-command.ts";
 import type { ForkArguments } from "./fork-command.ts";
 import type { DeleteKeyOptions } from "./records/deletion-commands.ts";
 import {
@@ -270,8 +271,9 @@ export function addClusterSubcommands(program: Command, run: Run): void {
   ).action((flags: BrokerFlags) => run(flags, async (session) => (await import("./cluster-command.ts")).describeCluster(session)));
   addRemote(cluster, "brokers", "show state, partitions and WAL of each broker, and which failures the WAL survives")
     .option("--wide", "add the column BUSY, the busy share of each event loop; later releases may add more columns", false)
-    .action((flags: BrokerFlags & { readonly wide: boolean }) =>
-      run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session, flags.wide)),
+    .option("--by-machine", "list the brokers of each machine together, after a first column MACHINE", false)
+    .action((flags: BrokerFlags & BrokersOptions) =>
+      run(flags, async (session) => (await import("./cluster-command.ts")).listBrokers(session, flags)),
     );
   addChecklist(cluster, run);
   addRemote(cluster, "clients", "show the applications that use the cluster, their errors and findings, and what to change")
@@ -321,13 +323,22 @@ export function addClusterSubcommands(program: Command, run: Run): void {
     );
   addRemote(cluster, "drain <id>", "move all partitions of a broker to the others")
     .option("--keep-empty", "also move WAL replicas away, and cordon the broker until undrain or its restart", false)
-    .action((id: string, flags: BrokerFlags & { readonly keepEmpty: boolean }) =>
-      run(flags, async (session) => (await import("./move-command.ts")).drainBroker(session, parseNumber("<id>")(id), flags.keepEmpty)),
+    .option("--machine", "drain all brokers of that broker's machine; implies --keep-empty", false)
+    .action((id: string, flags: BrokerFlags & { readonly keepEmpty: boolean; readonly machine: boolean }) =>
+      run(flags, async (session) => {
+        const { drainBroker, drainMachine } = await import("./move-command.ts");
+        const nodeId = parseNumber("<id>")(id);
+        return flags.machine ? drainMachine(session, nodeId) : drainBroker(session, nodeId, flags.keepEmpty);
+      }),
     );
-  addRemote(cluster, "undrain <id>", "uncordon a drained or unhealthy broker, so that it receives partitions again").action(
-    (id: string, flags: BrokerFlags) =>
-      run(flags, async (session) => (await import("./balance-command.ts")).undrainBroker(session, parseNumber("<id>")(id))),
-  );
+  addRemote(cluster, "undrain <id>", "uncordon a drained or unhealthy broker, so that it receives partitions again")
+    .option("--machine", "uncordon all brokers of that broker's machine", false)
+    .action((id: string, flags: BrokerFlags & { readonly machine: boolean }) =>
+      run(flags, async (session) => {
+        const { undrainBroker, undrainMachine } = await import("./balance-command.ts");
+        return (flags.machine ? undrainMachine : undrainBroker)(session, parseNumber("<id>")(id));
+      }),
+    );
   addRemote(cluster, "balance", "show the load and utilization of each broker, and how many brokers are needed")
     .option("--explain", "also show the next round of moves, and the rules that prevent moves", false)
     .action((flags: BrokerFlags & { readonly explain: boolean }) =>

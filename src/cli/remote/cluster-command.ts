@@ -3,6 +3,7 @@ import { Trouble } from "../../base/trouble.ts";
 import { askBrokersById } from "../../client/admin/ask-brokers.ts";
 import { type Judgement, judgeFailures } from "../../client/admin/attention.ts";
 import { addBuilds } from "../../client/admin/broker-builds.ts";
+import { unsupported } from "../../client/admin/brokers.ts";
 import { addFailures, hasFailed, readClusterEvents } from "../../client/admin/cluster-events.ts";
 import { readAttention } from "../../client/admin/read-attention.ts";
 import { formatPlace } from "../../client/client-connection.ts";
@@ -81,8 +82,13 @@ function renderJudgement({ health, attention }: Judgement): string {
   return `${verdict}${isCalm ? " Nothing needs your attention." : ""}\n${renderAttention(attention)}`;
 }
 
+export interface BrokersOptions {
+  readonly wide: boolean;
+  readonly byMachine: boolean;
+}
+
 /** For servers that report no WALs, such as Apache Kafka, the WAL columns show dashes. */
-export async function listBrokers({ client, output, print }: BrokerSession, isWide: boolean): Promise<void> {
+export async function listBrokers({ client, output, print }: BrokerSession, { wide: isWide, byMachine }: BrokersOptions): Promise<void> {
   const { cluster, topics, failures, connection } = await client.retrying(async () => {
     const connection = await client.any();
     const request = (version: number) =>
@@ -109,7 +115,9 @@ export async function listBrokers({ client, output, print }: BrokerSession, isWi
         sinceMs: null,
       }),
     );
-  const rows = addFailures(reports, failures).map(({ sinceMs, wal, walId, partitions, ...report }) => {
+  if (byMachine && reports.some(({ machineId }) => machineId === undefined)) throw unsupported("say which brokers share a machine");
+  const ordered = byMachine ? [...Map.groupBy(reports, ({ id, machineId }) => machineId ?? id).values()].flat() : reports;
+  const rows = addFailures(ordered, failures).map(({ sinceMs, wal, walId, partitions, ...report }) => {
     const place = cluster.brokers.find(({ brokerId }) => brokerId === report.id);
     return {
       ...report,
@@ -124,6 +132,8 @@ export async function listBrokers({ client, output, print }: BrokerSession, isWi
       version: report.version ?? null,
       commit: report.commit ?? null,
       busyShare: report.busyShare ?? null,
+      machine: report.machine ?? null,
+      machineId: report.machineId ?? null,
     };
   });
   if (output === "json") await print(renderJson(rows));
@@ -132,6 +142,7 @@ export async function listBrokers({ client, output, print }: BrokerSession, isWi
       const address = host === null || port === null ? null : formatPlace({ host, port });
       const busy = row.busyShare === null ? null : `${Math.round(row.busyShare * 100)}%`;
       return [
+        ...(byMachine ? [row.machine] : []),
         id,
         address,
         rack,
@@ -145,9 +156,9 @@ export async function listBrokers({ client, output, print }: BrokerSession, isWi
         ...(isWide ? [busy] : []),
       ];
     });
-    // NOTE contains spaces, so scripts count VERSION and COMMIT from the end of the line. A new column needs --wide.
+    // NOTE contains spaces, so scripts count VERSION and COMMIT from the end of the line. A new column needs a flag.
     const columns = ["broker", "address", "rack", "partitions", "state", "wal", "since", ...WAL_COLUMNS, "version", "commit"];
-    await print(renderTable(isWide ? [...columns, "busy"] : columns, cells));
+    await print(renderTable([...(byMachine ? ["machine"] : []), ...columns, ...(isWide ? ["busy"] : [])], cells));
     const recent = judgeFailures(failures, reports);
     // Scripts read every line of stdout as a broker.
     if (recent.length > 0) writeLine(2, `\nFailures of the last day:\n${renderAttention(recent)}`);

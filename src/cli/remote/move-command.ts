@@ -2,6 +2,7 @@
 
 import { invalidValue, nonRetryable, type Trouble } from "../../base/trouble.ts";
 import { orderMark } from "../../client/admin/brokers.ts";
+import { findMachine, listOnMachine, nameBrokers } from "../../client/admin/machines.ts";
 import { type LedTopic, type Move, prepareDrain, submitMoves } from "../../client/admin/moves.ts";
 import { expectNone, expectSuccess } from "../../client/client-troubles.ts";
 import type { KafkaClient } from "../../client/kafka-client.ts";
@@ -41,33 +42,65 @@ export async function movePartitions(session: BrokerSession, names: readonly str
 
 export async function drainBroker(session: BrokerSession, nodeId: number, isKeptEmpty = false): Promise<void> {
   const { client, output, print } = session;
+  const moved = await moveAllAway(session, [nodeId], isKeptEmpty);
+  const remainingReplicas = await awaitReplicas(client, nodeId, isKeptEmpty);
+  if (output === "json") return void (await print(renderJson({ drained: nodeId, moved, remainingReplicas })));
+  await print(`broker ${nodeId} has no partitions; ${count(moved)} moved\n`);
+  // Scripts read that line as all of stdout.
+  const note = (await describeNeighbours(client, nodeId)) + renderReplicas(nodeId, remainingReplicas, isKeptEmpty);
+  if (note !== "") writeLine(2, note);
+}
+
+/** Returns an empty text if the broker is alone on its machine, or if that is unknown. */
+async function describeNeighbours(client: KafkaClient, nodeId: number): Promise<string> {
+  const reports = (await client.retrying(async () => askBroker(await client.any(), BROKERS_CALL, null))) ?? [];
+  const onMachine = listOnMachine(reports, nodeId);
+  const neighbours = onMachine.filter((id) => id !== nodeId);
+  if (neighbours.length === 0) return "";
+  const hasOthers = reports.some(({ id, state }) => state === "serving" && !onMachine.includes(id));
+  return `this drain leaves out ${nameBrokers(neighbours)} on the same machine${hasOthers ? "; --machine drains the whole machine" : ""}\n`;
+}
+
+export async function drainMachine(session: BrokerSession, nodeId: number): Promise<void> {
+  const { client, output, print } = session;
+  const { name, nodeIds, hasOthers } = await findMachine(client, nodeId);
+  if (!hasOthers) throw nonRetryable("no-other-broker", `no broker serves outside of machine ${name}`, "start another machine first");
+  const moved = await moveAllAway(session, nodeIds, true);
+  const remaining = await Array.fromAsync(nodeIds, (holder) => awaitReplicas(client, holder, true));
+  if (output === "json") {
+    const remainingReplicas = nodeIds.flatMap((holder, at) => remaining[at]!.map((replica) => ({ ...replica, holder })));
+    return void (await print(renderJson({ drained: nodeId, machine: name, brokers: nodeIds, moved, remainingReplicas })));
+  }
+  await print(`machine ${name} (${nameBrokers(nodeIds)}) has no partitions; ${count(moved)} moved\n`);
+  writeLine(2, nodeIds.map((holder, at) => renderReplicas(holder, remaining[at]!, true)).join(""));
+}
+
+/** Moves the partitions of these brokers to all others, and returns their number. All are cordoned before the first move. */
+async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], isKeptEmpty: boolean): Promise<number> {
+  const { client } = session;
   let moved = 0;
-  let hiddenBefore = 0;
+  let wereHidden = false;
   for (let round = 0; round < MAX_DRAIN_ROUNDS; round++) {
-    const plan = await prepareDrain(client, nodeId);
-    if (plan === undefined) throw invalidValue("<id>", String(nodeId), "`weir cluster brokers` shows the brokers that are running");
+    const plan = await prepareDrain(client, nodeIds[0]!, nodeIds.slice(1));
+    if (plan === undefined) throw invalidValue("<id>", String(nodeIds[0]), "`weir cluster brokers` shows the brokers that are running");
     const { topics, moves } = plan;
-    if (isKeptEmpty && round === 0) await orderMark(client, { nodeId, isKeptEmpty });
-    const hidden = moves.length === 0 ? await client.retrying(() => countRemaining(client, nodeId, topics)) : 0;
-    // The hidden partitions may belong to a topic that was created a moment ago, which the next round sees.
-    if (hidden > 0 && hiddenBefore > 0) throw hiddenTrouble(nodeId, hidden, moved);
-    hiddenBefore = hidden;
-    if (hidden > 0) continue;
-    if (moves.length === 0) {
-      const remainingReplicas = await awaitReplicas(client, nodeId, isKeptEmpty);
-      const text = `broker ${nodeId} has no partitions; ${count(moved)} moved\n`;
-      await print(output === "json" ? renderJson({ drained: nodeId, moved, remainingReplicas }) : text);
-      // Scripts read that line as all of stdout.
-      const note = renderReplicas(nodeId, remainingReplicas, isKeptEmpty);
-      if (output !== "json" && note !== "") writeLine(2, note);
-      return;
+    if (isKeptEmpty && round === 0) for (const nodeId of nodeIds) await orderMark(client, { nodeId, isKeptEmpty });
+    if (moves.length > 0) {
+      await moveAll(session, moves, true);
+      moved += moves.length;
+      wereHidden = false;
+      continue;
     }
-    await moveAll(session, moves, true);
-    moved += moves.length;
+    const hidden = await Promise.all(nodeIds.map((nodeId) => client.retrying(() => countRemaining(client, nodeId, topics))));
+    const at = hidden.findIndex((each) => each > 0);
+    if (at < 0) return moved;
+    // The hidden partitions may belong to a topic that was created a moment ago, which the next round sees.
+    if (wereHidden) throw hiddenTrouble(nodeIds[at]!, hidden[at]!, moved);
+    wereHidden = true;
   }
   throw nonRetryable(
     "drain-incomplete",
-    `broker ${nodeId} receives new partitions as fast as they are moved away`,
+    `${nameBrokers(nodeIds)} ${nodeIds.length === 1 ? "receives" : "receive"} new partitions as fast as they are moved away`,
     "stop the broker: it hands its partitions over before it ends",
   );
 }

@@ -42,15 +42,23 @@ type Homes = ReadonlyMap<string, readonly number[]>;
 export const ZONE_SETTING = "weir.zone";
 const TIMEOUT_MS = 30_000;
 
-/** The moves that empty a broker of the `topics` that this user may describe. Undefined: the broker is not running. */
+/**
+ * The moves that empty a broker of the `topics` that this user may describe. The brokers `alsoDrained` are emptied with it, and receive
+ * nothing. Undefined: the broker is not running.
+ */
 export async function prepareDrain(
   client: KafkaClient,
   nodeId: number,
+  alsoDrained: readonly number[] = [],
 ): Promise<{ readonly topics: readonly LedTopic[]; readonly moves: readonly Move[] } | undefined> {
   const { brokers } = await client.retrying(() => client.metadata([]));
   if (!brokers.some((broker) => broker.nodeId === nodeId)) return undefined;
-  const topics = await client.retrying(() => client.owners(null));
-  const others = await client.retrying(() => listOthers(client, brokers, nodeId));
+  // The plan treats all drained brokers as one.
+  const topics = (await client.retrying(() => client.owners(null))).map(({ name, partitions }) => ({
+    name,
+    partitions: partitions.map(({ partition, leaderId }) => ({ partition, leaderId: alsoDrained.includes(leaderId) ? nodeId : leaderId })),
+  }));
+  const others = await client.retrying(() => listOthers(client, brokers, [nodeId, ...alsoDrained]));
   const homes = await client.retrying(() => findHomes(client, topics, others, nodeId));
   return { topics, moves: planDrain(topics, preferUnmarked(others), nodeId, homes) };
 }
@@ -80,13 +88,13 @@ export async function submitMoves(client: KafkaClient, moves: readonly Move[], i
 async function listOthers(
   client: KafkaClient,
   brokers: readonly Omit<Receiver, "marks">[],
-  drainedId: number,
+  drainedIds: readonly number[],
 ): Promise<readonly Receiver[]> {
   const reports = await askBroker(await client.any(), BROKERS_CALL, null);
   const marksOf = (wanted: number): readonly string[] => reports?.find(({ id }) => id === wanted)?.marks ?? [];
   return brokers
     .map(({ nodeId, rack }) => ({ nodeId, rack, marks: marksOf(nodeId) }))
-    .filter(({ nodeId, marks }) => nodeId !== drainedId && !marks.some((mark) => REFUSING_MARKS.includes(mark)));
+    .filter(({ nodeId, marks }) => !drainedIds.includes(nodeId) && !marks.some((mark) => REFUSING_MARKS.includes(mark)));
 }
 
 /** Returns the ids of the brokers without a mark, or of all brokers if each has one. */

@@ -27,6 +27,7 @@ testIf(canBrowse, browserMissing)(
     );
     const card = page.locator("section.card", { has: page.getByRole("heading", { name: "Broker 3" }) });
     await card.getByText(cluster.get(3).bootstrap).waitFor();
+    await page.getByRole("heading", { name: "Machine 127.0.0.1 · 3 brokers" }).waitFor();
     await card.getByRole("button", { name: "Drain broker 3" }).press("Enter");
     await page.getByRole("dialog").getByRole("button", { name: "Drain", exact: true }).press("Enter");
     await card.getByText("Drained.").waitFor();

@@ -115,6 +115,8 @@ export const Broker = z
   .object({
     id: Count,
     zone: z.string().nullable(),
+    machine: z.string().nullable().describe("The host of the broker's machine. It is the same for all brokers of that machine."),
+    machineId: z.string().nullable().describe("Tells machines with the same host apart. It changes when the machine reboots."),
     state: z.string().describe("The broker's state: serving, draining, silent, stopped or left. See also `hasFailed`."),
     hasFailed: z
       .boolean()

@@ -64,6 +64,8 @@ function describeBroker(listed: ListedBroker, image: ImageView, report?: StatsRe
   return {
     id,
     zone: listed.rack,
+    machine: listed.machine ?? null,
+    machineId: listed.machineId ?? null,
     state,
     hasFailed: hasFailed(listed),
     failure: listed.failure,

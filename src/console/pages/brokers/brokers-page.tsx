@@ -1,5 +1,5 @@
 /** The page "Brokers". */
-import type { BrokerList } from "../../api/cluster/cluster-schemas.ts";
+import type { Broker, BrokerList } from "../../api/cluster/cluster-schemas.ts";
 import {
   Await,
   Card,
@@ -42,6 +42,8 @@ function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () =>
   const zones = [...new Set(serving.flatMap(({ zone }) => zone ?? []))].sort();
   const isAlone = brokers.length === 1;
   const members = brokers.filter(({ state, failure }) => state !== "left" || (failure?.status === "lost" && failure.isRecent)).length;
+  const machines = [...new Set(brokers.map(({ machineId }) => machineId))].map((id) => brokers.filter(({ machineId }) => machineId === id));
+  const renderCard = (broker: Broker) => <BrokerCard key={broker.id} broker={broker} list={list} onChange={onChange} />;
   const lacking = missing.filter(({ id }) => serving.some((broker) => broker.id === id));
   return (
     <>
@@ -75,16 +77,28 @@ function LiveBrokers({ loaded, onChange }: { loaded: BrokerList; onChange: () =>
           <AttentionList label="Failures of the last day" items={list.failures} nowMs={list.atMs} />
         </Card>
       )}
-      <div class="brokers-grid">
-        {brokers.map((broker) => (
-          <BrokerCard key={broker.id} broker={broker} list={list} onChange={onChange} />
-        ))}
-        {isAlone && <GrowCard isSingle={balance.mode === "single"} />}
-      </div>
+      {machines.some((ofMachine) => ofMachine.length > 1 && ofMachine[0]!.machineId !== null) ? (
+        machines.map((ofMachine) => (
+          <section key={ofMachine[0]!.machineId} class="brokers-machine">
+            <h2>
+              {nameMachine(ofMachine[0]!)} <span class="muted">· {formatCount(ofMachine.length, "broker")}</span>
+            </h2>
+            <div class="brokers-grid">{ofMachine.map(renderCard)}</div>
+          </section>
+        ))
+      ) : (
+        <div class="brokers-grid">
+          {brokers.map(renderCard)}
+          {isAlone && <GrowCard isSingle={balance.mode === "single"} />}
+        </div>
+      )}
       {!isAlone && <MovesCard list={list} />}
     </>
   );
 }
+
+const nameMachine = ({ machine, machineId }: Broker): string =>
+  machine === null || machineId === null ? "Unknown machine" : `Machine ${machine}`;
 
 function GrowCard({ isSingle }: { isSingle: boolean }) {
   return (

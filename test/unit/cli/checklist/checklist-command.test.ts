@@ -25,6 +25,21 @@ test("the settings of the path pass", () => {
   expect(summarize(judgeChecklist(makeCluster(), makeBackup())).exitCode).toBe(0);
 });
 
+test("brokers count by their machines", () => {
+  const place = (...reports: BrokerChange["report"][]) => ({
+    ...makeCluster(),
+    brokers: reports.map((report, at) => makeBroker(at + 1, report && { report })),
+  });
+  const on = (machineId: string | null, rack = machineId) => ({ machineId, rack });
+  expect(judge(place(on("a"), on("a"), on("b"), on("c")))).toEqual({});
+  expect(judge(place(on("a"), on("a"), on("b"), on("b")))).toEqual(failed("brokers", "zones"));
+  expect(judge(place(on("a"), on("b", "a"), on("c", "a")))).toEqual(failed("zones"));
+  // Three values of broker.rack do not make three zones of one machine.
+  expect(judge(place(on("a"), on("a", "b"), on("a", "c")))).toEqual(failed("brokers", "zones"));
+  // Brokers whose machines are unknown may share one.
+  expect(judge(place(on(null, "a"), on(null, "a"), on(null, "b")))).toEqual({ ...unknown("brokers"), ...failed("zones") });
+});
+
 describe("one broker of three decides a row", () => {
   test.each<[BrokerChange, Verdicts]>([
     [{ report: { state: "silent" } }, failed("brokers", "zones")],

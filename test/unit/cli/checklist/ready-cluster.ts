@@ -32,7 +32,17 @@ export function makeBroker(id: number, { set = {}, report, ...others }: BrokerCh
   const given = new Map<string, string | null>([...ofPage, ...Object.entries(set)]);
   const wal = { wal: "file:/var/lib/weir/wal", walId: `wal-${id}`, survives: "zone", caveat: null, degraded: null } as const;
   return {
-    report: { id, rack: `zone-${id}`, state: "serving", sinceMs: 0, version: "0.4.0", commit: "0123abcd", ...wal, ...report },
+    report: {
+      id,
+      machineId: `machine-${id}`,
+      rack: `zone-${id}`,
+      state: "serving",
+      sinceMs: 0,
+      version: "0.4.0",
+      commit: "0123abcd",
+      ...wal,
+      ...report,
+    },
     // As in DescribeConfigs, the keys of one listener are missing.
     settings: new Map([...defaults, ...[...given].filter(([name]) => SETTINGS.has(name))]),
     startSettings: given,
