@@ -38,7 +38,7 @@ const LOCAL_ROWS: readonly (readonly [keyof typeof KINDS, Clients])[] = [
   ["mirror with `express:`", "rack-aware"],
 ];
 /** The model divides by these. */
-const ABOVE_ZERO = new Set(["rates", "machine-cores", "machine-network", "optimized-network"]);
+const ABOVE_ZERO = new Set(["rates", "machine-cores", "brokers-per-machine", "machine-network", "optimized-network"]);
 
 const formatRow = (cells: readonly string[]): string => `| ${cells.join(" | ")} |`;
 const formatWhole = (value: number): string => Math.round(value).toLocaleString("en-US");

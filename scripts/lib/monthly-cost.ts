@@ -11,6 +11,7 @@ export const INPUTS = {
   "fan-out": { value: 1, about: "how often each record is read" },
   "machine-price": { value: 0.192, about: "of an ordinary machine, for an hour" },
   "machine-cores": { value: 4, about: "of a machine of either type" },
+  "brokers-per-machine": { value: 1, about: "Weir's brokers on each machine, whose WAL files share a volume" },
   "machine-network": { value: 195, about: "MB/s that an ordinary machine can send without a burst" },
   "optimized-price": { value: 0.27846, about: "of a network-optimized machine, for an hour" },
   "optimized-network": { value: 781, about: "MB/s that a network-optimized machine can send without a burst" },
@@ -47,6 +48,8 @@ const BROKER_CAPACITY_MB_PER_SECOND = 250;
 /** The defaults of `wal.s3.interval.ms` and `replaced.object.retention.ms`. */
 const WAL_PUTS_PER_SECOND = 20;
 const REPLACED_HOURS = 24;
+/** A broker of a cluster uploads at 16 MiB, at most once a second. The object and its entry in the metadata log are a PUT each. */
+const EARLY_UPLOAD = { mb: (16 * 2 ** 20) / 1e6, mostPerSecond: 1, puts: 2 };
 
 /** The default of `zone.parcel.ms`, and the size at which a parcel is closed earlier. */
 const PARCELS_PER_SECOND = 10;
@@ -132,11 +135,13 @@ function getRelayShares(fanOut: number): { readonly relayed: number; readonly in
 }
 
 /** Objects a second that busy brokers write to zone buckets. */
-function countFastObjects(machines: number, mbPerSecond: number): number {
-  return Math.max((machines * 1000) / ZONE_BUCKET_PACE.intervalMs, (mbPerSecond * 1e6) / ZONE_BUCKET_PACE.sendBytes);
+function countFastObjects(brokers: number, mbPerSecond: number): number {
+  return Math.max((brokers * 1000) / ZONE_BUCKET_PACE.intervalMs, (mbPerSecond * 1e6) / ZONE_BUCKET_PACE.sendBytes);
 }
 
-/** One broker on each machine. With `express:`, parcels go through the zone buckets too. */
+/**
+ * Each broker makes its own requests and has its own WAL. A machine and the speed of its volume are paid once. With `express:`, parcels go through the zone buckets too.
+ */
 export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, clients: Clients = "anywhere"): Usage {
   const [isRelayed, isExpress] = [clients === "relayed", wal.remoteSide === "express"];
   const fanOut = inputs["fan-out"];
@@ -145,18 +150,21 @@ export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, 
   const peerCopies = wal.remoteSide === "peer" ? 1 : 0;
   const sentPerByte = fanOut + inParcels + QUIET_BROKER.sentPerUploadedByte + (wal.remoteSide === "none" ? 0 : 1);
   const machines = countMachines(
-    (mbPerSecond * (1 + fanOut / 2 + relayed)) / BROKER_CAPACITY_MB_PER_SECOND,
+    (mbPerSecond * (1 + fanOut / 2 + relayed)) / (BROKER_CAPACITY_MB_PER_SECOND * inputs["brokers-per-machine"]),
     (gbPerSecond * (wal.cpuSecondsPerGb + fanOut * FETCH_CPU_SECONDS_PER_GB.weir)) / inputs["machine-cores"],
     (mbPerSecond * sentPerByte) / inputs["machine-network"],
   );
-  const leastPuts = QUIET_BROKER.writesPerGb * QUIET_BROKER.gbPerSecond + (wal.remoteSide === "bucket" ? WAL_PUTS_PER_SECOND : 0);
+  const brokers = machines * inputs["brokers-per-machine"];
+  const uploadPuts = EARLY_UPLOAD.puts * Math.min(EARLY_UPLOAD.mostPerSecond, mbPerSecond / brokers / EARLY_UPLOAD.mb);
+  const leastPuts =
+    Math.max(QUIET_BROKER.writesPerGb * QUIET_BROKER.gbPerSecond, uploadPuts) + (wal.remoteSide === "bucket" ? WAL_PUTS_PER_SECOND : 0);
   const leastGets = QUIET_BROKER.readsPerGb * QUIET_BROKER.gbPerSecond;
-  const parcels = isRelayed && !isExpress ? Math.max(machines * PARCELS_PER_SECOND, (mbPerSecond * inParcels) / PARCEL_MB) : 0;
+  const parcels = isRelayed && !isExpress ? Math.max(brokers * PARCELS_PER_SECOND, (mbPerSecond * inParcels) / PARCEL_MB) : 0;
   // A broker relays for one owner in each other zone, and has one relay there. Each of them reads its section.
   const getsPerParcel = (ZONES - 1) * (fanOut > 0 ? 2 : 1);
-  const fastParcels = isRelayed ? countFastObjects(machines, mbPerSecond * inParcels) : 0;
+  const fastParcels = isRelayed ? countFastObjects(brokers, mbPerSecond * inParcels) : 0;
   const zoneBuckets = {
-    putsPerSecond: countFastObjects(machines, mbPerSecond) + fastParcels,
+    putsPerSecond: countFastObjects(brokers, mbPerSecond) + fastParcels,
     getsPerSecond: fastParcels * getsPerParcel,
     writtenMbPerSecond: mbPerSecond * (1 + inParcels),
     readMbPerSecond: mbPerSecond * relayed,
@@ -164,11 +172,11 @@ export function getWeirUsage(wal: WalKind, mbPerSecond: number, inputs: Inputs, 
   };
   return {
     machines,
-    volumeGb: machines * wal.deviceGib * GB_PER_GIB,
+    volumeGb: brokers * wal.deviceGib * GB_PER_GIB,
     volumeMbPerSecond: wal.deviceGib === 0 ? 0 : mbPerSecond * (1 + peerCopies),
     bucketGb: gbIn(inputs["retention-hours"] + REPLACED_HOURS, mbPerSecond),
-    putsPerSecond: Math.max(machines * leastPuts, gbPerSecond * wal.putsPerGb) + parcels,
-    getsPerSecond: Math.max(machines * leastGets, gbPerSecond * wal.getsPerGb) + parcels * getsPerParcel,
+    putsPerSecond: Math.max(brokers * leastPuts, gbPerSecond * wal.putsPerGb) + parcels,
+    getsPerSecond: Math.max(brokers * leastGets, gbPerSecond * wal.getsPerGb) + parcels * getsPerParcel,
     crossingMbPerSecond: mbPerSecond * ((clients === "anywhere" ? CROSSING_SHARE : STRAY_SHARE) * (1 + fanOut) + peerCopies),
     ...(isExpress && { zoneBuckets }),
   };
@@ -182,7 +190,7 @@ export function getAutoUsage(mbPerSecond: number, inputs: Inputs, clients: Clien
   const onPeers = getWeirUsage(WAL_KINDS["mirror with `peer:`"], mbPerSecond, inputs, clients);
   const inBuckets = getWeirUsage(EXPRESS_MIRROR, mbPerSecond, inputs, clients);
   const priceSecond = ({ machines }: Usage) => {
-    const load = { puts: countFastObjects(machines, mbPerSecond), bytes: mbPerSecond * 1e6 };
+    const load = { puts: countFastObjects(machines * inputs["brokers-per-machine"], mbPerSecond), bytes: mbPerSecond * 1e6 };
     return priceReplica({ ...load, prices: getZoneBucketPrices(inputs) }, inputs["traffic-price"]);
   };
   const [fromPeers, fromBuckets] = [priceSecond(onPeers), priceSecond(inBuckets)];

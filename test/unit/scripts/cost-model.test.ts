@@ -50,8 +50,15 @@ describe("usage", () => {
     );
     // 6,000 MB/s of own work and 6,000 MB/s that are relayed. The copy of peer: still crosses.
     expect(getWeirUsage(peer, 3000, inputs, "relayed")).toMatchObject(
-      about({ machines: 80, putsPerSecond: 3 * 30 + 800, crossingMbPerSecond: 3045 }),
+      about({ machines: 80, putsPerSecond: 80 * 2 + 800, crossingMbPerSecond: 3045 }),
     );
+  });
+
+  test("two brokers on a machine double its requests and its WAL files, and halve the machines that the capacity needs", () => {
+    const two = { ...inputs, "brokers-per-machine": 2 };
+    expect(getWeirUsage(s3, 1, two)).toMatchObject(about({ machines: 3, putsPerSecond: 6 * 20.232, getsPerSecond: 6 * 6.373 }));
+    expect(getWeirUsage(EXPRESS_MIRROR, 30, two).zoneBuckets?.putsPerSecond).toBe(1200);
+    expect(getWeirUsage(peer, 3000, two)).toMatchObject(about({ machines: 20, volumeGb: 40 * 17.179869, volumeMbPerSecond: 6000 }));
   });
 
   test("few cores or a slow network need more machines", () => {
@@ -105,7 +112,7 @@ describe("express:", () => {
 
   test("each broker makes 200 PUTs a second, or one for each 512 KiB, and rack-aware clients need no parcels", () => {
     const usage = getWeirUsage(EXPRESS_MIRROR, 30, inputs, "rack-aware");
-    expect(usage).toMatchObject(about({ machines: 3, putsPerSecond: 0.87, crossingMbPerSecond: 0.45 }));
+    expect(usage).toMatchObject(about({ machines: 3, putsPerSecond: (2 * 30) / 16.777216, crossingMbPerSecond: 0.45 }));
     expect<unknown>(usage.zoneBuckets).toEqual(
       about({ putsPerSecond: 600, getsPerSecond: 0, writtenMbPerSecond: 30, readMbPerSecond: 0, crossingMbPerSecond: 30 }),
     );
@@ -114,7 +121,7 @@ describe("express:", () => {
 
   test("parcels go through the zone buckets at the same pace, and not through the cluster's", () => {
     const usage = getWeirUsage(EXPRESS_MIRROR, 30, { ...inputs, "fan-out": 1 }, "relayed");
-    expect(usage.putsPerSecond).toBeCloseTo(0.87);
+    expect(usage.putsPerSecond).toBeCloseTo((2 * 30) / 16.777216);
     expect<unknown>(usage.zoneBuckets).toEqual(
       about({ putsPerSecond: 1200, getsPerSecond: 2400, writtenMbPerSecond: 70, readMbPerSecond: 40, crossingMbPerSecond: 70 }),
     );
@@ -170,7 +177,7 @@ describe("machine types", () => {
 
   test("a user's machine is the only type, unless a second one is given", () => {
     expect(findRow(EXPRESS, "--machine-price", "0.23", "--machine-network", "1500")).toEndWith("| 32,930 | ordinary |");
-    expect(findRow(EXPRESS, "--machine-price", "0.23", "--machine-network", "195")).toEndWith("| 52,160 | ordinary |");
+    expect(findRow(EXPRESS, "--machine-price", "0.23", "--machine-network", "195")).toEndWith("| 52,699 | ordinary |");
     expect(findRow(EXPRESS, "--machine-network", "195", "--optimized-price", "0.23")).toEndWith("| 32,930 | optimized |");
   });
 
@@ -194,6 +201,14 @@ describe("the program", () => {
     expect(readPage("../scripts/README.md")).toContain(`\n\n${renderCostModel(["--inputs"])}\n\n`);
   });
 
+  test("gives the totals of docs/cost.md for two brokers on a machine", () => {
+    for (const rate of [1, 100]) {
+      const totals = [2, 1].map((count) => listComparisons({ ...DEFAULT_INPUTS, "brokers-per-machine": count })[0]!.weir(rate));
+      const [two, one] = totals.map((dollars) => Math.round(dollars).toLocaleString("en-US"));
+      expect(readPage("cost.md")).toContain(`costs $${two} instead of $${one}.`);
+    }
+  });
+
   test("gives the totals of the README, and draws its chart", () => {
     const format = (dollars: number): string => Math.round(dollars).toLocaleString("en-US");
     const comparisons = listComparisons(DEFAULT_INPUTS);
@@ -214,6 +229,7 @@ describe("the program", () => {
     "--rates=0",
     "--fan-out=-1",
     "--machine-cores=0",
+    "--brokers-per-machine=0",
     "--optimized-network=0",
     "--read-price=",
     "--read-price=cheap",
