@@ -44,9 +44,15 @@ const PREFIX_BYTES = 3;
 const BODY_BYTES_MAX = 2 * WAL_BLOCK_BYTES;
 const REASON_LENGTH_MAX = 1000;
 
+/** All messages share this writer, because a new one costs more than encoding a message. */
+const w = new ByteWriter();
+
 export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
-  const w = new ByteWriter(16);
-  for (const byte of [TYPES.indexOf(message.type) + 1, 0, 0]) w.u8(byte);
+  w.clear();
+  w.u8(TYPES.indexOf(message.type) + 1);
+  // The length is filled in at the end.
+  w.u8(0);
+  w.u8(0);
   if (message.type === "begin") w.raw(message.header);
   if (message.type === "durable") w.varint(message.lsn);
   if (message.type === "discard") {
@@ -57,19 +63,18 @@ export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
     w.string(message.code);
     w.string(message.reason.slice(0, REASON_LENGTH_MAX));
   }
-  const frame = w.view();
+  const frame = w.finish();
   const bodyBytes = frame.length - PREFIX_BYTES;
   frame[1] = bodyBytes & 0xff;
   frame[2] = bodyBytes >> 8;
   return frame;
 }
 
-function decodeMessage(type: ReplicaMessage["type"], body: Uint8Array): ReplicaMessage {
-  const r = new ByteReader(body);
+function decodeMessage(type: ReplicaMessage["type"], r: ByteReader): ReplicaMessage {
   switch (type) {
     case "begin":
-      if (body.length < WAL_BLOCK_BYTES) throw new DamagedBytes(`a header of ${body.length} bytes`);
-      return { type, header: Uint8Array.from(body.subarray(0, WAL_BLOCK_BYTES)) };
+      if (r.remaining < WAL_BLOCK_BYTES) throw new DamagedBytes(`a header of ${r.remaining} bytes`);
+      return { type, header: Uint8Array.from(r.raw(WAL_BLOCK_BYTES)) };
     case "discard":
       return { type, walId: r.string(), numbers: readList(r, 1, (reader) => reader.varint()) };
     case "durable":
@@ -88,6 +93,7 @@ export class ReplicaFrameReader {
   /** The read position within the first chunk. */
   #at = 0;
   readonly #gathered = Buffer.alloc(PREFIX_BYTES + BODY_BYTES_MAX);
+  readonly #commitHeader = this.#gathered.subarray(0, COMMIT_HEADER_BYTES);
   #gatheredBytes = 0;
   /** The missing bytes of the commit whose header was the last frame. */
   #missingBytes = 0;
@@ -106,13 +112,19 @@ export class ReplicaFrameReader {
    * must not be called again.
    */
   next(maxEntryBytes: number): ReplicaFrame | undefined {
-    if (this.#missingBytes > 0) {
-      const bytes = this.#take(Math.min(this.#missingBytes, maxEntryBytes));
-      this.#missingBytes -= bytes?.length ?? 0;
-      return bytes && { type: "entries", bytes };
-    }
+    if (this.#missingBytes > 0) return this.#nextEntries(maxEntryBytes);
     if (!this.#gather(PREFIX_BYTES)) return undefined;
     return mayBeginCommit(this.#gathered, 0) ? this.#nextCommit() : this.#nextMessage();
+  }
+
+  #nextEntries(maxBytes: number): ReplicaFrame | undefined {
+    const chunk = this.#findUnread();
+    if (chunk === undefined) return undefined;
+    const length = Math.min(chunk.length - this.#at, this.#missingBytes, maxBytes);
+    const bytes = length === chunk.length ? chunk : chunk.subarray(this.#at, this.#at + length);
+    this.#at += length;
+    this.#missingBytes -= length;
+    return { type: "entries", bytes };
   }
 
   #nextCommit(): ReplicaFrame | undefined {
@@ -121,7 +133,7 @@ export class ReplicaFrameReader {
     if (header === undefined) throw new DamagedBytes("a commit without a valid header");
     this.#gatheredBytes = 0;
     this.#missingBytes = header.usedBytes - COMMIT_HEADER_BYTES;
-    return { type: "commit", header, bytes: this.#gathered.subarray(0, COMMIT_HEADER_BYTES) };
+    return { type: "commit", header, bytes: this.#commitHeader };
   }
 
   #nextMessage(): ReplicaMessage | undefined {
@@ -131,27 +143,24 @@ export class ReplicaFrameReader {
     if (bodyBytes > BODY_BYTES_MAX) throw new DamagedBytes(`a message of ${bodyBytes} bytes`);
     if (!this.#gather(PREFIX_BYTES + bodyBytes)) return undefined;
     this.#gatheredBytes = 0;
-    return decodeMessage(type, this.#gathered.subarray(PREFIX_BYTES, PREFIX_BYTES + bodyBytes));
+    return decodeMessage(type, new ByteReader(this.#gathered, PREFIX_BYTES, PREFIX_BYTES + bodyBytes));
   }
 
   /** Whether the first `wantedBytes` of the frame are there. */
   #gather(wantedBytes: number): boolean {
     while (this.#gatheredBytes < wantedBytes) {
-      const bytes = this.#take(wantedBytes - this.#gatheredBytes);
-      if (bytes === undefined) return false;
-      this.#gathered.set(bytes, this.#gatheredBytes);
-      this.#gatheredBytes += bytes.length;
+      const chunk = this.#findUnread();
+      if (chunk === undefined) return false;
+      // For so few bytes, a loop costs less than a view of the chunk.
+      while (this.#gatheredBytes < wantedBytes && this.#at < chunk.length) this.#gathered[this.#gatheredBytes++] = chunk[this.#at++]!;
     }
     return true;
   }
 
-  #take(maxBytes: number): Uint8Array | undefined {
+  /** Returns the first chunk that has unread bytes, and recycles those before it. */
+  #findUnread(): Uint8Array | undefined {
     for (let chunk = this.#chunks[0]; chunk !== undefined; chunk = this.#chunks[0]) {
-      if (this.#at < chunk.length) {
-        const bytes = chunk.subarray(this.#at, this.#at + maxBytes);
-        this.#at += bytes.length;
-        return bytes;
-      }
+      if (this.#at < chunk.length) return chunk;
       this.#chunks.shift();
       this.#at = 0;
       this.#recycle(chunk);

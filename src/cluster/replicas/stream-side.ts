@@ -253,8 +253,7 @@ export class StreamSide implements WalSide {
 
   #take(frame: ReplicaFrame): void {
     if (frame.type === "durable" && frame.lsn <= (this.#headLsn ?? -1)) {
-      const count = this.#writes.findIndex(({ endLsn }) => endLsn > frame.lsn);
-      for (const write of this.#writes.splice(0, count < 0 ? this.#writes.length : count)) this.#answer(write);
+      while (this.#writes.length > 0 && this.#writes[0]!.endLsn <= frame.lsn) this.#answer(this.#writes.shift()!);
     } else if (frame.type === "confirmed" && this.#confirming !== undefined) {
       this.#answer(this.#confirming);
       this.#confirming = undefined;

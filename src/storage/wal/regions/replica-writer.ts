@@ -59,6 +59,8 @@ interface Piece {
   /** The WAL position up to which the device holds only complete commits, once this device write and all earlier ones have finished. */
   completeLsn: Lsn;
   state: "waiting" | "writing" | "durable";
+  /** It is set when the write begins, and resolves when the write has succeeded or failed. */
+  ended: Promise<void> | undefined;
 }
 
 /** The state of a WAL commit (a unit of WAL data) that this replica has only partly received. */
@@ -79,7 +81,7 @@ export class ReplicaWriter {
   readonly #prewriter: Prewriter | undefined;
   /** The waiting, running and finished device writes whose bytes still occupy the receive buffer, in LSN order. */
   readonly #pieces: Piece[] = [];
-  readonly #writes = new Set<Promise<void>>();
+  #writesInFlight = 0;
   #arriving: Arriving | undefined;
   /**
    * `#headAt` is the offset in the receive buffer at which the next byte is stored. `#usedBytes` counts the buffer's occupied bytes, and
@@ -165,8 +167,8 @@ export class ReplicaWriter {
    */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await Promise.all([...this.#writes, this.#prewriter?.idle()]);
-    assert(this.#writes.size === 0, "a write has begun after the seal", this.#writes.size);
+    await Promise.all([...this.#pieces.map(({ ended }) => ended), this.#prewriter?.idle()]);
+    assert(this.#writesInFlight === 0, "a write has begun after the seal", this.#writesInFlight);
   }
 
   #findFault(commit: CommitHeader): string | undefined {
@@ -232,7 +234,7 @@ export class ReplicaWriter {
     if (isAdjacent && last.state === "waiting" && (last.blocks + blocks) * WAL_BLOCK_BYTES <= this.#pieceBytes) {
       last.blocks += blocks;
       last.completeLsn = this.#completeLsn;
-    } else this.#pieces.push({ lsn, memoryAt, blocks, completeLsn: this.#completeLsn, state: "waiting" });
+    } else this.#pieces.push({ lsn, memoryAt, blocks, completeLsn: this.#completeLsn, state: "waiting", ended: undefined });
     commit.lsn += blocks;
     this.#looseBytes = 0;
     this.#headAt %= memory.length;
@@ -240,7 +242,7 @@ export class ReplicaWriter {
 
   #pump(): void {
     for (const piece of this.#pieces) {
-      if (this.#isStopped || this.#writes.size >= REPLICA_WRITE_DEPTH) return;
+      if (this.#isStopped || this.#writesInFlight >= REPLICA_WRITE_DEPTH) return;
       if (piece.state !== "waiting") continue;
       if (this.#prewriter?.isInTheWay((piece.lsn + piece.blocks) as Lsn)) return;
       this.#write(piece);
@@ -258,19 +260,19 @@ export class ReplicaWriter {
     );
     piece.state = "writing";
     const bytes = memory.subarray(piece.memoryAt, piece.memoryAt + piece.blocks * WAL_BLOCK_BYTES);
-    const write: Promise<void> = device.write(bytes, deviceOffsetOf(piece.lsn, header)).then(
+    this.#writesInFlight += 1;
+    piece.ended = device.write(bytes, deviceOffsetOf(piece.lsn, header)).then(
       () => {
-        this.#writes.delete(write);
+        this.#writesInFlight -= 1;
         this.#noteDurable(piece);
       },
       (error: unknown) => {
-        this.#writes.delete(write);
+        this.#writesInFlight -= 1;
         if (this.#isStopped) return;
         this.#isStopped = true;
         onFailed(messageOf(error));
       },
     );
-    this.#writes.add(write);
   }
 
   #noteDurable(piece: Piece): void {
@@ -281,7 +283,11 @@ export class ReplicaWriter {
       this.#usedBytes -= first.blocks * WAL_BLOCK_BYTES;
       this.#durableLsn = first.completeLsn;
     }
-    assert(this.#writes.size === 0 || this.#pieces[0]?.state === "writing", "a replica confirms past a write in flight", this.#durableLsn);
+    assert(
+      this.#writesInFlight === 0 || this.#pieces[0]?.state === "writing",
+      "a replica confirms past a write in flight",
+      this.#durableLsn,
+    );
     assert(this.#usedBytes >= this.#looseBytes, "a replica frees memory that it still needs", this.#usedBytes, this.#looseBytes);
     if (this.#isStopped) return;
     this.#options.onProgress();
