@@ -187,6 +187,14 @@ describe("offsets", () => {
     }
   });
 
+  test("a commit is accepted for the first and the last partition, and not beside them", async () => {
+    const partitions = [-1, 0, 3, 4].map((partitionIndex) => newOffsetCommitRequestPartition({ partitionIndex }));
+    const request = newOffsetCommitRequest({ groupId: "g", topics: [newOffsetCommitRequestTopic({ name: "t", partitions })] });
+    const { topics } = await (await makeHarness()).callOverWire(offsetCommitApi, 9, request);
+    const { NONE, UNKNOWN_TOPIC_OR_PARTITION: UNKNOWN } = ErrorCodes;
+    expect(topics[0]?.partitions.map(({ errorCode }) => errorCode)).toEqual([UNKNOWN, NONE, NONE, UNKNOWN]);
+  });
+
   test("unknown topics, ids and partitions", async () => {
     const h = await makeHarness();
     const partitions = [newOffsetCommitRequestPartition({ partitionIndex: 9, committedOffset: 5n })];
