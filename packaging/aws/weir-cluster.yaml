@@ -56,7 +56,7 @@ Parameters:
     Description: MiB/s of the volume of each broker. It limits what producers can send to a broker, and to those whose WAL replicas it stores.
   ClientCidr:
     Type: String
-    Description: The addresses that may use Kafka's port and read the metrics.
+    Description: The addresses that may use Kafka's ports and read the metrics.
     AllowedPattern: '([0-9]{1,3}\.){3}[0-9]{1,3}/([89]|[12][0-9]|3[0-2])'
     ConstraintDescription: must be an IPv4 network of /8 or smaller, such as 10.0.0.0/16
   PackageBucket:
@@ -84,23 +84,31 @@ Parameters:
     Type: AWS::SSM::Parameter::Value<AWS::EC2::Image::Id>
     Default: /aws/service/ami-amazon-linux-latest/al2023-ami-kernel-default-x86_64
     Description: Amazon Linux 2023 for the package's architecture.
+  # The default must stay 1, so that an update gives no stack more brokers, volumes or ports.
+  BrokersPerInstance:
+    Type: String
+    Default: "1"
+    AllowedValues: ["1", "2", "4", "8"]
+    Description: Half the vCPUs of InstanceTypes is recommended. Each broker has its own volume and ports. More than 1 needs Weir 0.5.0.
   InstanceTypes:
     Type: CommaDelimitedList
     Default: c6in.large,m6in.large,m6idn.large,r6in.large,r6idn.large,c8in.large,m8in.large,m8idn.large,r8in.large,r8idn.large
-    Description: Types of one size, with at least 2 vCPUs and 4 GiB. Their baseline bandwidth sets broker.capacity. More types make interruptions rarer.
+    Description: Types of one size, with at least 2 vCPUs and 4 GiB for each broker. Their baseline bandwidth sets the brokers' capacity. More types make interruptions rarer.
   MinBrokersPerZone:
     Type: Number
     Default: 1
     MinValue: 1
+    Description: The least number of instances in each zone.
   MaxBrokersPerZone:
     Type: Number
     Default: 10
     MinValue: 1
+    Description: The largest number of instances in each zone.
   OnDemandBrokersPerZone:
     Type: Number
     Default: 0
     MinValue: 0
-    Description: So many brokers of each zone are not spot instances.
+    Description: So many instances of each zone are not spot instances.
   TargetUse:
     Type: Number
     Default: 0.6
@@ -119,7 +127,20 @@ Parameters:
     AllowedPattern: "([a-z0-9-]+=[0-9a-f.:]+/[0-9]{1,3}(,[a-z0-9-]+=[0-9a-f.:]+/[0-9]{1,3})*)?"
     ConstraintDescription: must be ZONE=NETWORK, separated by commas, or empty
 
+Mappings:
+  # The key is BrokersPerInstance.
+  Instance:
+    "1": { VCpus: 2, MemoryMiB: 4096, LastKafkaPort: 9092, LastPeerPort: 9192, LastHttpPort: 8080, Volumes: /dev/sdf }
+    "2": { VCpus: 4, MemoryMiB: 8192, LastKafkaPort: 9093, LastPeerPort: 9193, LastHttpPort: 8081, Volumes: "/dev/sd{f..g}" }
+    "4": { VCpus: 8, MemoryMiB: 16384, LastKafkaPort: 9095, LastPeerPort: 9195, LastHttpPort: 8083, Volumes: "/dev/sd{f..i}" }
+    "8": { VCpus: 16, MemoryMiB: 32768, LastKafkaPort: 9099, LastPeerPort: 9199, LastHttpPort: 8087, Volumes: "/dev/sd{f..m}" }
+
 Rules:
+  LargerTypes:
+    RuleCondition: { Fn::Not: [{ Fn::Equals: [{ Ref: BrokersPerInstance }, "1"] }] }
+    Assertions:
+      - AssertDescription: The default InstanceTypes are too small for several brokers. Name types with 2 vCPUs for each broker.
+        Assert: { Fn::Not: [{ Fn::Contains: [{ Ref: InstanceTypes }, c6in.large] }] }
   ZoneBuckets:
     RuleCondition:
       Fn::Or:
@@ -149,6 +170,10 @@ Conditions:
   HasZoneBuckets: { Fn::And: [{ Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdA }, ""] }] }, { Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdB }, ""] }] }] }
   IsAuto: { Fn::Equals: [{ Ref: Wal }, auto] }
   HasVolumes: { Fn::Or: [{ Condition: IsAuto }, { Condition: HasZoneBuckets }] }
+  HasSeveralBrokers: { Fn::Not: [{ Fn::Equals: [{ Ref: BrokersPerInstance }, "1"] }] }
+  HasTwoVolumes: { Fn::And: [{ Condition: HasVolumes }, { Condition: HasSeveralBrokers }] }
+  HasFourVolumes: { Fn::And: [{ Condition: HasTwoVolumes }, { Fn::Not: [{ Fn::Equals: [{ Ref: BrokersPerInstance }, "2"] }] }] }
+  HasEightVolumes: { Fn::And: [{ Condition: HasVolumes }, { Fn::Equals: [{ Ref: BrokersPerInstance }, "8"] }] }
   HasThirdBucket: { Fn::And: [{ Condition: HasZoneBuckets }, { Fn::Not: [{ Fn::Equals: [{ Ref: ZoneIdC }, ""] }] }] }
   NeedsExpressEndpoint: { Fn::And: [{ Condition: HasZoneBuckets }, { Fn::Not: [{ Fn::Equals: [{ Ref: ExpressRouteTableIds }, none] }] }] }
   SharesRouteTables: { Fn::Equals: [{ Ref: ExpressRouteTableIds }, ""] }
@@ -328,7 +353,39 @@ Resources:
       FromPort: 9092
       ToPort: 9192
 
-  # Only for the bootstrap. Afterwards clients connect to each broker.
+  # The ports of an instance's further brokers. These rules are resources of their own, because CloudFormation deletes a replaced resource
+  # only at the end of an update. So the old instances stay reachable while an update lowers BrokersPerInstance.
+  FurtherKafkaPorts:
+    Type: AWS::EC2::SecurityGroupIngress
+    Condition: HasSeveralBrokers
+    Properties:
+      GroupId: { Ref: BrokerSecurityGroup }
+      CidrIp: { Ref: ClientCidr }
+      IpProtocol: tcp
+      FromPort: 9093
+      ToPort: { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, LastKafkaPort] }
+
+  FurtherHttpPorts:
+    Type: AWS::EC2::SecurityGroupIngress
+    Condition: HasSeveralBrokers
+    Properties:
+      GroupId: { Ref: BrokerSecurityGroup }
+      CidrIp: { Ref: ClientCidr }
+      IpProtocol: tcp
+      FromPort: 8081
+      ToPort: { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, LastHttpPort] }
+
+  FurtherPeerPorts:
+    Type: AWS::EC2::SecurityGroupIngress
+    Condition: HasSeveralBrokers
+    Properties:
+      GroupId: { Ref: BrokerSecurityGroup }
+      SourceSecurityGroupId: { Ref: BrokerSecurityGroup }
+      IpProtocol: tcp
+      FromPort: 9193
+      ToPort: { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, LastPeerPort] }
+
+  # Only for the bootstrap, so the first broker of each instance is enough. Afterwards clients connect to each broker.
   Bootstrap:
     Type: AWS::ElasticLoadBalancingV2::LoadBalancer
     Properties:
@@ -369,6 +426,7 @@ Resources:
     Metadata:
       WaitsFor: { Fn::If: [NeedsEndpoint, { Ref: GatewayEndpoint }, nothing] }
       AlsoWaitsFor: { Fn::If: [NeedsExpressEndpoint, { Ref: ExpressEndpoint }, nothing] }
+      WaitsForPorts: { Fn::If: [HasSeveralBrokers, [{ Ref: FurtherKafkaPorts }, { Ref: FurtherHttpPorts }, { Ref: FurtherPeerPorts }], nothing] }
     Properties:
       LaunchTemplateData:
         ImageId: { Ref: ImageId }
@@ -377,10 +435,45 @@ Resources:
         MetadataOptions: { HttpEndpoint: enabled, HttpTokens: required, HttpPutResponseHopLimit: 1 }
         BlockDeviceMappings:
           - { DeviceName: /dev/xvda, Ebs: { VolumeType: gp3, Encrypted: true } }
-          # It ends with its instance. The other brokers take over from the WAL's remote replica.
+          # Each broker has a volume, with IOPS of its own. It ends with its instance. Other brokers take over from the WAL's remote replica.
           - Fn::If:
               - HasVolumes
               - DeviceName: /dev/sdf
+                Ebs: { VolumeType: gp3, VolumeSize: 16, Throughput: { Ref: VolumeThroughput }, Encrypted: true, DeleteOnTermination: true }
+              - Ref: AWS::NoValue
+          - Fn::If:
+              - HasTwoVolumes
+              - DeviceName: /dev/sdg
+                Ebs: { VolumeType: gp3, VolumeSize: 16, Throughput: { Ref: VolumeThroughput }, Encrypted: true, DeleteOnTermination: true }
+              - Ref: AWS::NoValue
+          - Fn::If:
+              - HasFourVolumes
+              - DeviceName: /dev/sdh
+                Ebs: { VolumeType: gp3, VolumeSize: 16, Throughput: { Ref: VolumeThroughput }, Encrypted: true, DeleteOnTermination: true }
+              - Ref: AWS::NoValue
+          - Fn::If:
+              - HasFourVolumes
+              - DeviceName: /dev/sdi
+                Ebs: { VolumeType: gp3, VolumeSize: 16, Throughput: { Ref: VolumeThroughput }, Encrypted: true, DeleteOnTermination: true }
+              - Ref: AWS::NoValue
+          - Fn::If:
+              - HasEightVolumes
+              - DeviceName: /dev/sdj
+                Ebs: { VolumeType: gp3, VolumeSize: 16, Throughput: { Ref: VolumeThroughput }, Encrypted: true, DeleteOnTermination: true }
+              - Ref: AWS::NoValue
+          - Fn::If:
+              - HasEightVolumes
+              - DeviceName: /dev/sdk
+                Ebs: { VolumeType: gp3, VolumeSize: 16, Throughput: { Ref: VolumeThroughput }, Encrypted: true, DeleteOnTermination: true }
+              - Ref: AWS::NoValue
+          - Fn::If:
+              - HasEightVolumes
+              - DeviceName: /dev/sdl
+                Ebs: { VolumeType: gp3, VolumeSize: 16, Throughput: { Ref: VolumeThroughput }, Encrypted: true, DeleteOnTermination: true }
+              - Ref: AWS::NoValue
+          - Fn::If:
+              - HasEightVolumes
+              - DeviceName: /dev/sdm
                 Ebs: { VolumeType: gp3, VolumeSize: 16, Throughput: { Ref: VolumeThroughput }, Encrypted: true, DeleteOnTermination: true }
               - Ref: AWS::NoValue
         TagSpecifications:
@@ -392,6 +485,7 @@ Resources:
                 #!/bin/bash
                 set -euo pipefail
                 export AWS_DEFAULT_REGION=${AWS::Region}
+                brokers=${BrokersPerInstance}
 
                 # CloudFormation waits for this report during a creation or an update, and refuses it at other times.
                 report() {
@@ -407,18 +501,37 @@ Resources:
                   report FAILURE || true
                   systemctl poweroff
                 }
-                # A third of the bandwidth that this type has without a burst, and at most the default. See docs/scaling.md.
-                find_capacity() {
+                describe_type() {
+                  aws ec2 describe-instance-types --instance-types "$(cloud-init query ds.meta_data.instance_type)" \
+                    --query "InstanceTypes[0].$1" --output text || true
+                }
+                # The capacity is a third of the bandwidth that this type has without a burst. See docs/scaling.md.
+                print_capacity() {
                   local gbits megabytes
-                  gbits=$(aws ec2 describe-instance-types --instance-types "$(cloud-init query ds.meta_data.instance_type)" \
-                    --query 'InstanceTypes[0].NetworkInfo.NetworkCards[0].BaselineBandwidthInGbps' --output text) || true
+                  gbits=$(describe_type 'NetworkInfo.NetworkCards[0].BaselineBandwidthInGbps')
                   # A wrong capacity does less harm than a group that cannot start any broker.
                   if ! [[ $gbits =~ ^[0-9]+(\.[0-9]+)?$ && $gbits =~ [1-9] ]]; then
-                    echo "The baseline bandwidth is unknown. broker.capacity is that of the default instance types." >&2
-                    gbits=3.125
+                    echo "The baseline bandwidth is unknown. Each broker gets the capacity of the default instance types." >&2
+                    megabytes=$((130 * brokers))
+                  else
+                    megabytes=$(($(LC_ALL=C printf %.0f "$gbits"e3) / 8 / 3))
                   fi
-                  megabytes=$(($(LC_ALL=C printf %.0f "$gbits"e3) / 8 / 3))
-                  echo $((megabytes < 500 ? megabytes : 500))000000
+                  # Packages before 0.5.0 know only broker.capacity. It replaces the default of 500 MB/s, and must not exceed it.
+                  if [ "$brokers" = 1 ]; then
+                    echo "broker.capacity=$((megabytes < 500 ? megabytes : 500))000000"
+                  else
+                    echo "machine.capacity=$((megabytes * 1000000))"
+                  fi
+                }
+                # The volumes share the instance's bandwidth to EBS. Without this setting, each broker would find that limit by stalling.
+                print_volume_limit() {
+                  local megabytes
+                  megabytes=$(describe_type EbsInfo.EbsOptimizedInfo.BaselineThroughputInMBps | cut -d . -f 1)
+                  if ! [[ $megabytes =~ ^[1-9][0-9]*$ ]]; then
+                    echo "The baseline bandwidth to EBS is unknown. The brokers measure it." >&2
+                  elif ((megabytes * 1000000 < brokers * ${VolumeThroughput} * 1048576)); then
+                    echo "machine.volume.bytes.per.second=$((megabytes * 1000000))"
+                  fi
                 }
                 trap give_up EXIT
 
@@ -433,9 +546,8 @@ Resources:
                 install -d -o root -g weir -m 0750 /etc/weir
                 install -d -o weir -g weir -m 0700 /var/lib/weir
 
-                wal=s3:
-                device='${WalDevice}'
-                if [ -n "$device" ]; then
+                devices=
+                for device in ${WalDevices}; do
                   # Amazon Linux links the name in the launch template to the NVMe device.
                   until [ -b "$device" ]; do
                     if [ $SECONDS -gt 300 ]; then echo "$device has not appeared" >&2; exit 1; fi
@@ -444,35 +556,42 @@ Resources:
                   # A new encrypted volume reads as unknown data. A WAL or a file system is never overwritten.
                   weir wal format --if-blank --force "$device"
                   install -d /etc/udev/rules.d
-                  cat > /etc/udev/rules.d/99-weir.rules <<END
+                  cat >> /etc/udev/rules.d/99-weir.rules <<END
                 SUBSYSTEM=="block", SYMLINK=="$(basename "$device")", OWNER="weir", GROUP="weir", MODE="0600"
                 END
                   udevadm control --reload
                   udevadm trigger --settle "$device"
-                  wal=mirror:block:$device,${WalRemote}:
-                fi
+                  devices+=$device,
+                done
+                wal=s3:
+                if [ -n "$devices" ]; then wal=mirror:block:"$devices"${WalRemote}:; fi
 
+                touch own-settings
+                if [ -n '${SettingsKey}' ]; then aws s3 cp --only-show-errors s3://${PackageBucket}/${SettingsKey} - > own-settings; fi
                 zone=$(cloud-init query v1.availability_zone)
-                capacity=$(find_capacity)
                 cat > settings <<END
                 object.store=s3://${Bucket}/weir?region=${AWS::Region}
                 wal=$wal
+                brokers=$brokers
                 listeners=PLAINTEXT://:9092
                 peer.listener=:9192
                 http.listener=0.0.0.0:8080
                 broker.rack=$zone
-                broker.capacity=$capacity
                 zone.relay=${ZoneRelay}
                 zone.subnets=${ZoneSubnets}
                 cloud=aws
                 END
                 if [ -n '${ZoneBuckets}' ]; then echo 'zone.buckets=${ZoneBuckets}${ThirdBucket}' >> settings; fi
-                if [ -n '${SettingsKey}' ]; then aws s3 cp --only-show-errors s3://${PackageBucket}/${SettingsKey} - >> settings; fi
+                # The lower of broker.capacity and machine.capacity applies. So the template sets neither if the operator has set one.
+                grep -Eq '^\s*(broker|machine)\.capacity\b' own-settings || print_capacity >> settings
+                if [[ $devices && $brokers != 1 ]]; then print_volume_limit >> settings; fi
+                cat own-settings >> settings
                 install -o root -g weir -m 0640 settings /etc/weir/weir.properties
                 cd /
                 rm -r "$folder"
 
-                # The figure is absent while reports of brokers are missing. Nothing is published then, so the groups keep their size.
+                # The figure is that of the whole cluster, so one broker of the instance is asked.
+                # It is absent while reports of brokers are missing. Nothing is published then, so the groups keep their size.
                 cat > /usr/bin/weir-publish-use <<'END'
                 #!/bin/bash
                 set -euo pipefail
@@ -503,13 +622,15 @@ Resources:
                 # The loop below limits the wait, and allows for a start that systemd repeats.
                 systemctl enable --now --no-block weir
                 systemctl enable --now weir-publish-use.timer
-                until curl --silent --fail --max-time 5 --output /dev/null '127.0.0.1:8080/readyz?strict'; do
-                  if systemctl is-failed --quiet weir || [ $SECONDS -gt 600 ]; then exit 1; fi
-                  sleep 1
+                for port in $(seq 8080 $((8079 + brokers))); do
+                  until curl --silent --fail --max-time 5 --output /dev/null "127.0.0.1:$port/readyz?strict"; do
+                    if systemctl is-failed --quiet weir || [ $SECONDS -gt 600 ]; then exit 1; fi
+                    sleep 1
+                  done
                 done
                 trap - EXIT
                 report SUCCESS || true
-              - WalDevice: { Fn::If: [HasVolumes, /dev/sdf, ""] }
+              - WalDevices: { Fn::If: [HasVolumes, { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, Volumes] }, ""] }
                 WalRemote: { Fn::If: [IsAuto, auto, express] }
                 # AWS says which name each bucket's zone has in this account. So no broker takes its own zone's bucket for another one.
                 ZoneBuckets:
@@ -525,7 +646,7 @@ Resources:
 
   # The three groups differ only in their subnet. Each depends on the one before, so an update replaces one instance at a time.
   # Health is that of EC2, because /readyz fails on all brokers when the buckets of their WALs are unavailable.
-  # A broker sees the termination hook in its instance's metadata, and leaves. Nobody completes the hook, so it lasts its 60 seconds.
+  # The brokers see the termination hook in their instance's metadata, and leave. Nobody completes the hook, so it lasts its 60 seconds.
   GroupA:
     Type: AWS::AutoScaling::AutoScalingGroup
     DependsOn: [BetweenBrokers, BootstrapListener]
@@ -558,7 +679,10 @@ Resources:
             LaunchTemplateId: { Ref: LaunchTemplate }
             Version: { Fn::GetAtt: [LaunchTemplate, LatestVersionNumber] }
           Overrides:
-            - InstanceRequirements: { AllowedInstanceTypes: { Ref: InstanceTypes }, VCpuCount: { Min: 2 }, MemoryMiB: { Min: 4096 } }
+            - InstanceRequirements:
+                AllowedInstanceTypes: { Ref: InstanceTypes }
+                VCpuCount: { Min: { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, VCpus] } }
+                MemoryMiB: { Min: { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, MemoryMiB] } }
 
   ScalingA:
     Type: AWS::AutoScaling::ScalingPolicy
@@ -605,7 +729,10 @@ Resources:
             LaunchTemplateId: { Ref: LaunchTemplate }
             Version: { Fn::GetAtt: [LaunchTemplate, LatestVersionNumber] }
           Overrides:
-            - InstanceRequirements: { AllowedInstanceTypes: { Ref: InstanceTypes }, VCpuCount: { Min: 2 }, MemoryMiB: { Min: 4096 } }
+            - InstanceRequirements:
+                AllowedInstanceTypes: { Ref: InstanceTypes }
+                VCpuCount: { Min: { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, VCpus] } }
+                MemoryMiB: { Min: { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, MemoryMiB] } }
 
   ScalingB:
     Type: AWS::AutoScaling::ScalingPolicy
@@ -652,7 +779,10 @@ Resources:
             LaunchTemplateId: { Ref: LaunchTemplate }
             Version: { Fn::GetAtt: [LaunchTemplate, LatestVersionNumber] }
           Overrides:
-            - InstanceRequirements: { AllowedInstanceTypes: { Ref: InstanceTypes }, VCpuCount: { Min: 2 }, MemoryMiB: { Min: 4096 } }
+            - InstanceRequirements:
+                AllowedInstanceTypes: { Ref: InstanceTypes }
+                VCpuCount: { Min: { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, VCpus] } }
+                MemoryMiB: { Min: { Fn::FindInMap: [Instance, { Ref: BrokersPerInstance }, MemoryMiB] } }
 
   ScalingC:
     Type: AWS::AutoScaling::ScalingPolicy

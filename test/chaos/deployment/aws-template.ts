@@ -23,6 +23,8 @@ export function evaluate(expression: Manifest | string, references: References):
     Ref: () => (operand === "AWS::NoValue" ? undefined : find(operand)),
     Condition: () => of(template.Conditions[operand]),
     "Fn::GetAtt": () => find(operand.join(".")),
+    "Fn::FindInMap": () => template.Mappings[operand[0]][of(operand[1]) as string][operand[2]],
+    "Fn::Contains": () => (of(operand[0]) as string).split(",").includes(operand[1]),
     "Fn::If": () => of(operand[of({ Condition: operand[0] }) ? 1 : 2]),
     "Fn::Not": () => !of(operand[0]),
     "Fn::And": () => operand.every(of),

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { parseZoneBuckets } from "../../../../src/config/zones/zone-buckets.ts";
 import { evaluate, renderUserData, template } from "../../../chaos/deployment/aws-template.ts";
 import type { Manifest } from "../../../chaos/deployment/helm.ts";
-import { repositoryRoot } from "../../../support/tools.ts";
+import { mustRunTool, repositoryRoot } from "../../../support/tools.ts";
 
 const { Resources, Parameters } = template;
 
@@ -88,6 +88,61 @@ test("no parameter can put shell syntax into the user data, or open the cluster 
   expect([accepts("ClientCidr", "10.0.0.0/16"), accepts("ClientCidr", "0.0.0.0/0")]).toEqual([true, false]);
 });
 
+describe("BrokersPerInstance", () => {
+  const { LaunchTemplate, GroupA } = Resources;
+  const FURTHER = ["FurtherKafkaPorts", "FurtherHttpPorts", "FurtherPeerPorts"];
+
+  async function deploy(parameters: Record<string, string>) {
+    const references = {
+      ...{ "AWS::Region": "us-east-1", "AWS::StackName": "s", Bucket: "data", PackageBucket: "p", PackageKey: "k", PackageSha256: "0" },
+      ...{ Wal: "auto", ClientCidr: "clients", BrokerSecurityGroup: "brokers", ...parameters },
+    };
+    const of = (expression: Manifest) => evaluate(expression, references) as Manifest;
+    const rules = FURTHER.filter((name) => of({ Condition: Resources[name].Condition })).map((name) => of(Resources[name].Properties));
+    const [, ...volumes] = of(LaunchTemplate.Properties.LaunchTemplateData.BlockDeviceMappings) as Manifest[];
+    const { VCpuCount, MemoryMiB } = of(GroupA.Properties.MixedInstancesPolicy.LaunchTemplate.Overrides[0].InstanceRequirements);
+    const userData = renderUserData(references);
+    const devices = await mustRunTool(["bash", "--norc", "-c", `echo ${/^for device in (.*); do$/m.exec(userData)?.[1]}`]);
+    expect(devices.trim()).toBe(volumes.map(({ DeviceName }) => DeviceName).join(" "));
+    for (const { Ebs } of volumes) expect(Ebs).toEqual(volumes[0]!.Ebs);
+    // EC2 rejects larger user data.
+    expect(userData.length).toBeLessThan(16_384);
+    return {
+      brokers: Number(/^brokers=(\d+)$/m.exec(userData)?.[1]),
+      volumes: volumes.length,
+      ports: rules.map((rule) => `${rule.FromPort}-${rule.ToPort} from ${rule.CidrIp ?? rule.SourceSecurityGroupId}`),
+      needs: [VCpuCount.Min, MemoryMiB.Min],
+    };
+  }
+
+  test("a stack that does not name it keeps one broker, one volume and its ports", async () => {
+    expect(await deploy({})).toEqual({ brokers: 1, volumes: 1, ports: [], needs: [2, 4096] });
+  });
+
+  test.each<string>(Parameters.BrokersPerInstance.AllowedValues.slice(1))(
+    "%s gives each broker a volume, ports and 2 vCPUs",
+    async (value) => {
+      const count = Number(value);
+      const ports = [`9093-${9091 + count} from clients`, `8081-${8079 + count} from clients`, `9193-${9191 + count} from brokers`];
+      const stack = { brokers: count, volumes: count, ports, needs: [2 * count, 4096 * count] };
+      expect(await deploy({ BrokersPerInstance: value })).toEqual(stack);
+      expect(await deploy({ BrokersPerInstance: value, Wal: "by-zone-ids" })).toEqual({ ...stack, volumes: 0 });
+    },
+  );
+
+  test("no instance starts before its ports are open", () => {
+    expect(LaunchTemplate.Metadata.WaitsForPorts["Fn::If"][1]).toEqual(FURTHER.map((name) => ({ Ref: name })));
+  });
+
+  test("several brokers on the default types are refused", () => {
+    const { RuleCondition, Assertions } = template.Rules.LargerTypes;
+    const isRefused = (parameters: Record<string, string>) =>
+      evaluate(RuleCondition, parameters) && !evaluate(Assertions[0].Assert, parameters);
+    const stacks = [{}, { BrokersPerInstance: "2" }, { BrokersPerInstance: "2", InstanceTypes: "c6in.xlarge,m6in.xlarge" }];
+    expect(stacks.map((parameters) => isRefused(parameters as Record<string, string>))).toEqual([false, true, false]);
+  });
+});
+
 describe("zone buckets", () => {
   const BASE = {
     ...{ "AWS::Region": "us-east-1", "AWS::StackName": "s", "AWS::StackId": `arn:stack/s/${"0".repeat(36)}`, VpcId: "vpc-1" },
@@ -121,15 +176,15 @@ describe("zone buckets", () => {
   test("a stack with only the required parameters has none, and no volume", () => {
     const { userData, ...stack } = deploy({ RouteTableIds: "" });
     expect(stack).toMatchObject({ buckets: [], permissions: undefined, endpoint: undefined, volumes: [{ DeviceName: "/dev/xvda" }] });
-    expect(userData).toContain("\nwal=s3:\ndevice=''\n");
+    expect(userData).toContain("\nfor device in ; do\n");
   });
 
   test("Wal=auto needs only volumes, and a stack that does not name it keeps express:", () => {
     const { userData, ...stack } = deploy({ Wal: "auto" });
     expect(stack).toMatchObject({ buckets: [], permissions: undefined, endpoint: undefined, volumes: [{}, { DeviceName: "/dev/sdf" }] });
-    expect(userData).toContain("\ndevice='/dev/sdf'\n");
+    expect(userData).toContain("\nfor device in /dev/sdf; do\n");
     expect(userData).toContain("if [ -n '' ]; then echo 'zone.buckets=");
-    const readWal = (parameters: Record<string, string>) => /wal=mirror:block:\$device,(.*)/.exec(deploy(parameters).userData)?.[1];
+    const readWal = (parameters: Record<string, string>) => /wal=mirror:block:"\$devices"(.*);/.exec(deploy(parameters).userData)?.[1];
     expect([readWal({ Wal: "auto" }), readWal({ ...IDS, Wal: "auto" }), readWal(IDS)]).toEqual(["auto:", "auto:", "express:"]);
   });
 
@@ -139,7 +194,7 @@ describe("zone buckets", () => {
     expect(listed).toHaveLength(count);
     for (const { zone, store } of listed) expect(ZONE_NAMES[/--(.*)--x-s3\/weir\?region=us-east-1$/.exec(store)?.[1] ?? ""]).toBe(zone);
     expect(permissions).toMatchObject({ Action: expect.arrayContaining(["s3express:CreateSession"]), Resource: buckets });
-    expect(userData).toContain(`\ndevice='${volumes[1].DeviceName}'\n`);
+    expect(userData).toContain(`\nfor device in ${volumes[1].DeviceName}; do\n`);
   });
 
   test("they outlive the stack, and no rule expires their fence objects", () => {
