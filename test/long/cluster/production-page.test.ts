@@ -5,13 +5,17 @@
  * | The page has | The test has |
  * | --- | --- |
  * | addresses, zones, buckets, keys, and a WAL of 16 GiB | `toTyped` |
+ * | `broker.cores=2` | a value that gives each machine at least two brokers, whatever its cores |
  * | `apt-get`, `scp` and `systemctl` | the stand-ins of `empty-machine.ts` |
  * | a power-off, and a start in the cloud's console | a crash of the host, and a boot with its disk |
  */
 import { expect } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { tryReadFile } from "../../../src/base/system/try-read-file.ts";
 import type { Check } from "../../../src/cli/doctor/doctor-rows.ts";
+import { readCoreLimit } from "../../../src/config/memory-limit.ts";
 import { BUCKET_ENVIRONMENT } from "../../chaos/hosts/bucket.ts";
 import { Host } from "../../chaos/hosts/host.ts";
 import { Hosts, whyNoHosts } from "../../chaos/hosts/hosts.ts";
@@ -20,13 +24,20 @@ import { addScp, bootInstalledMachine, prepareEmptyMachine, whyNoEmptyMachine } 
 import { Terminal } from "../../conformance/docs/terminal.ts";
 import { findBroken } from "../../conformance/docs/tour.ts";
 import { readPage } from "../../support/manual.ts";
-import { hasTool, mustRunTool, testIf } from "../../support/tools.ts";
+import { hasTool, mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
 
 const POWER_OFF = "systemctl poweroff --force --force";
 const POWER_ON = "Start the third machine again";
 const NEW_POINT = "systemctl start weir-backup";
 /** The page says a minute. A busy machine gets longer. */
 const REPEAT_TIMEOUT_MS = 240_000;
+
+const prometheus = Bun.which("prometheus", { PATH: `${join(repositoryRoot, "build/prometheus/usr/bin")}:${process.env.PATH}` });
+const COUNT_SCRAPED = "curl -sS 127.0.0.1:9090/api/v1/query -d 'query=count(weir_store_available)'";
+
+const CORES = readCoreLimit(tryReadFile, availableParallelism());
+const BROKER_CORES = Math.floor(CORES / 2);
+const BROKERS_PER_MACHINE = Math.floor(CORES / BROKER_CORES);
 
 const toPageAddress = (index: number): string => `10.0.${index + 1}.10`;
 
@@ -48,7 +59,7 @@ function readSteps(page: string): Step[] {
 
 /** What the page tells the reader to type if the output of a block is not yet as promised. Undefined: it must be so at once. */
 function findRepetition(script: string): string | undefined {
-  if (/^weir cluster [^\n]*$/.test(script)) return script;
+  if (/^weir cluster [^\n]*$/.test(script) || script === COUNT_SCRAPED) return script;
   return script.startsWith("weir restore ") ? `${NEW_POINT}\n${script}` : undefined;
 }
 
@@ -126,6 +137,7 @@ class Reader implements Disposable {
       .replace("=KEY-ID", `=${BUCKET_ENVIRONMENT.AWS_ACCESS_KEY_ID}`)
       .replace("=SECRET-KEY", `=${BUCKET_ENVIRONMENT.AWS_SECRET_ACCESS_KEY}`)
       .replace("broker.rack=zone-a", `broker.rack=${machine instanceof Host ? machine.zone : ""}`)
+      .replace("broker.cores=2", `broker.cores=${BROKER_CORES}`)
       .replace("size=16GiB", "size=1GiB");
   }
 
@@ -133,6 +145,29 @@ class Reader implements Disposable {
     const paths = this.#hosts.all.map(({ diskPath }) => join(diskPath, "journal")).filter(existsSync);
     return paths.map((path) => `${path}:\n${readFileSync(path, "utf8").slice(-3_000)}`).join("\n");
   }
+}
+
+/** Each broker has the port that the page opens, and a WAL that survives the loss of its zone. */
+async function expectSeveralBrokers(reader: Reader, { all, clients }: Hosts): Promise<void> {
+  expect(BROKERS_PER_MACHINE).toBeGreaterThan(1);
+  const ports = Array.from({ length: BROKERS_PER_MACHINE }, (_, index) => 9092 + index);
+  const rows = all.flatMap(({ zone }, index) =>
+    ports.map((port) => `... ${toPageAddress(index)}:${port} ${zone} ... serving ... on broker ... zone ...`),
+  );
+  // The brokers of a machine choose their ids in any order.
+  for (const row of rows) await reader.type(clients, "weir cluster brokers --command-config admin.properties", [row]);
+}
+
+/** The admin machine runs Prometheus with the page's configuration. */
+async function expectScrapedBrokers(reader: Reader, { all, clients }: Hosts, page: string): Promise<void> {
+  const configuration = /^```yaml\n(.*?)^```$/ms.exec(page)![1];
+  const start = `cp ${join(repositoryRoot, "packaging", "prometheus", "weir-alerts.yaml")} .
+cat > prometheus.yml <<END
+global: { scrape_interval: 5s }
+${configuration}END
+${prometheus} --config.file=prometheus.yml --storage.tsdb.path=metrics --web.listen-address=127.0.0.1:9090 > prometheus.log 2>&1 &`;
+  await reader.type(clients, start);
+  await reader.type(clients, COUNT_SCRAPED, [`...,"${all.length * BROKERS_PER_MACHINE}"]...`]);
 }
 
 async function expectClosedConsole(reader: Reader, { clients }: Hosts): Promise<void> {
@@ -150,10 +185,10 @@ async function expectUnknownWithoutPermission(reader: Reader, { clients }: Hosts
   expect(rows.find(({ check }) => check === "client tls")?.detail).toBe("it needs DESCRIBE on the cluster");
 }
 
-const whyNot = whyNoHosts() ?? whyNoEmptyMachine() ?? (hasTool("openssl") ? undefined : "needs openssl");
+const whyNot = whyNoHosts() ?? whyNoEmptyMachine() ?? (hasTool("openssl") && CORES >= 2 ? undefined : "needs openssl and two cores");
 
 testIf(whyNot === undefined, whyNot ?? "")(
-  "four empty machines become a cluster with TLS and a backup that passes the checklist, with the commands of the page",
+  "four empty machines become a cluster with several brokers on each machine, TLS and a backup that passes the checklist, with the commands of the page",
   async () => {
     const page = readPage("production.md");
     const steps = readSteps(page);
@@ -170,7 +205,12 @@ testIf(whyNot === undefined, whyNot ?? "")(
     await addScp(hosts.clients, hosts.all);
 
     using reader = new Reader(hosts);
-    for (const step of steps) await reader.follow(step);
+    for (const step of steps) {
+      await reader.follow(step);
+      if (step.script.startsWith("weir cluster brokers ")) await expectSeveralBrokers(reader, hosts);
+    }
+    // The third machine has got all its brokers back.
+    await expectSeveralBrokers(reader, hosts);
 
     const warning = /It warns that `([^`]+)`/.exec(page)![1]!;
     expect(readFileSync(join(hosts.clients.diskPath, "journal"), "utf8")).toContain(warning);
@@ -178,7 +218,8 @@ testIf(whyNot === undefined, whyNot ?? "")(
     const ofDoctor = readPage("checklist.md").split("\n## ")[2]!;
     const doctorRows = [...ofDoctor.matchAll(/^\| `([^`]+)` \|/gm)].map(([, row]) => row);
     expect(doctorRows).toContain("lifecycle rules");
-    expect(doctorRows.filter((row) => !new RegExp(`^${row} +(?:ok|warning|unknown) `, "m").test(reader.transcript))).toEqual([]);
+    expect(doctorRows.filter((row) => !new RegExp(`^ *[-\\d]+ +${row} +(?:ok|warning|unknown) `, "m").test(reader.transcript))).toEqual([]);
+    if (prometheus !== null) await expectScrapedBrokers(reader, hosts, page);
     await expectClosedConsole(reader, hosts);
     await expectUnknownWithoutPermission(reader, hosts);
     if (hasTool("kcat")) await reader.type(hosts.clients, "kcat -F shop.properties -C -t orders -o beginning -e -q | wc -l", ["1600"]);
