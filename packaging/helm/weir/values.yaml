@@ -28,7 +28,7 @@ zoneLabel: topology.kubernetes.io/zone
 zoneBuckets: {}
 # The setting zone.relay: none, reads or all. With reads, consumers use a broker in their own zone. With all, producers do too.
 zoneRelay: none
-# Brokers in each zone. Not used with autoscaling.
+# Brokers in each zone. Not used with autoscaling. A node should get one for every two vCPUs.
 replicas: 1
 
 wal:
@@ -90,7 +90,7 @@ external:
   loadBalancerSourceRanges: []
 
 # Any setting of docs/configuration.md that the chart does not make, such as log.retention.hours: 24.
-# Set broker.capacity to at most a third of the bandwidth that a node sustains for each of its brokers. See docs/scaling.md.
+# Set broker.capacity to at most a third of the bandwidth that a node sustains, divided by its pods. See docs/scaling.md.
 # With schema.registry.listener: ":8081", the Service for the bootstrap also has that port.
 settings: {}
 # Settings from Secrets, such as delegation.token.secret.key: {name: weir-tokens, key: secret}.

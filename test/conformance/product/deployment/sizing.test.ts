@@ -1,4 +1,4 @@
-/** The template, the chart's examples and the pages state no `broker.capacity` above what their machines' sustained bandwidth carries. */
+/** The template, the chart's examples and the pages state no capacity above what their machines' sustained bandwidth carries. */
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -28,17 +28,25 @@ describe("the template", () => {
     ...{ PackageBucket: "p", PackageKey: "k", PackageSha256: "0" },
   });
 
-  /** Runs that function of the user data. `answer` is the body of the stand-in for the AWS CLI. */
-  async function findCapacity(type: string, answer = `echo ${getMachine(type).mbitsPerSecond / 1000}`) {
+  /** Runs a function of the user data. `answer` is the body of the stand-in for the AWS CLI. */
+  async function call(name: string, type: string, brokers: number, answer: string) {
     const script = `set -euo pipefail
+      brokers=${brokers}
       cloud-init() { [ "$*" = "query ds.meta_data.instance_type" ] && echo ${type}; }
       aws() { [ "$1 $2 $3 $4" = "ec2 describe-instance-types --instance-types ${type}" ] && ${answer}; }
-      ${/^find_capacity\(\) \{$.*?^\}$/ms.exec(userData)?.[0]}
-      capacity=$(find_capacity)
-      echo "$capacity"`;
+      ${userData.match(/^\w+\(\) \{$.*?^\}$/gms)?.join("\n")}
+      ${name}`;
     const { exitCode, stdout, stderr } = await runTool(["bash", "--norc", "-c", script]);
     expect(exitCode, stderr).toBe(0);
-    return { capacity: Number(stdout), stderr };
+    return { stdout, stderr };
+  }
+
+  /** One broker gets `broker.capacity`, which older packages know too. */
+  async function findCapacity(type: string, answer = `echo ${getMachine(type).mbitsPerSecond / 1000}`, brokers = 1) {
+    const { stdout, stderr } = await call("print_capacity", type, brokers, answer);
+    const [key, value] = stdout.split("=");
+    expect(key).toBe(brokers === 1 ? "broker.capacity" : "machine.capacity");
+    return { capacity: Number(value), stderr };
   }
 
   // A stack that is updated keeps the types that it was created with.
@@ -49,6 +57,26 @@ describe("the template", () => {
   test("a faster network does not raise the capacity above the default", async () => {
     expect((await findCapacity("m6in.2xlarge")).capacity).toBe(500e6);
     expect(await findCapacity("m6in.2xlarge", "echo 50")).toEqual({ capacity: 500e6, stderr: "" });
+  });
+
+  test("several brokers divide all that the network carries", async () => {
+    expect((await findCapacity("m6in.2xlarge", undefined, 4)).capacity).toBe(toWholeMb(getCarriedWork("m6in.2xlarge")) * 1e6);
+    expect((await findCapacity("m6in.2xlarge", "return 254", 4)).capacity).toBe(4 * 130e6);
+  });
+
+  test("several volumes get the instance's bandwidth to EBS as their limit, only if it is less than theirs", async () => {
+    const findLimit = (answer: string) => call("print_volume_limit", "any", 2, answer);
+    expect(await findLimit("echo 156.25")).toEqual({ stdout: "machine.volume.bytes.per.second=156000000\n", stderr: "" });
+    expect(await findLimit("echo 390.625")).toEqual({ stdout: "", stderr: "" });
+    for (const answer of ["return 254", "echo None"]) {
+      expect(await findLimit(answer)).toEqual({ stdout: "", stderr: expect.stringContaining("EBS is unknown") });
+    }
+  });
+
+  test("the command of the page runs a broker for every two vCPUs", () => {
+    const [, brokers, types = ""] = /BrokersPerInstance=(\d+) InstanceTypes=(\S+)/.exec(readPage("aws.md")) ?? [];
+    expect(Number(brokers)).toBeGreaterThan(1);
+    for (const type of types.split(",")) expect(getMachine(type).cores).toBe(2 * Number(brokers));
   });
 
   test.each(["return 254", "echo None", "echo 0.0", "echo"])(
@@ -68,7 +96,7 @@ describe("the template", () => {
   test("an instance may ask for its bandwidth, and the operator's settings come after the result", () => {
     const { Statement } = Resources.Role.Properties.Policies[0].PolicyDocument;
     expect(Statement).toContainEqual(expect.objectContaining({ Effect: "Allow", Action: "ec2:DescribeInstanceTypes", Resource: "*" }));
-    expect(userData).toMatch(/^capacity=\$\(find_capacity\)\ncat > settings .*^broker\.capacity=\$capacity$.* - >> settings/ms);
+    expect(userData).toMatch(/ print_capacity >> settings$.* print_volume_limit >> settings.*^cat own-settings >> settings$/ms);
   });
 });
 
@@ -99,6 +127,24 @@ describe("the chart's examples", () => {
   }
 });
 
+testIf(hasKubernetes, noKubernetes)(
+  "the chart lets a large node have one pod for every two vCPUs, and its network carries them",
+  async () => {
+    const text = /^## Large nodes$.*?^```yaml\n(.*?)^```$/ms.exec(readPage("kubernetes.md"))?.[1] ?? "";
+    const manifests = await renderChart(Bun.YAML.parse(text) as Values);
+    const { replicas, template: pod } = manifests.find(({ apiVersion }) => apiVersion === "apps/v1")!.spec;
+    const { nodeSelector, containers, affinity, topologySpreadConstraints } = pod.spec;
+    const type = nodeSelector["node.kubernetes.io/instance-type"];
+    const { cores } = getMachine(type);
+    const fitting = Math.floor((1000 * cores) / Number.parseInt(containers[0].resources.requests.cpu, 10));
+    expect([replicas, fitting]).toEqual([cores / 2, cores / 2]);
+    const capacity = parseProperties(getProperties(pod), "the pod").find(({ key }) => key === "broker.capacity")?.value;
+    expect(fitting * Number(capacity)).toBeLessThanOrEqual(getCarriedWork(type));
+    expect(affinity).toBeUndefined();
+    for (const { whenUnsatisfiable } of topologySpreadConstraints) expect(whenUnsatisfiable).toBe("ScheduleAnyway");
+  },
+);
+
 describe("the pages", () => {
   test("the pool of volumes has a capacity that its type carries", () => {
     const [, capacity, type = ""] =
@@ -106,13 +152,18 @@ describe("the pages", () => {
     expect(Number(capacity)).toBeLessThanOrEqual(getCarriedWork(type));
   });
 
+  test.each(["c6in.large", "c6in.xlarge", "c6in.4xlarge"])("the capacity of the path to production suits %s", (type) => {
+    const [, ofCore] = /^machine\.capacity=\$\(\((\d+) \* \$\(nproc\)\)\)$/m.exec(readPage("production.md")) ?? [];
+    expect((Number(ofCore) * getMachine(type).cores) / getCarriedWork(type)).toBeWithin(0.99, 1);
+  });
+
   test("the table of types follows the rule, and has the machines of the cost model", () => {
-    const rows = [...readPage("scaling.md").matchAll(/^\| `(\w+\.x?large)` \| (.*) \|$/gm)];
+    const rows = [...readPage("scaling.md").matchAll(/^\| `(\w+\.\d*x?large)` \| (.*) \|$/gm)];
     const figures = Object.fromEntries(rows.map(([, type = "", cells = ""]) => [type, cells.split(" | ").map(Number)]));
-    for (const [type, [cores, sustained, capacity, , brokers]] of Object.entries<number[]>(figures)) {
+    for (const [type, [cores, sustained, capacity, , machines]] of Object.entries<number[]>(figures)) {
       const carried = toWholeMb(getCarriedWork(type));
       expect([cores, sustained, capacity]).toEqual([getMachine(type).cores, Math.round(getSustainedBytesPerSecond(type) / 1e6), carried]);
-      expect(brokers).toBe(Math.ceil(315 / (0.6 * carried)));
+      expect(machines).toBe(Math.ceil(315 / (0.6 * carried)));
     }
     for (const [type, input] of [
       ["m6i.xlarge", "machine"],

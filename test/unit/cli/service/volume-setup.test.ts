@@ -1,6 +1,8 @@
 import { expect, test } from "bun:test";
 import { keepTrouble } from "../../../../src/base/trouble.ts";
 import { DROP_IN_PATH, RULE_PATH, type SetupArguments, type SetupWorld, setUpVolumes } from "../../../../src/cli/service/volume-setup.ts";
+import { loadConfig } from "../../../../src/config/load-config.ts";
+import { shareAmongBrokers } from "../../../../src/config/several-brokers.ts";
 import { readHeader } from "../../../../src/storage/wal/header-store.ts";
 import { MemoryWalDevice } from "../../../../src/storage/wal/memory-wal-device.ts";
 import { MBR, writeOver } from "../../storage/wal/content/foreign-data.ts";
@@ -154,6 +156,17 @@ test("the loss of one of several volumes does not stop the unit", async () => {
   expect(await machine.setUp({ devices: [ONE, TWO] })).toBe(0);
   expect(machine.files.get(DROP_IN_PATH)).not.toMatch(/BindsTo|DeviceAllow=\n/);
   expect(machine.printed.at(-1)).toEndWith(`wal=mirror:block:${ONE},${TWO},auto: with brokers=2`);
+});
+
+test("the settings that are printed for several volumes give each broker one of them", async () => {
+  const machine = new Machine();
+  await machine.setUp({ devices: [ONE, TWO] });
+  for (const line of machine.printed.slice(-2)) {
+    const overrides = [...line.match(/\b(?:wal=\S+|brokers=\d+)/g)!, "object.store=s3://bucket/weir?region=us-east-1"];
+    const small = { cores: 2, memoryLimitBytes: 4 * 1024 ** 3 };
+    const { config } = loadConfig({ overrides, environment: {}, hostName: "host", ...small });
+    expect(shareAmongBrokers(config, small).map(({ wal }) => wal)).toEqual([`block:${ONE}`, `block:${TWO}`]);
+  }
 });
 
 test("the last line recommends a WAL with a replica", async () => {
