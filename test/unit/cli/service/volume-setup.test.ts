@@ -164,7 +164,7 @@ test("the settings that are printed for several volumes give each broker one of 
   for (const line of machine.printed.slice(-2)) {
     const overrides = [...line.match(/\b(?:wal=\S+|brokers=\d+)/g)!, "object.store=s3://bucket/weir?region=us-east-1"];
     const small = { cores: 2, memoryLimitBytes: 4 * 1024 ** 3 };
-    const { config } = loadConfig({ overrides, environment: {}, hostName: "host", ...small });
+    const { config } = loadConfig({ overrides, environment: {}, inMemory: false, hostName: "host", ...small });
     expect(shareAmongBrokers(config, small).map(({ wal }) => wal)).toEqual([`block:${ONE}`, `block:${TWO}`]);
   }
 });
