@@ -4,6 +4,8 @@ import { mustRunTool, repositoryRoot } from "../../support/tools.ts";
 import { summarize } from "../statistics.ts";
 import { FAILOVER } from "./failover.ts";
 import { formatFigure, readLastTable, type Table } from "./page.ts";
+import { REPLICA_COST } from "./replica-cost.ts";
+import { SEVERAL_BROKERS } from "./several-brokers.ts";
 import { THREE_BROKERS } from "./three-brokers.ts";
 
 const PROGRAM_TIMEOUT_MS = 1_200_000;
@@ -132,6 +134,8 @@ export const TABLES: Readonly<Record<string, Table>> = {
   transactions: TRANSACTIONS,
   throughput: THROUGHPUT,
   "fan-out": FAN_OUT,
+  "replica-cost": REPLICA_COST,
+  "several-brokers": SEVERAL_BROKERS,
   overload: OVERLOAD,
   starts: STARTS,
 };
