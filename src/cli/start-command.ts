@@ -18,6 +18,7 @@ import { SharedAzureReads } from "../cloud/shared-azure-reads.ts";
 import { connectMetadataService, serveMetadata } from "../cloud/system-metadata-service.ts";
 import type { Config } from "../config/config.ts";
 import type { ConfigWarning } from "../config/config-warnings.ts";
+import type { LoadedConfig } from "../config/load-config.ts";
 import type { BrokerShare } from "../config/several-brokers.ts";
 import { getWalKind } from "../config/wal-kinds.ts";
 import { startBrokerProcess } from "../machine/broker-process.ts";
@@ -175,7 +176,7 @@ async function runBrokers(options: StartOptions, status: StartStatus): Promise<n
   return 1;
 }
 
-async function readStart(options: StartOptions) {
+async function readStart(options: StartOptions): Promise<Omit<LoadedConfig, "users"> & { readonly inheritance: Inheritance }> {
   const { config, warnings, users } = await resolveRack(readBrokerConfig(options));
   const random = new SystemRandom();
   const named = await Promise.all((options.firstUsers ?? []).map((text) => readFirstUser(text, random)));
@@ -190,7 +191,7 @@ async function readStart(options: StartOptions) {
       s3Access: {},
       restoreCommand: describeRestore(options),
       origin: options,
-    } satisfies Inheritance,
+    },
   };
 }
 

@@ -3,6 +3,8 @@ import { isRunning } from "./broker-status.ts";
 import type { BrokerState } from "./entities.ts";
 import type { ClusterImage } from "./image.ts";
 
+type Image = Pick<ClusterImage, "brokers" | "getMember">;
+
 /** Returns false if the machine of either broker is unknown. */
 export function shareMachine(image: Pick<ClusterImage, "getMember">, leftId: number, rightId: number): boolean {
   const machineId = image.getMember(leftId)?.machineId ?? "";
@@ -10,11 +12,9 @@ export function shareMachine(image: Pick<ClusterImage, "getMember">, leftId: num
 }
 
 /** Lists the other running brokers on the machine of this one. */
-export function listNeighbours(image: Pick<ClusterImage, "brokers" | "getMember">, nodeId: number): readonly BrokerState[] {
+export function listNeighbours(image: Image, nodeId: number): readonly BrokerState[] {
   return image.brokers().filter((other) => other.nodeId !== nodeId && isRunning(other) && shareMachine(image, nodeId, other.nodeId));
 }
-
-type Image = Pick<ClusterImage, "brokers" | "getMember">;
 
 export interface MachineName {
   /** The boot id, or undefined if it is unknown. */
@@ -24,7 +24,7 @@ export interface MachineName {
 }
 
 /** A broker whose machine is unknown is a group of its own. */
-function groupByMachine(image: Image, brokers: readonly BrokerState[]): readonly (readonly BrokerState[])[] {
+export function groupByMachine(image: Image, brokers: readonly BrokerState[]): readonly (readonly BrokerState[])[] {
   return [...Map.groupBy(brokers, ({ nodeId }) => image.getMember(nodeId)?.machineId || nodeId).values()];
 }
 

@@ -81,8 +81,11 @@ export class AutoPreference implements SidePreference {
     choice.look(place.kind === "peer" && isNetworkFull(), place.kind === "peer" && hasSlowWrites(place));
     if (this.#attempt?.isSurge === true && kindOf(place) === "express") this.#noteSurgeMove(nowMs);
     const notBeforeMs = choice.isSurging ? this.#nextSurgeMoveMs : this.#nextMoveMs;
-    if (kindOf(place) === choice.wanted) this.#rightMs = nowMs;
-    if (kindOf(place) === choice.wanted || !mayMove || !choice.isKnown || nowMs < notBeforeMs) return undefined;
+    if (kindOf(place) === choice.wanted) {
+      this.#rightMs = nowMs;
+      return this.#at(place).takeBetter?.(place, mayMove);
+    }
+    if (!mayMove || !choice.isKnown || nowMs < notBeforeMs) return undefined;
     const better = this.#chooseWanted();
     if (typeof better === "string") return undefined;
     this.#nextMoveMs = nowMs + WINDOWS_BETWEEN_MOVES * windowMs;

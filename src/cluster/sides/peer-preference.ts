@@ -11,16 +11,16 @@ import { hasMark } from "../../metadata/balance/marks.ts";
 import { isServing, listServing } from "../../metadata/broker-status.ts";
 import type { BrokerState } from "../../metadata/entities.ts";
 import type { ClusterImage } from "../../metadata/image.ts";
-import { listNeighbours } from "../../metadata/machines.ts";
+import { groupByMachine, listNeighbours } from "../../metadata/machines.ts";
 import { isInUse, listHeldBy } from "../../metadata/takeovers/remote-wals.ts";
 import { isAnswering, type PeerNetwork, SILENCE_MS } from "../../peer/peer-network.ts";
-import type { SidePlace } from "../../storage/wal/sides/wal-side.ts";
+import { type SidePlace, tryHolderId } from "../../storage/wal/sides/wal-side.ts";
 import { REGION_COUNT } from "../../storage/wal/wal-format.ts";
 import { SLOW_WRITE } from "../load/volume-watch.ts";
 import { REPLICA_FAILURES } from "../replicas/replicas.ts";
 import { FailureSeries } from "./failure-series.ts";
 import { areApart, locate } from "./possible-holders.ts";
-import type { Drawback, SidePreference } from "./side-preference.ts";
+import type { BetterPlace, Drawback, SidePreference } from "./side-preference.ts";
 
 export interface PeerPreferenceOptions {
   readonly metadata: { readonly image: ClusterImage };
@@ -50,6 +50,20 @@ const LASTING_REFUSALS: ReadonlySet<string> = new Set([
   REPLICA_FAILURES.noHolder,
 ]);
 
+/** The time between two checks whether the replica should move to an emptier holder. A move copies the part of the WAL that is in use. */
+const SPREAD_EVERY_MS = 2_000;
+
+interface Candidate {
+  readonly broker: BrokerState;
+  /** That of its drawback, or 0. */
+  readonly rank: number;
+  readonly hasTroubledNeighbour: boolean;
+  readonly hasSlowWrites: boolean;
+  readonly replicaCount: number;
+  /** The mean of `replicaCount` on its machine, whose brokers share a network. */
+  readonly machineReplicaMean: number;
+}
+
 interface Avoidance {
   /** The epoch of the avoided broker. Its next process is not avoided. */
   readonly brokerEpoch: number;
@@ -62,6 +76,7 @@ export class PeerPreference implements SidePreference {
   readonly #options: PeerPreferenceOptions;
   /** By node id. */
   readonly #avoided = new Map<number, Avoidance>();
+  #nextSpreadMs = 0;
 
   constructor(options: PeerPreferenceOptions) {
     this.#options = options;
@@ -72,33 +87,10 @@ export class PeerPreference implements SidePreference {
   }
 
   choose(isUrgent = false): SidePlace | string {
-    const { metadata, nodeId } = this.#options;
-    const { image } = metadata;
     const elsewhere = this.#listElsewhere();
     if (elsewhere.length === 0) return "no broker serves on another machine and with another broker.rack";
-    const ranked = elsewhere
-      .filter((broker) => this.#isAvailable(broker, isUrgent))
-      .map((broker) => ({
-        broker,
-        replicaCount: listHeldBy(image.remoteWals(), broker.nodeId).length,
-        rank: this.#findDrawback(broker.nodeId)?.rank ?? 0,
-        ...this.#describeNeighbours(broker),
-        hasSlowWrites: this.hasSlowWrites({ kind: "peer", nodeId: broker.nodeId }),
-      }))
-      .filter(({ replicaCount }) => replicaCount < REGION_COUNT - 1)
-      .sort(
-        (left, right) =>
-          left.rank - right.rank ||
-          Number(left.hasTroubledNeighbour) - Number(right.hasTroubledNeighbour) ||
-          // A broker without a rack may be in this zone after all.
-          Number(left.broker.rack === undefined) - Number(right.broker.rack === undefined) ||
-          Number(left.hasSlowWrites) - Number(right.hasSlowWrites) ||
-          left.replicaCount - right.replicaCount ||
-          left.replicasPerNeighbour - right.replicasPerNeighbour ||
-          // Each owner begins after its own node id, so owners that choose at the same moment spread out.
-          Number(left.broker.nodeId < nodeId) - Number(right.broker.nodeId < nodeId),
-      );
-    if (ranked[0] !== undefined) return { kind: "peer", nodeId: ranked[0].broker.nodeId };
+    const best = this.#findBest(elsewhere, isUrgent);
+    if (best !== undefined) return { kind: "peer", nodeId: best.broker.nodeId };
     const refusal = elsewhere.map((broker) => this.#getRefusal(broker)).find((found) => found !== undefined);
     const example = refusal === undefined ? "" : ` (${refusal.message})`;
     return `each broker in another zone is unreachable, has no space for a WAL replica, or has failed or declined recently${example}`;
@@ -128,6 +120,25 @@ export class PeerPreference implements SidePreference {
     return this.#findDrawback(holderOf(place));
   }
 
+  /**
+   * Spreads the replicas of one machine. They all go to the first broker of another machine that serves, whose volume then writes them all.
+   * Of those on one holder, the one with the highest node id moves, if a broker stores at least two replicas fewer.
+   */
+  takeBetter(place: SidePlace, mayMove: boolean): BetterPlace | undefined {
+    const { metadata, nodeId, clock } = this.#options;
+    if (!mayMove || clock.monotonicMs() < this.#nextSpreadMs) return undefined;
+    this.#nextSpreadMs = clock.monotonicMs() + SPREAD_EVERY_MS;
+    const { image } = metadata;
+    const held = listHeldBy(image.remoteWals(), holderOf(place));
+    const sharing = listNeighbours(image, nodeId).filter((other) => held.some(({ walId }) => walId === other.walId));
+    if (sharing.length === 0 || sharing.some((other) => other.nodeId > nodeId)) return undefined;
+    const best = this.#findBest(this.#listElsewhere(), false);
+    if (best === undefined || best.replicaCount > held.length - 2 || best.rank > 0 || best.hasTroubledNeighbour || best.hasSlowWrites)
+      return undefined;
+    const reason = `its holder stores ${held.length} replicas, and broker ${best.broker.nodeId} stores ${best.replicaCount}`;
+    return { place: { kind: "peer", nodeId: best.broker.nodeId }, reason, mayPause: false };
+  }
+
   /** Returns whether the holder's last writes were slow, whether from load or from a fault. */
   hasSlowWrites(place: SidePlace): boolean {
     return (this.#options.peers.getState(holderOf(place))?.volume?.writeMs ?? 0) >= SLOW_WRITE.leastMs;
@@ -150,14 +161,34 @@ export class PeerPreference implements SidePreference {
     return listServing<BrokerState>(image).filter((other) => own !== undefined && areApart(locate(image, own), locate(image, other)));
   }
 
-  #describeNeighbours({ nodeId }: BrokerState): { readonly hasTroubledNeighbour: boolean; readonly replicasPerNeighbour: number } {
-    const { metadata, peers } = this.#options;
+  #findBest(elsewhere: readonly BrokerState[], isUrgent: boolean): Candidate | undefined {
+    const { metadata, peers, nodeId } = this.#options;
     const { image } = metadata;
-    const neighbours = listNeighbours(image, nodeId);
-    const isTroubled = (other: BrokerState): boolean =>
-      this.#findDrawback(other.nodeId) !== undefined || peers.getState(other.nodeId)?.isDraining === true || this.#isAvoided(other, false);
-    const replicaCount = neighbours.reduce((sum, other) => sum + listHeldBy(image.remoteWals(), other.nodeId).length, 0);
-    return { hasTroubledNeighbour: neighbours.some(isTroubled), replicasPerNeighbour: replicaCount / Math.max(1, neighbours.length) };
+    const replicas = Map.groupBy([...image.remoteWals()].filter(isInUse), ({ side }) => tryHolderId(side.place));
+    const countReplicas = (broker: BrokerState): number => replicas.get(broker.nodeId)?.length ?? 0;
+    const isTroubled = (broker: BrokerState): boolean =>
+      this.#findDrawback(broker.nodeId) !== undefined ||
+      peers.getState(broker.nodeId)?.isDraining === true ||
+      this.#isAvoided(broker, false);
+    const candidates = groupByMachine(image, elsewhere).flatMap((machine) => {
+      const troubled = machine.filter(isTroubled);
+      return machine
+        .filter((broker) => this.#isAvailable(broker, isUrgent) && countReplicas(broker) < REGION_COUNT - 1)
+        .map((broker) => ({
+          broker,
+          rank: this.#findDrawback(broker.nodeId)?.rank ?? 0,
+          hasTroubledNeighbour: troubled.some((other) => other !== broker),
+          hasSlowWrites: this.hasSlowWrites({ kind: "peer", nodeId: broker.nodeId }),
+          replicaCount: countReplicas(broker),
+          machineReplicaMean: machine.reduce((sum, each) => sum + countReplicas(each), 0) / machine.length,
+        }));
+    });
+    // Owners that choose at the same moment must spread out. Each machine begins after its lowest node id, and its brokers take turns.
+    const ownIds = [nodeId, ...listNeighbours(image, nodeId).map((other) => other.nodeId)].sort((left, right) => left - right);
+    const isBefore = ({ broker }: Candidate): number => Number(broker.nodeId < ownIds[0]!);
+    candidates.sort((left, right) => compare(left, right) || isBefore(left) - isBefore(right) || left.broker.nodeId - right.broker.nodeId);
+    const equals = candidates.filter((candidate) => compare(candidate, candidates[0]!) === 0);
+    return equals[ownIds.indexOf(nodeId) % equals.length];
   }
 
   #isAvoided({ nodeId, brokerEpoch }: Pick<BrokerState, "nodeId" | "brokerEpoch">, isUrgent: boolean): boolean {
@@ -211,6 +242,19 @@ export class PeerPreference implements SidePreference {
     avoidance.failures.noteFailure(clock.monotonicMs());
     avoidance.refusal = refusal;
   }
+}
+
+/** Orders the better holder first. */
+function compare(left: Candidate, right: Candidate): number {
+  return (
+    left.rank - right.rank ||
+    Number(left.hasTroubledNeighbour) - Number(right.hasTroubledNeighbour) ||
+    // A broker without a rack may be in this zone after all.
+    Number(left.broker.rack === undefined) - Number(right.broker.rack === undefined) ||
+    Number(left.hasSlowWrites) - Number(right.hasSlowWrites) ||
+    left.replicaCount - right.replicaCount ||
+    left.machineReplicaMean - right.machineReplicaMean
+  );
 }
 
 function holderOf(place: SidePlace): number {

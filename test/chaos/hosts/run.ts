@@ -45,7 +45,7 @@ async function runOnNewHosts(name: string, scenario: Scenario, options: RunOptio
   const settings = { "zone.relay": relay, ...scenario.settings, ...options.settings };
   await using hosts = await Hosts.create({ wal, restarts: true, settings, zones: relay !== undefined });
   await (scenario.start?.(hosts, options) ?? hosts.start(scenario.hosts ?? 3));
-  const patient = scenario.forbidsClientErrors === true;
+  const patient = scenario.forbidsClientErrors === true || scenario.hasPatientClients === true;
   const light = scenario.hasShapedLoad === true;
   const clients = await LoadClients.start({
     ...{ bootstrap: hosts.bootstrap, wrapper: hosts.clients.wrapper, partitions, seed, rate: options.recordsPerSecond * valueBytes },
@@ -83,7 +83,12 @@ async function runOnNewHosts(name: string, scenario: Scenario, options: RunOptio
   if (stage.findings.length === 0) await checkRelayed(stage).catch(noteFailure);
   if (stage.findings.length === 0) await scenario.conclude?.(stage).then((figures) => rounds.push(figures), noteFailure);
 
-  const findings = [...stage.findings, ...stage.checkExits(), ...verdict.findings, ...(patient ? clientErrors : [])];
+  const findings = [
+    ...stage.findings,
+    ...stage.checkExits(),
+    ...verdict.findings,
+    ...(scenario.forbidsClientErrors === true ? clientErrors : []),
+  ];
   for (const finding of findings.slice(0, SHOWN_FINDINGS)) say(`  FINDING: ${finding}`);
   if (findings.length > 0 || options.logs) {
     const folder = hosts.keepLogs(`${name}-${wal}`);

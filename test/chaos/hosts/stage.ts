@@ -44,6 +44,8 @@ export interface Scenario {
   readonly hosts?: number;
   /** Clients are set up as in an application, and any error that reaches them is a finding. */
   readonly forbidsClientErrors?: boolean;
+  /** Clients are set up in the same way, but the scenario judges their errors. */
+  readonly hasPatientClients?: boolean;
   /** Of every broker. */
   readonly settings?: Settings;
   /** It has the load of `shaped-load.ts`, no probe, and a single round, which may leave any hosts behind. */

@@ -29,6 +29,8 @@ function begin(kind: WalKindName, perMachine: number, options: Partial<ScriptedH
 
 /** From now on, collects each partition and each WAL replica that moves to one of these brokers. */
 function watchArrivals(machine: readonly SimHost[]): readonly string[] {
+  // Replicas spread out after the start.
+  cluster.run(6_000);
   const nodeIds = machine.map((host) => cluster.getNodeId(host));
   const list = (): string[] => [
     ...cluster.listOwners("orders").flatMap((owner, partition) => (nodeIds.includes(owner) ? [`partition ${partition} on ${owner}`] : [])),
@@ -116,6 +118,18 @@ test.each(["s3", "peer"] as const)(
   },
   TIMEOUT_MS,
 );
+
+test.each(["peer", "auto"] as const)("with %s, replicas that went to the first broker of a machine spread out", (kind) => {
+  begin(kind, 3, { fastZones: [] });
+  const holders = () => cluster.hosts.map((host) => cluster.brokers.tryFindHolder(host));
+  const isSpread = () => new Set(cluster.hosts.map((host, index) => `${host.bootId} ${holders()[index]?.name}`)).size === 9;
+  cluster.runUntil("no holder has two replicas of one machine", isSpread, 15_000);
+  cluster.run(500);
+  const changes = listEvents(cluster, "wal.side-changed").length;
+  cluster.run(20_000);
+  expect(listEvents(cluster, "wal.side-changed")).toHaveLength(changes);
+  expectRecords();
+});
 
 test("a machine is ready when all its brokers are", () => {
   const [first, second] = begin("s3", 2)[1] as [SimHost, SimHost];

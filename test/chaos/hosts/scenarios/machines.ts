@@ -55,21 +55,28 @@ async function endAndResize(stage: Stage, host: Host, brokers: number, end: () =
   return pauseMs;
 }
 
+async function restartWith(stage: Stage, hosts: readonly Host[], brokers: number): Promise<number> {
+  const figures = await restart(stage, hosts, withBrokers(brokers));
+  const { errors } = await stage.clients.figures();
+  if (Object.keys(errors).length > 0) stage.findings.push(`producers got errors in a planned restart: ${JSON.stringify(errors)}`);
+  return figures[PAUSE]!;
+}
+
 async function resize(stage: Stage): Promise<Figures> {
   const [first, second, third] = stage.hosts.present as [Host, Host, Host];
-  const up = await restart(stage, stage.hosts.present, withBrokers(3));
+  const up = await restartWith(stage, stage.hosts.present, 3);
   const afterPowerCut = await endAndResize(stage, first, 2, () => first.crash().then(() => first.boot()));
   const afterKill = await endAndResize(stage, second, 2, () => second.kill());
-  const down = await restart(stage, [third], withBrokers(2));
-  const back = await restart(stage, stage.hosts.present, withBrokers(1));
+  const down = await restartWith(stage, [third], 2);
+  const back = await restartWith(stage, stage.hosts.present, 1);
   for (const host of stage.hosts.present) {
     if (!/ wal\.surplus .*wal-3;/.test(host.log())) stage.findings.push(`${host.name} has not uploaded the WAL of its third broker`);
   }
   return {
-    [`from 1 to 3: ${PAUSE}`]: up[PAUSE]!,
+    [`from 1 to 3: ${PAUSE}`]: up,
     [`from 3 to 2 after a power cut: ${PAUSE}`]: afterPowerCut,
     [`from 3 to 2 after kill -9: ${PAUSE}`]: afterKill,
-    [`from 3 to 2, and to 1: ${PAUSE}`]: Math.max(down[PAUSE]!, back[PAUSE]!),
+    [`from 3 to 2, and to 1: ${PAUSE}`]: Math.max(down, back),
   };
 }
 
@@ -92,8 +99,8 @@ export const machines: Readonly<Record<string, Scenario>> = {
     round: upgradeAll,
   },
   resize: {
-    ...planned,
     wals: ["peer", "auto"],
+    hasPatientClients: true,
     about: "the hosts change from one broker to three, two and one, also after a crash",
     round: resize,
   },

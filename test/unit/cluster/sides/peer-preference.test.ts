@@ -65,6 +65,23 @@ test("of two empty holders, the one on the machine with fewer replicas is chosen
   expect(holderOf(prefer(zones))).toBe(5);
 });
 
+test("the brokers of one machine that choose at the same moment choose different holders", () => {
+  const zones = new Zones("aaabbbccc", "xxxyyyzzz");
+  expect([...zones.brokers.keys()].map((owner) => holderOf(prefer(zones, owner)))).toEqual([4, 5, 6, 7, 8, 9, 1, 2, 3]);
+});
+
+test("replicas of one machine leave a common holder one at a time, until no broker stores two fewer", () => {
+  const zones = new Zones("aaabbb", "xxxyyy");
+  for (const owner of [1, 2, 3]) zones.holders.set(owner, 4);
+  const listMoving = (): number[] =>
+    [1, 2, 3].filter((owner) => prefer(zones, owner).takeBetter(peer(zones.holders.get(owner)!), true) !== undefined);
+  expect(listMoving()).toEqual([3]);
+  zones.holders.set(3, 5);
+  expect(listMoving()).toEqual([2]);
+  zones.suspects.add(6);
+  expect(listMoving()).toEqual([]);
+});
+
 test("owners that choose at the same moment choose different holders", () => {
   const zones = new Zones("abcabc");
   expect([...zones.brokers.keys()].map((owner) => holderOf(prefer(zones, owner)))).toEqual([2, 3, 4, 5, 6, 1]);
