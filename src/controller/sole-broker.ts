@@ -12,14 +12,20 @@
 import { listSome } from "../base/text/list-some.ts";
 import { Trouble } from "../base/trouble.ts";
 import { isRunning } from "../metadata/broker-status.ts";
+import type { BrokerState } from "../metadata/entities.ts";
 import type { ClusterImage } from "../metadata/image.ts";
 import { LOG_PREFIX, slotKey } from "../metadata/log/keys.ts";
+import { shareMachine } from "../metadata/machines.ts";
+import { isEmptyWalNoted } from "../metadata/maps/broker-notes.ts";
 import type { ObjectStore } from "../objectstore/object-store.ts";
 import type { Occupation } from "./changes.ts";
 
 const TOPICS_NAMED = 3;
 
-/** `formerNeighbours` have uploaded their WALs, and the registration gives their partitions to `nodeId`. */
+/**
+ * `formerNeighbours` have uploaded their WALs, and the registration gives their partitions to `nodeId`. The same holds for a broker that
+ * ran beside `nodeId` and has stopped cleanly, even if its WAL is gone.
+ */
 export function findOccupation(image: ClusterImage, nodeId: number, formerNeighbours: readonly number[] = []): Occupation | undefined {
   const brokers = image.brokers().toSorted((left, right) => right.brokerEpoch - left.brokerEpoch);
   const [newest] = brokers;
@@ -27,7 +33,9 @@ export function findOccupation(image: ClusterImage, nodeId: number, formerNeighb
   if (isRunning(newest)) return { by: newest, topicNames: undefined };
   // In a single-broker cluster whose last broker has stopped, any broker that still has partitions under its node id may register.
   if (listTopics(image, nodeId).length > 0) return undefined;
-  for (const by of brokers.filter((broker) => !formerNeighbours.includes(broker.nodeId))) {
+  const isAdopted = (broker: BrokerState): boolean =>
+    formerNeighbours.includes(broker.nodeId) || (isEmptyWalNoted(image, broker) && shareMachine(image, nodeId, broker.nodeId));
+  for (const by of brokers.filter((broker) => !isAdopted(broker))) {
     const topicNames = listTopics(image, by.nodeId);
     if (topicNames.length > 0) return { by, topicNames };
   }

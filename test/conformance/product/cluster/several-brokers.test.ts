@@ -2,7 +2,7 @@
  * `brokers=3`: one command runs three brokers. One that is killed is started again, all end with their supervisor, however that ends, and records are never lost.
  */
 import { expect } from "bun:test";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { getFreePortRun } from "../../../support/ports.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
@@ -155,6 +155,37 @@ testIf(hasWeir, weirMissing)(
     await next.waitForLog("supervisor.restarts");
     expect(next.log()).toMatch(/ supervisor\.restarts .* broker=[456] /);
     expect(next.errorOutput()).toBe("");
+  },
+  TIMEOUT_MS,
+);
+
+/** Runs two brokers, of which the second has the only partition and one record. */
+async function startWithRecordOnSecond(options: WeirOptions): Promise<WeirProcess> {
+  const weir = await WeirProcess.start({ ...options, settings: { ...options.settings, brokers: "2" } });
+  await waitUntil("both are ready", async () => (await fetch(`http://127.0.0.1:${weir.httpPort}/readyz?strict`)).ok);
+  const run = (args: string[], stdin = "") => mustRunTool([weirExecutable, ...args, "--bootstrap-server", weir.bootstrap], { stdin });
+  await run(["topic", "create", "orders", "--partitions", "1"]);
+  await run(["cluster", "move", "orders:0", "--to", "2"]);
+  await run(["produce", "orders"], "one\n");
+  return weir;
+}
+
+function makeOptions(folder: string): WeirOptions {
+  const ports = getFreePortRun(2 * BROKERS);
+  return { folder, kafkaPort: ports, httpPort: ports + BROKERS, settings: { wal: `file:${join(folder, "wal")}?size=64MiB` } };
+}
+
+testIf(hasWeir, weirMissing)(
+  "after a clean stop, a single broker serves the partitions of its neighbour, also without their WALs",
+  async () => {
+    using folder = new TemporaryFolder("several-brokers");
+    const options = makeOptions(folder.path);
+    await using both = await startWithRecordOnSecond(options);
+    expect(await both.stop()).toBe(0);
+    for (const name of ["wal", "wal-2"]) rmSync(join(folder.path, name));
+    await using weir = await WeirProcess.start(options);
+    const consume = ["consume", "orders", "--from", "beginning", "--until-end", "--bootstrap-server", weir.bootstrap];
+    expect(await mustRunTool([weirExecutable, ...consume])).toBe("one\n");
   },
   TIMEOUT_MS,
 );
