@@ -16,7 +16,7 @@ import type { WalHeader } from "../../storage/wal/wal-format.ts";
 import { saveRemains } from "../search/save-remains.ts";
 import { peekHeader } from "../search/wal-search.ts";
 import type { StartRetry } from "./start-retry.ts";
-import { holdsRecords, isDeviceNeeded, type RenewalStep } from "./wal-renewal.ts";
+import { holdsRecords, isDeviceNeeded, isUnknownWal, type RenewalStep } from "./wal-renewal.ts";
 
 /** The places, as in `MemberInfo.walPlace`, that the configuration of a machine names. */
 export interface MachineWals {
@@ -76,6 +76,11 @@ async function findSurplus(step: RenewalStep, wals: MachineWals): Promise<readon
     if (header.claimedBy?.clusterId !== image.clusterId || seenIds.has(header.claimedBy.nodeId)) return [];
     const { nodeId } = header.claimedBy;
     seenIds.add(nodeId);
+    if (isUnknownWal(image, header)) {
+      const reason = "the metadata log does not know its WAL, so it may have records that are not in the object store";
+      reportNeeded(step, place, reason, "check object.store; `weir wal verify` shows what the WAL holds");
+      return [];
+    }
     const isOfMachine = image.getBroker(nodeId) === undefined || neighbours.some((neighbour) => neighbour.nodeId === nodeId);
     if (isOfMachine) return [{ place, walId: header.walId, nodeId }];
     if (isDeviceNeeded(image, header)) reportNeeded(step, place, `broker ${nodeId} last ran on another machine, so it may be an old copy`);
@@ -136,15 +141,18 @@ async function retire({ world, cluster }: RenewalStep, { place, walId, nodeId }:
     if (exitCode !== 0) throw failed(stall.signal.aborted ? "its upload made no progress" : `its upload ended with exit code ${exitCode}`);
     await retry.run("reading the metadata log", () => cluster.log.readToEnd());
   }
-  logger.info("wal.surplus", `no broker is started for ${place}; its records are in the object store, so it may be deleted`, {
-    walId,
-    nodeId,
-  });
+  // The records of an abandoned WAL were never uploaded.
+  const state = broker?.walId === walId ? "its records are in the object store" : "the cluster no longer uses its WAL";
+  logger.info("wal.surplus", `no broker is started for ${place}; ${state}, so it may be deleted`, { walId, nodeId });
   return true;
 }
 
-function reportNeeded({ world }: RenewalStep, place: string, reason: string): void {
-  const remedy = `raise \`brokers\` again, or run \`weir wal evacuate --device ${tryWalKindAt(place)?.path}\``;
+function reportNeeded(
+  { world }: RenewalStep,
+  place: string,
+  reason: string,
+  remedy = `raise \`brokers\` again, or run \`weir wal evacuate --device ${tryWalKindAt(place)?.path}\``,
+): void {
   world.logger.error("wal.surplus-needed", `no broker is started for ${place}, which must be kept: ${reason}`, { remedy });
 }
 

@@ -157,9 +157,7 @@ export async function renewWal(step: RenewalStep, device: WalDevice, retry: Star
   const { config, world, cluster, header } = step;
   const { image } = cluster;
   if (config.walRemote === undefined && !hasRemoteSide(header)) return header;
-  // A retired WAL with a remote replica is removed from the metadata log after a while. A device-only WAL never is.
-  const isUnknown = !hasRemoteSide(header) && header.walEpoch > 0 && image.getWal(header.walId) === undefined;
-  if (isUnknown || holdsRecords(image, header.walId)) throw stillNeeded(config, header);
+  if (isUnknownWal(image, header) || holdsRecords(image, header.walId)) throw stillNeeded(config, header);
   // A new device is claimed only after its registration, because another broker may get the chosen id first.
   const { claimedBy } = header;
   const regionBlocks = (await keepsRegions(step, device)) ? header.regionBlocks : chooseRegionBlocks(config, device);
@@ -212,6 +210,11 @@ function findLargestAllowedBatch(config: Config, { image, nodeId }: OpenedCluste
 
 export function isDeviceNeeded(image: ClusterImage, { walId, claimedBy }: WalHeader): boolean {
   return claimedBy !== undefined && (holdsRecords(image, walId) || listHeldBy(image.remoteWals(), claimedBy.nodeId).length > 0);
+}
+
+/** A retired WAL with a remote replica is removed from the metadata log after a while. A device-only WAL never is. */
+export function isUnknownWal(image: ClusterImage, header: WalHeader): boolean {
+  return !hasRemoteSide(header) && header.walEpoch > 0 && image.getWal(header.walId) === undefined;
 }
 
 export function holdsRecords(image: ClusterImage, walId: string): boolean {

@@ -2,7 +2,7 @@
  * `brokers=3`: one command runs three brokers. One that is killed is started again, all end with their supervisor, however that ends, and records are never lost.
  */
 import { expect } from "bun:test";
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { getFreePortRun } from "../../../support/ports.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
@@ -186,6 +186,28 @@ testIf(hasWeir, weirMissing)(
     await using weir = await WeirProcess.start(options);
     const consume = ["consume", "orders", "--from", "beginning", "--until-end", "--bootstrap-server", weir.bootstrap];
     expect(await mustRunTool([weirExecutable, ...consume])).toBe("one\n");
+  },
+  TIMEOUT_MS,
+);
+
+testIf(hasWeir, weirMissing)(
+  "a surplus WAL must be kept if the object store is older than the WAL",
+  async () => {
+    using folder = new TemporaryFolder("several-brokers");
+    const [store, copy] = [join(folder.path, "store"), join(folder.path, "copy")];
+    const common = makeOptions(folder.path);
+    const options = { ...common, settings: { ...common.settings, "object.store": `file:${store}` } };
+    await using single = await WeirProcess.start(options);
+    await single.stop();
+    cpSync(store, copy, { recursive: true });
+    await using both = await startWithRecordOnSecond(options);
+    await both.stop();
+    rmSync(store, { recursive: true });
+    renameSync(copy, store);
+    rmSync(join(folder.path, "wal"));
+    await using weir = await WeirProcess.start(options);
+    await weir.waitForLog("broker.started");
+    expect(weir.log().match(/ wal\.surplus\S* /g)).toEqual([" wal.surplus-needed "]);
   },
   TIMEOUT_MS,
 );
