@@ -9,7 +9,7 @@ export interface Table {
   measure(shorten: Shorten): Promise<Rows>;
 }
 
-export const RUN_SENTENCE = "All figures come from one run of `bun test/bench/performance.ts`. It measured ";
+export const RUN_SENTENCE = "The figures come from `bun test/bench/performance.ts`. It measured ";
 const TABLE = /(?:^\|.*\|$\n?)+/gm;
 
 const splitRow = (line: string): string[] =>
