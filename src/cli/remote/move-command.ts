@@ -64,7 +64,8 @@ async function describeNeighbours(client: KafkaClient, nodeId: number): Promise<
 export async function drainMachine(session: BrokerSession, nodeId: number): Promise<void> {
   const { client, output, print } = session;
   const { name, nodeIds, hasOthers } = await findMachine(client, nodeId);
-  if (!hasOthers) throw nonRetryable("no-other-broker", `no broker serves outside of machine ${name}`, "start another machine first");
+  if (!hasOthers)
+    throw nonRetryable("no-other-broker", `no broker outside of machine ${name} can take partitions`, "start or undrain another machine");
   const moved = await moveAllAway(session, nodeIds, true);
   const remaining = await Array.fromAsync(nodeIds, (holder) => awaitReplicas(client, holder, true));
   if (output === "json") {
@@ -84,7 +85,8 @@ async function moveAllAway(session: BrokerSession, nodeIds: readonly number[], i
     const plan = await prepareDrain(client, nodeIds[0]!, nodeIds.slice(1));
     if (plan === undefined) throw invalidValue("<id>", String(nodeIds[0]), "`weir cluster brokers` shows the brokers that are running");
     const { topics, moves } = plan;
-    if (isKeptEmpty && round === 0) for (const nodeId of nodeIds) await orderMark(client, { nodeId, isKeptEmpty });
+    // A WAL replica leaves a broker as soon as that is cordoned, and must not find a neighbour that is not.
+    if (isKeptEmpty && round === 0) await Promise.all(nodeIds.map((nodeId) => orderMark(client, { nodeId, isKeptEmpty })));
     if (moves.length > 0) {
       await moveAll(session, moves, true);
       moved += moves.length;

@@ -8,7 +8,7 @@ export interface Machine {
   readonly name: string;
   /** The machine's brokers that have not stopped, in order of node id. */
   readonly nodeIds: readonly number[];
-  /** Whether a broker of another machine serves. */
+  /** Whether a broker of another machine serves, and is not kept empty. */
   readonly hasOthers: boolean;
 }
 
@@ -28,7 +28,7 @@ export async function findMachine(client: KafkaClient, nodeId: number): Promise<
   if (named.machineId === null)
     throw nonRetryable("machine-unknown", `the machine of broker ${nodeId} is unknown`, "name each broker, without --machine");
   const nodeIds = listOnMachine(reports, nodeId);
-  const hasOthers = reports.some(({ id, state }) => state === "serving" && !nodeIds.includes(id));
+  const hasOthers = reports.some(({ id, state, marks }) => state === "serving" && !marks?.includes("operator") && !nodeIds.includes(id));
   return { name: named.machine ?? named.machineId, nodeIds, hasOthers };
 }
 

@@ -23,7 +23,7 @@ testIf(hasWeir && canOwnMachines, hasWeir ? "needs root and unshare" : weirMissi
     await run("topic create orders --partitions 6");
     expect(await run("cluster drain 1 --machine")).toMatchObject({
       exitCode: 1,
-      stderr: expect.stringContaining("no broker serves outside"),
+      stderr: expect.stringContaining("no broker outside of machine"),
     });
     expect(await list()).toEqual(["1 127.0.0.1 3", "3 127.0.0.1 3"]);
 
