@@ -6,7 +6,12 @@ import { BenchProcess, requirePassed } from "../../support/bench-process.ts";
 import { summarize } from "../statistics.ts";
 import { formatFigure, type Table } from "./page.ts";
 
-const KINDS = { auto: "`auto:` with its replicas on peers", "mirror-express": "mirror with `express:`", s3: "`s3:`" } as const;
+const SET_UPS: readonly (readonly [title: string, wal: WalKind, brokersPerHost: number])[] = [
+  ["`auto:` with its replicas on peers", "auto", 1],
+  ["the same with two brokers on each host", "auto", 2],
+  ["mirror with `express:`", "mirror-express", 1],
+  ["`s3:`", "s3", 1],
+];
 const LOAD = ["--rate", "500", "--partitions", "24", "--groups", "2"];
 const ROUNDS = 3;
 /** The load runs so long before a fault, and after it. The bench waits for its last records, so a stall may outlast the load. */
@@ -33,9 +38,10 @@ async function restartAll(hosts: Hosts): Promise<void> {
   }
 }
 
-async function measureKind(wal: WalKind, rounds: number): Promise<number[]> {
+async function measureKind(wal: WalKind, brokers: number, rounds: number): Promise<number[]> {
   // With fast buckets, the cluster's bucket has S3's latency too. `auto:` gets none, so that its replicas stay on peers.
-  await using hosts = await Hosts.create({ wal, fastBuckets: true, settings: wal === "auto" ? { "zone.buckets": undefined } : {} });
+  const settings = { brokers: `${brokers}`, ...(wal === "auto" && { "zone.buckets": undefined }) };
+  await using hosts = await Hosts.create({ wal, fastBuckets: true, settings });
   await hosts.start(3);
   const restarts = await measureLongestWait(hosts, () => restartAll(hosts));
   const losses: number[] = [];
@@ -52,8 +58,8 @@ export const FAILOVER: Table = {
   header: ["The longest wait with", "A lost host, median, s", "A lost host, worst, s", "A rolling restart, s"],
   async measure(shorten) {
     const rows: string[][] = [];
-    for (const [wal, title] of Object.entries(KINDS))
-      rows.push([title, ...(await measureKind(wal as WalKind, shorten(ROUNDS))).map(formatFigure)]);
+    for (const [title, wal, brokers] of SET_UPS)
+      rows.push([title, ...(await measureKind(wal, brokers, shorten(ROUNDS))).map(formatFigure)]);
     return rows;
   },
 };
