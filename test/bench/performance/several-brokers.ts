@@ -24,7 +24,9 @@ async function measureCount(count: number, shorten: Shorten): Promise<string[]> 
     for (const group of groups) rmdirSync(group);
     rmSync(folder, { recursive: true });
   });
-  const settings = { brokers: `${count}`, wal: `file:${join(folder, "wal")}?size=1GiB`, "segment.zstd.level": "0" };
+  // Compression and standby processes would take the cores that the load needs.
+  const lean = { "segment.zstd.level": "0", "takeover.standby.enable": "false" };
+  const settings = { ...lean, brokers: `${count}`, wal: `file:${join(folder, "wal")}?size=1GiB` };
   const ports = getFreePortRun(2 * count);
   const weir = await WeirProcess.start({ folder, settings, kafkaPort: ports, httpPort: ports + count });
   parts.defer(async () => void (await weir.stop()));
