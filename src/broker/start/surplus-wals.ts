@@ -112,9 +112,14 @@ async function readUnusedHeaders(
   for (let index = used.length; await tryRead(tryWalKindAt(ownPlace)?.deriveForBroker(index)?.describe()); ) index++;
   // A device may have been removed from the list, and a file may be missing in the middle of the series.
   const registered = neighbours
-    .map(({ nodeId }) => image.getMember(nodeId)?.walPlace ?? "")
-    .filter((place) => place.startsWith("block:") || place.replace(/-\d+$/, "") === ownPlace);
-  for (const place of [...spare, ...registered]) if (!headers.has(place) && !used.includes(place)) await tryRead(place);
+    .map(({ nodeId, walId }) => ({ place: image.getMember(nodeId)?.walPlace ?? "", walId }))
+    .filter(({ place }) => place.startsWith("block:") || place.replace(/-\d+$/, "") === ownPlace);
+  const isUnread = (place: string): boolean => !headers.has(place) && !used.includes(place);
+  for (const place of [...spare, ...registered.map(({ place }) => place)]) if (isUnread(place)) await tryRead(place);
+  // A WAL with a replica is recovered from that.
+  for (const { place, walId } of registered)
+    if (isUnread(place) && image.getRemoteWal(walId) === undefined)
+      headers.set(place, failed("it is missing, or its WAL header is damaged"));
   return headers;
 }
 

@@ -2,7 +2,7 @@
  * `brokers=3`: one command runs three brokers. One that is killed is started again, all end with their supervisor, however that ends, and records are never lost.
  */
 import { expect } from "bun:test";
-import { cpSync, existsSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { getFreePortRun } from "../../../support/ports.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
@@ -208,6 +208,23 @@ testIf(hasWeir, weirMissing)(
     await using weir = await WeirProcess.start(options);
     await weir.waitForLog("broker.started");
     expect(weir.log().match(/ wal\.surplus\S* /g)).toEqual([" wal.surplus-needed "]);
+  },
+  TIMEOUT_MS,
+);
+
+testIf(hasWeir, weirMissing)(
+  "a surplus WAL with records and a damaged header is reported",
+  async () => {
+    using folder = new TemporaryFolder("several-brokers");
+    const options = makeOptions(folder.path);
+    await using both = await startWithRecordOnSecond(options);
+    const children = [...findBrokers(both).values()];
+    await both.kill();
+    await waitUntil("all have ended", () => children.every((pid) => !existsSync(`/proc/${pid}`)));
+    writeFileSync(join(folder.path, "wal-2"), Buffer.alloc(1 << 20), { flag: "r+" });
+    await using weir = await WeirProcess.start(options);
+    await weir.waitForLog("wal.surplus-needed");
+    expect(weir.log()).toContain("wal-2, which must be kept: it is missing, or its WAL header is damaged");
   },
   TIMEOUT_MS,
 );
