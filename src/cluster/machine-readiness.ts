@@ -1,6 +1,6 @@
 /**
  * Finds out whether the other brokers of `brokers=N` are ready too. A rolling restart stops a whole machine at a time, and asks one of its
- * brokers for `/readyz?strict` before it goes on.
+ * brokers for `/readyz?machine` before it goes on.
  */
 import { keepTrouble } from "../base/trouble.ts";
 import type { ClusterImage } from "../metadata/image.ts";

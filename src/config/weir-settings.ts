@@ -274,7 +274,7 @@ export const WEIR_SETTINGS = [
     "machine.brokers",
     "int",
     "1",
-    "Number of brokers that divide this machine's memory, cores and `machine.*` limits. `brokers` sets it. Set it yourself only for brokers of one cluster that you start separately, outside of containers. `/readyz?strict` waits for that many.",
+    "Number of brokers that divide this machine's memory, cores and `machine.*` limits. `brokers` sets it. Set it yourself only for brokers of one cluster that you start separately, outside of containers. `/readyz?machine` waits for that many.",
     { min: 1, max: MOST_BROKERS },
     "low",
   ),

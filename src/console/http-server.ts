@@ -3,7 +3,8 @@
  *
  *   /healthz   200 whenever the event loop responds; a broker reports no health problems, so it never responds 503
  *   /readyz    200 when clients are served, with what operators should know; 503 with one reason a line otherwise
- *              With `?strict`, which is for rolling restarts, also 503 while a part of the work fails, on any broker of `brokers=N`
+ *              With `?strict`, which is for rolling restarts, also 503 while a part of the work fails
+ *              With `?machine`, also 503 while any broker of `brokers=N` fails `?strict`
  *              With `?topics`, which is for `weir health`, also 503 while a topic of `create.topics` is missing
  *   /metrics   Prometheus exposition text
  *              /metrics/targets lists the brokers that Prometheus should scrape (`scrape-targets.ts`)
@@ -74,8 +75,8 @@ function answerProblems(problems: readonly string[], warnings: readonly string[]
 async function answerReadiness({ authenticator, ...sources }: HttpSources, caller: HttpCaller, { url }: Request): Promise<Response> {
   const options = new URL(url, "http://localhost").searchParams;
   const missing = options.has("topics") ? (sources.getMissingTopics?.() ?? []) : [];
-  const isStrict = options.has("strict");
-  const ofNeighbours = isStrict ? ((await sources.listNeighbourProblems?.()) ?? []) : [];
+  const isStrict = options.has("strict") || options.has("machine");
+  const ofNeighbours = options.has("machine") ? ((await sources.listNeighbourProblems?.()) ?? []) : [];
   const [reasons, impairments] = [[...sources.getReadinessProblems(), ...missing, ...ofNeighbours], sources.getImpairments()];
   // An impairment is often the cause of a reason, as an outage is for the end of the lease.
   const problems = isStrict || reasons.length > 0 ? [...reasons, ...impairments] : [];

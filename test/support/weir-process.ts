@@ -129,7 +129,7 @@ export class WeirProcess {
   private async waitReady(timeoutMs: number): Promise<void> {
     const started = performance.now();
     for (;;) {
-      if (await this.isReady()) break;
+      if (await this.isReady("strict&machine")) break;
       if (this.child.exitCode !== null || this.child.signalCode !== null) {
         await this.exited;
         throw new Error(`weir ended with ${this.child.exitCode ?? this.child.signalCode} before it was ready:\n${this.logTail()}`);
@@ -144,9 +144,9 @@ export class WeirProcess {
   }
 
   /** It serves clients, and no part of its work fails. */
-  async isReady(): Promise<boolean> {
+  async isReady(query = "strict"): Promise<boolean> {
     try {
-      const answer = await fetch(`http://${this.host}:${this.httpPort}/readyz?strict`);
+      const answer = await fetch(`http://${this.host}:${this.httpPort}/readyz?${query}`);
       await answer.arrayBuffer();
       return answer.status === 200;
     } catch {

@@ -30,7 +30,7 @@ async function measureCount(count: number, shorten: Shorten): Promise<string[]> 
   const ports = getFreePortRun(2 * count);
   const weir = await WeirProcess.start({ folder, settings, kafkaPort: ports, httpPort: ports + count });
   parts.defer(async () => void (await weir.stop()));
-  await waitUntil("all brokers are ready", async () => (await fetch(`http://127.0.0.1:${weir.httpPort}/readyz?strict`)).ok);
+  await waitUntil("all brokers are ready", async () => (await fetch(`http://127.0.0.1:${weir.httpPort}/readyz?machine`)).ok);
   // The code is compiled before the limit applies.
   await mustPassBench(weir.bootstrap, [...LOAD, "--duration", `${shorten(8)}s`]);
   const pids = count === 1 ? [weir.pid] : readChildren(weir.pid);

@@ -188,6 +188,7 @@ describe("a broker of brokers=2", () => {
     killSecond(weir);
     await weir.waitForLog("(process-not-started)");
     expect(await weir.isReady()).toBe(true);
+    expect(await weir.isReady("machine")).toBe(false);
     chmodSync(installation.executable, 0o755);
     await waitStarts(weir, 3);
   });

@@ -162,7 +162,7 @@ testIf(hasWeir, weirMissing)(
 /** Runs two brokers, of which the second has the only partition and one record. */
 async function startWithRecordOnSecond(options: WeirOptions): Promise<WeirProcess> {
   const weir = await WeirProcess.start({ ...options, settings: { ...options.settings, brokers: "2" } });
-  await waitUntil("both are ready", async () => (await fetch(`http://127.0.0.1:${weir.httpPort}/readyz?strict`)).ok);
+  await waitUntil("both are ready", async () => (await fetch(`http://127.0.0.1:${weir.httpPort}/readyz?machine`)).ok);
   const run = (args: string[], stdin = "") => mustRunTool([weirExecutable, ...args, "--bootstrap-server", weir.bootstrap], { stdin });
   await run(["topic", "create", "orders", "--partitions", "1"]);
   await run(["cluster", "move", "orders:0", "--to", "2"]);
@@ -249,7 +249,7 @@ testIf(hasWeir, weirMissing)(
     for (const [brokers, end] of steps) {
       const settings = { brokers: String(brokers), wal, "upload.interval.ms": "3600000" };
       await using weir = await WeirProcess.start({ folder: folder.path, kafkaPort: ports, httpPort: ports + BROKERS, settings });
-      await waitUntil("all are ready", async () => (await fetch(`http://127.0.0.1:${weir.httpPort}/readyz?strict`)).ok);
+      await waitUntil("all are ready", async () => (await fetch(`http://127.0.0.1:${weir.httpPort}/readyz?machine`)).ok);
       const run = (args: string[], stdin = "") => mustRunTool([weirExecutable, ...args, "--bootstrap-server", weir.bootstrap], { stdin });
       if (values.length === 0) await run(["topic", "create", "orders", "--partitions", "1"]);
       expect((await run(["consume", "orders", "--from", "beginning", "--until-end"])).split("\n").filter(Boolean)).toEqual(values);
