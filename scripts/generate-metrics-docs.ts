@@ -158,7 +158,7 @@ const INTRODUCTION = `# Metrics
 \`GET /metrics\` on \`http.listener\` returns these metrics in Prometheus's text format.
 
 - Names end with their unit (\`_seconds\`, \`_bytes\`, \`_blocks\` of 4 KiB). Counters end with \`_total\`. A name without a unit is a number of things. Histograms have \`_bucket\`, \`_sum\` and \`_count\`.
-- Most metrics have a fixed number of series. The others grow with the number of groups, topics, partitions, tables, tenants, links, brokers or zones, as their [labels](#labels) show. A metric of [consumer lag](lag.md#metrics), tables or tenants has at most 5,000 series.
+- Most metrics have a fixed number of series. The others grow with the number of groups, topics, partitions, tables, tenants, links, brokers or zones, as their [labels](#labels) show. A metric of [consumer lag](applications.md#lag), tables or tenants has at most 5,000 series.
 - A metric that is marked **unstable** shows internals, and may change or disappear in any release. Do not build alerts on it.
 - \`exporter.metrics.enable\` adds the [metrics of kafka_exporter](operations.md#dashboards-for-kafka_exporter), with their own limit.
 - Names that begin with \`weir_client_\` are [metrics of clients](operations.md#metrics-of-clients), which are shown only if \`client.metrics.enable\` is set.
