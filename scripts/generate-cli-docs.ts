@@ -25,7 +25,7 @@ const CONVENTIONS = `## Values
 | time | \`2026-05-01T12:00:00Z\`, \`@1777636800000\` | A time without a zone is local, and a date alone is in UTC. After \`@\` come milliseconds. \`--from\`, \`--to\` and \`--at\` also take a time ago, such as \`-1h\` |
 | offset | \`1000\` | A number that looks like a time is rejected, unless a partition has reached it |
 
-Units work in these commands, a broker's settings, the [HTTP API](http-api.md) and the console. Kafka's own tools take only numbers.
+Units work in these commands, a broker's settings, the [HTTP API](console.md#the-http-api) and the console. Kafka's own tools take only numbers.
 
 Names are used as they are given. A warning names a space at the end, an invisible character, a list where one name belongs, and a star that is no wildcard.
 Output shows the control characters of names escaped. On a terminal, \`weir config\` asks before a change that deletes records. Elsewhere it only warns.
@@ -36,7 +36,7 @@ On a terminal, work that lasts more than a second shows its progress, and so doe
 \`weir produce\` drops a byte order mark and the carriage return at the end of a line, and turns UTF-16 into UTF-8. Other bytes stay as they are, and \`--raw\` keeps all.
 With \`--key-separator\`, it skips empty lines. A line that cannot be stored ends the command. The error names that line and the number of stored records.
 \`--split none\` writes all of stdin as one record, and \`--split array\` one for each item of a JSON array. Both read up to 100 MiB. Without them, indented JSON causes a warning.
-A key goes to [the partition that the topic's other producers choose](export-import.md#keys-and-partitions).
+A key goes to [the partition that the topic's other producers choose](topics.md#keys-and-partitions).
 
 If the registry has the subject \`TOPIC-value\` or \`TOPIC-key\`, \`weir produce\` uses its latest schema by this rule. So the bytes of a script that works stay the same.
 
@@ -47,7 +47,7 @@ If the registry has the subject \`TOPIC-value\` or \`TOPIC-key\`, \`weir produce
 | \`--schema\` | are JSON and get encoded |
 | \`--no-schema\`, \`--raw\` or \`--format json\` | stay as they are |
 
-\`weir consume\` prints keys and values byte for byte. On a terminal, it shows control characters and bytes that are not UTF-8 as \`\\xNN\`. Its JSON is [the format of exports](export-import.md).
+\`weir consume\` prints keys and values byte for byte. On a terminal, it shows control characters and bytes that are not UTF-8 as \`\\xNN\`. Its JSON is [the format of exports](topics.md#export-and-import).
 \`--last\` merges the partitions by time, up to 10,000 records or 128 MiB, and counts only the records that it would print. Filters see the JSON of records with a schema.
 With \`--share-group\`, a record is acknowledged when stdout has taken it. A pipe takes records that its reader may never read, so use \`--max-messages\` instead of \`head\`.
 
@@ -83,9 +83,9 @@ The client has these settings. Other keys have no effect and are listed in a war
 | --- | --- |
 | connection | \`bootstrap.servers\`, \`client.id\`, \`socket.connection.setup.timeout.ms\` |
 | requests | \`request.timeout.ms\`, \`retries\`, \`retry.backoff.ms\` |
-| [TLS](tls.md#key-stores) | \`security.protocol\`, \`ssl.*\` |
-| [authentication](kafka-security.md#jaas) | \`security.protocol\`, \`sasl.*\` |
-| [secrets](kafka-security.md#secrets-outside-the-configuration) | \`config.providers\` |
+| [TLS](security.md#tls) | \`security.protocol\`, \`ssl.*\` |
+| [authentication](security.md#jaas) | \`security.protocol\`, \`sasl.*\` |
+| [secrets](security.md#secrets-outside-the-configuration) | \`config.providers\` |
 `;
 }
 

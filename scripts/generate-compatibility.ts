@@ -24,11 +24,11 @@ What Weir supports of Kafka. Where it behaves differently is in [differences.md]
 |---|---|
 | produce (acks 0, 1, all), idempotent and transactional producers, fetch with long polls and sessions, read_committed, offsets by time | |
 | consumer groups of both protocols, classic and KIP-848, with online upgrade and downgrade; committed offsets, also within transactions | |
-| share groups (KIP-932) with dead-letter topics and delayed delivery ([queues.md](queues.md)); streams groups (KIP-1071) with standby tasks and static members ([clients.md](clients.md#streams-groups)) | |
+| share groups (KIP-932) with dead-letter topics and delayed delivery ([queues.md](queues.md)); streams groups (KIP-1071) with standby tasks and static members ([differences.md](differences.md#streams-groups)) | |
 | topics: create, delete, add partitions, automatic creation; retention by time and size, DeleteRecords, log compaction, forks ([topics.md](topics.md)); settings of topics, brokers and groups that change at run time | |
 | a schema registry with Confluent's REST API for Avro, Protobuf and JSON Schema; topics that require a registered schema, or check each value against it ([schema-registry.md](schema-registry.md)) | exporters, the registry of encryption keys |
-| the produce routes of [Confluent's REST Proxy](http-api.md#confluents-rest-proxy), v2 and v3 | its consumer and administration routes |
-| [cluster links](links.md) that copy topics, group offsets, ACLs and quotas from Kafka or another Weir cluster | |
+| the produce routes of [Confluent's REST Proxy](console.md#confluents-rest-proxy), v2 and v3 | its consumer and administration routes |
+| [cluster links](migration.md) that copy topics, group offsets, ACLs and quotas from Kafka or another Weir cluster | |
 | topics as [Iceberg tables](tables.md), in a built-in or an external REST catalog | |
 | [tenants](tenants.md) with their own administrators and limits | |
 | [backups](restore.md#backups), and the restore of a cluster from its bucket | |
@@ -36,7 +36,7 @@ What Weir supports of Kafka. Where it behaves differently is in [differences.md]
 | a single broker, or brokers on many machines with takeover and moves ([cluster.md](cluster.md)); balancing by load and spot notices; clients that stay in their zone, also by \`client.rack\` (KIP-392, [zones.md](zones.md)) | |
 | WAL on a block device, in a file, in a bucket, or mirrored to a peer or a bucket; objects on S3, [Google Cloud Storage, Azure Blob Storage or Alibaba Cloud OSS](clouds.md), in a directory or in memory | |
 | TLS with client certificates; authentication by PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI (Kerberos) and delegation tokens; ACLs, roles and an audit log ([security.md](security.md)); all client quotas of Kafka ([operations.md](operations.md#client-quotas)); metrics of clients (KIP-714) | |
-| \`/healthz\`, \`/readyz\`, \`/metrics\`, structured log; [the commands](cli.md) \`weir topic\`, \`produce\`, \`consume\`, \`schema\`, \`table\`, \`group\`, \`transaction\`, \`config\`, \`features\`, \`cluster\`, \`bench\`, \`tenant\`, \`link\`, \`user\`, \`acl\`, \`token\`, \`doctor\`, \`wal\`, \`backup\`, \`restore\`, \`audit\`, \`object\`; [a web console](console.md), [an HTTP API](http-api.md) | |
+| \`/healthz\`, \`/readyz\`, \`/metrics\`, structured log; [the commands](cli.md) \`weir topic\`, \`produce\`, \`consume\`, \`schema\`, \`table\`, \`group\`, \`transaction\`, \`config\`, \`features\`, \`cluster\`, \`bench\`, \`tenant\`, \`link\`, \`user\`, \`acl\`, \`token\`, \`doctor\`, \`wal\`, \`backup\`, \`restore\`, \`audit\`, \`object\`; [a web console](console.md), [an HTTP API](console.md#the-http-api) | |
 `;
 
 const apisServed = `The broker APIs that Apache Kafka 4.4 advertises, and the versions that Weir supports. Weir does not advertise an API or version that it does not support. As in Kafka, a request for one closes the
@@ -49,7 +49,7 @@ const evidence = `## What the tests run against
 | Thing | How it is tested |
 |---|---|
 | Java client and perf tools 4.4.0, kcat (librdkafka 2.0), confluent-kafka 2.16, KafkaJS 2.2, franz-go 1.22, Sarama 1.61 | against the executable: every codec that the client has, records made from real text, SHA-256 and offsets compared (\`test/conformance/\`) |
-| Consumer groups: Java client 4.4.0, librdkafka 2.16 (confluent-kafka) and franz-go 1.22 by both protocols; KafkaJS, Sarama and kafka-python 3.0 by the classic one | joins, leaves, killed members, a broker killed with -9, rolling and static restarts, upgrade and downgrade: no record skipped, none processed again below a commit (\`test/nightly/clients/groups-clients.test.ts\`, \`test/long/clients/groups-matrix.test.ts\`); 200 members and 1,000 groups, client by client: [clients.md](clients.md) |
+| Consumer groups: Java client 4.4.0, librdkafka 2.16 (confluent-kafka) and franz-go 1.22 by both protocols; KafkaJS, Sarama and kafka-python 3.0 by the classic one | joins, leaves, killed members, a broker killed with -9, rolling and static restarts, upgrade and downgrade: no record skipped, none processed again below a commit (\`test/nightly/clients/groups-clients.test.ts\`, \`test/long/clients/groups-matrix.test.ts\`); 200 members and 1,000 groups, client by client: [differences.md](differences.md#clients) |
 | Kafka's command-line tools 4.4.0 | about 240 invocations with and without authentication; output compared with that of Apache Kafka 4.4 (\`test/nightly/clients/kafka-tools.test.ts\`); see [differences.md](differences.md#kafkas-tools) |
 | MirrorMaker 2 4.3.2 | records, settings, ACLs, heartbeats, checkpoints and committed offsets, also after a restart, without an error in its log (\`test/nightly/applications/mirror-maker.test.ts\`) |
 | Kafka Streams 4.4.0, classic protocol | counts each input once while the broker and the application are killed (\`test/long/applications/streams.test.ts\`); restores a table in RocksDB from a compacted changelog, at-least-once and exactly-once (\`test/nightly/applications/streams-restore.test.ts\`) |
@@ -62,7 +62,7 @@ const evidence = `## What the tests run against
 | kafka-client-metrics; Java and librdkafka clients that push their metrics | subscriptions, and what /metrics shows (\`test/long/kafka/client-metrics.test.ts\`) |
 | kafka-consumer-groups and the formatters of \`__consumer_offsets\` | list, describe, reset, delete, read (\`test/long/kafka/groups-tools.test.ts\`) |
 | Share groups and streams groups | about 300 requests, valid and invalid; every field compared with recorded responses of Apache Kafka 4.4 (\`test/conformance/kafka/queue-answers.test.ts\`) |
-| Clients of the schema registry | Python, JavaScript and Go read each other's records on three brokers (\`test/nightly/registry/registry-clients.test.ts\`); Confluent's Java client 7.5.3 (\`test/long/registry/registry-java.test.ts\`); see [clients.md](clients.md#schema-registry) |
+| Clients of the schema registry | Python, JavaScript and Go read each other's records on three brokers (\`test/nightly/registry/registry-clients.test.ts\`); Confluent's Java client 7.5.3 (\`test/long/registry/registry-java.test.ts\`); see [schema-registry.md](schema-registry.md) |
 | Apache Kafka 4.4.0 | the raw-connection tests of \`test/conformance/\` also pass against it (\`CONFORMANCE_PORT\`), except those that concern only Weir |
 
 [What has run where](what-was-tested.md) covers machines, containers, object stores and clouds.

@@ -34,7 +34,7 @@ A broker takes its configuration from these sources. A later one overrides an ea
    \`WEIR_NUM_PARTITIONS\`. WEIR_ wins over KAFKA_CFG_, which wins over KAFKA_. \`_\` stands for a dot, \`__\` for an underscore, \`___\` for a dash.
 3. \`--override KEY=VALUE\`, repeated; \`--memory\` keeps write-ahead log and objects in memory, and [changes some defaults](testing-with-weir.md#what---memory-changes)
 
-[kafka-security.md](kafka-security.md) describes placeholders for secrets (\`config.providers\`), JAAS files, and the security
+[security.md](security.md#jaas) describes placeholders for secrets (\`config.providers\`), JAAS files, and the security
 variables of container images.
 
 ### Unknown keys and variables
@@ -162,7 +162,7 @@ export function renderConfigDocs(): string {
       WEIR_GROUP_SETTINGS.map((setting) => [code(setting.name), showDefault(setting.default), setting.doc]),
     ),
     "\n## Appendix: Kafka's settings without effect\n",
-    "Weir accepts and validates these settings. Those that would restrict clients [stop the start](kafka-security.md) instead.",
+    "Weir accepts and validates these settings. Those that would restrict clients [stop the start](security.md#what-is-protected) instead.",
     "\n### Topic settings\n",
     renderTable(TOPIC_HEADER, topicRows(false)),
     "\n### Defaults of topic settings\n",

@@ -13,7 +13,7 @@ export const FIRST_SETTINGS: readonly (readonly [SettingName, string])[] = [
   ["cluster.brokers", "If several brokers each have their WAL only on a device or in a file."],
   ["num.partitions", "If new topics should have more than one partition by default."],
   ["log.retention.hours", "If records should stay for more or less than a week by default."],
-  ["ssl.keystore.location", "For [TLS](tls.md)."],
+  ["ssl.keystore.location", "For [TLS](security.md#tls)."],
   ["sasl.enabled.mechanisms", "To [authenticate clients](security.md)."],
   ["authorizer.class.name", "To enforce [ACLs](security.md#acls)."],
   ["super.users", "With ACLs, so that administrators keep their access."],

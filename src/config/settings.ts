@@ -49,7 +49,7 @@ export const KAFKA_MEANINGS: Readonly<Record<string, Meaning>> = {
     "Whether the balancer gives partitions to this broker. Set it to false on all brokers to stop the balancer.",
   ),
   "config.providers": used(
-    "Aliases of the providers that read secrets at the start. See [kafka-security.md](kafka-security.md#secrets-outside-the-configuration).",
+    "Aliases of the providers that read secrets at the start. See [security.md](security.md#secrets-outside-the-configuration).",
   ),
   "delete.topic.enable": used("Whether DeleteTopics is allowed."),
   "authorizer.class.name": used(

@@ -101,7 +101,7 @@ export interface Incompatibility {
   readonly remedy: string;
 }
 
-/** How the JSON of a record is read where Confluent's REST Proxy differs from what `decode` writes. docs/http-api.md has the differences. */
+/** How the JSON of a record is read where Confluent's REST Proxy differs from what `decode` writes. console/rest-proxy/README.md has the differences. */
 export type Dialect = "rest-proxy";
 
 /** A schema or a record is wrong or beyond a limit. The message says where and why, and never holds more than a line of the input. */

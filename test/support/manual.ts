@@ -7,3 +7,13 @@ import { repositoryRoot } from "./tools.ts";
 export function readPage(name: string): string {
   return readFileSync(join(repositoryRoot, "docs", name), "utf8");
 }
+
+/** The text from `heading`, such as "## Kerberos", to the next heading of the same or a higher level. */
+export function readSection(name: string, heading: string): string {
+  const page = readPage(name);
+  const start = page.indexOf(`\n${heading}\n`);
+  if (start < 0) throw new Error(`docs/${name} has no heading "${heading}"`);
+  // A single # can also begin a comment in a block, and only the page's title has that level.
+  const [section = ""] = page.slice(start + 1).split(new RegExp(`\\n#{2,${heading.indexOf(" ")}} `));
+  return section;
+}

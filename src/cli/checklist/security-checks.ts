@@ -80,7 +80,7 @@ function findClientAuth(broker: BrokerFacts, listener: string): Read<string> {
 const HTTP_TLS: BrokerRule = {
   check: "http tls",
   passed: "no HTTP listener on the network lacks TLS",
-  remedy: "write https://HOST:PORT (docs/tls.md#http)",
+  remedy: "write https://HOST:PORT (docs/security.md#http)",
   findFault: (broker) =>
     findWorst(
       HTTP_SETTINGS.map((name) =>

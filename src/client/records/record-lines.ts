@@ -1,6 +1,6 @@
 /**
  * The one format of export and import: a record is a line of JSON. `weir consume`, `weir produce` and the HTTP API all use this file.
- * docs/export-import.md describes it for users.
+ * docs/topics.md#the-format describes it for users.
  *
  * | Field | Written | Read |
  * |---|---|---|

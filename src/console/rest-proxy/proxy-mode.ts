@@ -1,4 +1,4 @@
-/** All that `rest.proxy.mode` changes. docs/http-api.md has the same table. A request or stream keeps the mode in which it began. */
+/** All that `rest.proxy.mode` changes. README.md has the same table. A request or stream keeps the mode in which it began. */
 import type { Config } from "../../config/config.ts";
 import { REST_PROXY_MODE, type RestProxyMode } from "../../config/rest-proxy-setting.ts";
 import { type ExactJson, printExactJson } from "../../schema/exact-json.ts";

@@ -1,4 +1,4 @@
-/** JSON Schema. docs/schema-json.md says what is accepted and what is compatible. */
+/** JSON Schema. README.md says what is accepted and what is compatible. */
 import { type ExactJson, parseExactJson, printExactJson, sortKeys } from "../exact-json.ts";
 import { MAX_DECODED_BYTES, MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES } from "../limits.ts";
 import { SchemaError, type SchemaFormat } from "../schema.ts";

@@ -1,6 +1,6 @@
 /**
  * Whether a reader with one Protobuf schema can read what a writer with another has written. The rules are those of Confluent's
- * documentation, and docs/schema-protobuf.md lists them. Messages are matched by name, and fields by number.
+ * documentation, and README.md lists them. Messages are matched by name, and fields by number.
  */
 import { MAX_INCOMPATIBILITIES } from "../limits.ts";
 import type { Direction, Incompatibility } from "../schema.ts";

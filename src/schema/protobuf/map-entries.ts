@@ -1,7 +1,7 @@
 /**
  * The positions of Protobuf's map entry messages among the nested messages. A record names a nested message by its position, and clients
  * count positions in two ways. A descriptor has a message for the entry of each map. Java counts the `message` blocks of the text. They
- * differ if an entry is *leading*, which means that a message follows it. docs/schema-protobuf.md says which count applies.
+ * differ if an entry is *leading*, which means that a message follows it. README.md says which count applies.
  */
 import { clone } from "@bufbuild/protobuf";
 import { type DescriptorProto, type FileDescriptorProto, FileDescriptorProtoSchema } from "@bufbuild/protobuf/wkt";

@@ -1,8 +1,8 @@
-/** The load of `rolling`, moved with the settings and the cut-over of docs/mirror-maker.md. */
-import { readFileSync, writeFileSync } from "node:fs";
+/** The load of `rolling`, moved with the settings and the cut-over of docs/migration.md#mirrormaker. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { startConnect } from "../../conformance/kafka/applications/mirror-maker.ts";
-import { repositoryRoot } from "../../support/tools.ts";
+import { readSection } from "../../support/manual.ts";
 import { waitUntil } from "../cluster/stage.ts";
 import { Load, type LoadOptions, TOPIC } from "./load.ts";
 import type { Sides } from "./sides.ts";
@@ -12,7 +12,7 @@ const JVM_OPTIONS = ["-Xmx512m", "-XX:+UseG1GC"];
 const STOP_MS = 60_000;
 
 function writeSettings({ clusters, folder }: Sides): string {
-  const page = readFileSync(join(repositoryRoot, "docs", "mirror-maker.md"), "utf8")
+  const page = readSection("migration.md", "## MirrorMaker")
     .replaceAll("kafka-host:9092", clusters.kafka.bootstrap)
     .replaceAll("weir-host:9092", clusters.weir.bootstrap);
   const [settings, withFewBrokers] = Array.from(page.matchAll(/^```properties\n(.*?)^```$/gms), ([, text]) => text);

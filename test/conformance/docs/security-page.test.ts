@@ -1,7 +1,7 @@
 /** docs/security.md, line by line in one shell: from nothing to a broker with TLS and two users, in at most ten commands, back in after a lock-out, and with a delegation token. */
 import { expect } from "bun:test";
-import { join } from "node:path";
-import { hasTool, repositoryRoot, testIf } from "../../support/tools.ts";
+import { readPage, readSection } from "../../support/manual.ts";
+import { hasTool, testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 import { readBlocks, typePage, whyNoTour } from "./tour.ts";
 
@@ -10,7 +10,8 @@ const missing = whyNoTour ?? (hasWeir ? "needs openssl" : weirMissing);
 testIf(hasWeir && hasTool("openssl") && whyNoTour === undefined, missing)(
   "a broker with TLS and two users is there after ten commands",
   async () => {
-    const page = await Bun.file(join(repositoryRoot, "docs", "security.md")).text();
+    // The commands for Kerberos need a KDC, and run in long/kerberos/.
+    const page = readPage("security.md").replace(readSection("security.md", "## Kerberos"), "");
     expect(readBlocks(page)[0]?.lines.length).toBeLessThanOrEqual(10);
     const findings = await typePage(page, async (shell) => {
       // Neither passwords nor the secret key are in the log or in the process list.

@@ -6,7 +6,7 @@ import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 import { START_BROKER, typePage, whyNoTour } from "./tour.ts";
 
 testIf(hasWeir && whyNoTour === undefined, whyNoTour ?? weirMissing)(
-  "a topic is forked with the commands of the page",
+  "a topic is forked, undeleted and exported with the commands of the page",
   async () => {
     const page = await Bun.file(join(repositoryRoot, "docs", "topics.md")).text();
     expect(await typePage(`${START_BROKER}\n${page}`)).toEqual([]);

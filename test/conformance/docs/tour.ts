@@ -53,8 +53,8 @@ export function readBlocks(page: string): readonly TourBlock[] {
       const lines = text.replace(/\\\n\s*/g, "").split("\n");
       blocks.push({ lines: lines.map((line) => line.replace(/\s+#.*$/, "").trim()).filter((line) => line !== ""), promised: [] });
     } else if (kind === "text") blocks.at(-1)?.promised.push(...text.split("\n").filter((line) => line.trim() !== ""));
-    // What a reader puts into a file of settings, and examples of log lines.
-    else if (!["properties", "yaml", "log"].includes(kind ?? ""))
+    // What a reader puts into a file or a program, and examples of records and log lines.
+    else if (!["properties", "yaml", "nginx", "js", "json", "log"].includes(kind ?? ""))
       throw new Error(`a block of the tour is neither sh nor text: ${text.slice(0, 60)}`);
   }
   return blocks;

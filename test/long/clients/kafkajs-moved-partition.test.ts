@@ -1,4 +1,4 @@
-/** The note of docs/clients.md: KafkaJS drops records when one `send` covers several partitions and one has moved, and the remedy holds. */
+/** The note of docs/differences.md: KafkaJS drops records when one `send` covers several partitions and one has moved, and the remedy holds. */
 import { expect } from "bun:test";
 import { Kafka, logLevel, Partitioners, type Producer } from "kafkajs";
 import { KafkaConnection } from "../../support/kafka-connection.ts";

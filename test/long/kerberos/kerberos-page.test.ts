@@ -1,31 +1,22 @@
-/** docs/kerberos.md with the names of a test's KDC: its commands, its settings of a broker, a client and a link, its rules and its reasons. */
+/** docs/security.md#kerberos with the names of a test's KDC: its commands, its settings of a broker, a client and a link, and its rules. */
 import { expect, test } from "bun:test";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parseKerberosRules } from "../../../src/security/kerberos-names.ts";
 import { findBroken, readBlocks } from "../../conformance/docs/tour.ts";
 import { hasKdc, kdcMissing, startKdc } from "../../support/kerberos/kdc.ts";
 import { askUntil } from "../../support/local-brokers.ts";
+import { readSection } from "../../support/manual.ts";
 import { getFreePortRun } from "../../support/ports.ts";
-import { hasTool, mustRunTool, repositoryRoot, runTool, testIf } from "../../support/tools.ts";
+import { hasTool, mustRunTool, runTool, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
-const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
-const page = read("docs/kerberos.md");
+const page = readSection("security.md", "## Kerberos");
 
 test("the page's rules give the names that it shows", () => {
   const rows = [...page.matchAll(/^\| `(.+)` \| `(.+)` \| `(.+)` \|$/gm)];
   expect(rows.length).toBeGreaterThan(0);
   for (const [, rule = "", principal = "", name = ""] of rows) expect(parseKerberosRules(rule, "EXAMPLE.COM")(principal)).toBe(name);
-});
-
-test("the page's reasons are those of the log", () => {
-  const table = page.slice(page.indexOf("## Failed authentication"));
-  const reasons = [...table.matchAll(/^\| ([a-z].+?) \|/gm)].map(([, reason]) => reason);
-  const causes = read("src/security/sasl/kerberos-causes.ts");
-  expect(reasons.filter((reason) => !causes.includes(`"${reason}"`)).map((reason) => ({ reason }))).toEqual([
-    parseKerberosRules("DEFAULT", "EXAMPLE.COM")("bob@PARTNER.ORG") as { reason: string },
-  ]);
 });
 
 testIf(hasKdc && hasWeir && hasTool("kcat"), !hasKdc ? kdcMissing : hasWeir ? "needs kcat" : weirMissing)(

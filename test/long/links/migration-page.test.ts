@@ -7,8 +7,9 @@ import { commitOffsets } from "../../../src/client/admin/groups/committed-offset
 import { findBroken } from "../../conformance/docs/tour.ts";
 import { hasKafkaTools, noKafkaTools } from "../../conformance/support/clients.ts";
 import { startKafkaPeer } from "../../support/kafka-peer.ts";
+import { readPage, readSection } from "../../support/manual.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
-import { mustRunTool, repositoryRoot, runTool, testIf } from "../../support/tools.ts";
+import { mustRunTool, runTool, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
 const KAFKA_SETTINGS = { "offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1" };
@@ -89,7 +90,8 @@ testIf(hasWeir && hasKafkaTools, hasWeir ? noKafkaTools : weirMissing)(
     await using broker = await WeirProcess.start({ folder: folder.path, settings: { "group.initial.rebalance.delay.ms": "0" } });
     const [kafka, weir] = [`127.0.0.1:${peer.port}`, broker.bootstrap];
 
-    const page = await Bun.file(join(repositoryRoot, "docs", "migration.md")).text();
+    // The commands for MirrorMaker run in nightly/applications/.
+    const page = readPage("migration.md").replace(readSection("migration.md", "## MirrorMaker"), "");
     const blocks = [...page.matchAll(/^```sh\n(.*?)^```\n(?:\n```text\n(.*?)\n```)?/gms)];
     const type = async (words: string): Promise<string> => {
       const [[, script = "", promised] = []] = blocks.splice(blocks.findIndex(([, text]) => text!.includes(words)) >>> 0, 1);

@@ -6,10 +6,11 @@ import { Kafka, logLevel, type OauthbearerProviderResponse } from "kafkajs";
 import { hasKafkaTools, noKafkaTools, prepareGo, runKafkaTool } from "../../conformance/support/clients.ts";
 import { TestAuthority } from "../../support/certificates.ts";
 import { python, whyNoPythonClient } from "../../support/installed-tools.ts";
+import { readSection } from "../../support/manual.ts";
 import { getFreePorts } from "../../support/ports.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { TokenIssuer } from "../../support/token-issuer.ts";
-import { hasTool, mustRunTool, repositoryRoot, runTool, testIf } from "../../support/tools.ts";
+import { hasTool, mustRunTool, runTool, testIf } from "../../support/tools.ts";
 import { hasWeir, WeirProcess, weirExecutable, weirMissing } from "../../support/weir-process.ts";
 
 let folder: TemporaryFolder;
@@ -200,7 +201,7 @@ testIf(hasWeir, weirMissing)(
 
 testIf(hasWeir, weirMissing)("the settings in docs/security.md let a client of Keycloak in", async () => {
   using place = new TemporaryFolder("tokens-page");
-  const page = await Bun.file(join(repositoryRoot, "docs", "security.md")).text();
+  const page = readSection("security.md", "### OAUTHBEARER");
   const [forBroker = "", forClient = ""] = [...page.matchAll(/^```properties\n([\s\S]*?)^```$/gm)].map(([, text = ""]) =>
     text.replaceAll("https://keycloak.example.com", new URL(issuer.name).origin).replace("SECRET", issuer.clientSecret),
   );

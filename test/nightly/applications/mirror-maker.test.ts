@@ -1,5 +1,5 @@
-// Watches: docs/mirror-maker.md test/conformance/kafka/applications test/support/kafka-peer
-/** docs/mirror-maker.md, from Apache Kafka to Weir. `mirror-maker.ts` also runs the other directions. */
+// Watches: docs/migration.md test/conformance/kafka/applications test/support/kafka-peer
+/** docs/migration.md#mirrormaker, from Apache Kafka to Weir. `mirror-maker.ts` also runs the other directions. */
 import { expect } from "bun:test";
 import { hasMirrorMaker, mirror } from "../../conformance/kafka/applications/mirror-maker.ts";
 import { noKafkaTools } from "../../conformance/support/clients.ts";
@@ -7,7 +7,7 @@ import { testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 
 testIf(hasWeir && hasMirrorMaker, hasWeir ? noKafkaTools : weirMissing)(
-  "MirrorMaker 2, set up as in docs/mirror-maker.md, copies records, settings, ACLs and committed offsets without an error, also after a restart",
+  "MirrorMaker 2, set up as in docs/migration.md#mirrormaker, copies records, settings, ACLs and committed offsets without an error, also after a restart",
   async () => {
     const { found, wanted, errors } = await mirror("kafka", "weir");
     expect({ found, errors }).toEqual({ found: [...wanted], errors: [] });

@@ -122,7 +122,7 @@ withProtoc(
         ours = toBase64(protobufFormat.parse(text, references).file.proto);
       } catch (error) {
         if (!(error instanceof SchemaError)) throw error;
-        // docs/schema-protobuf.md lists this difference.
+        // src/schema/protobuf/README.md lists this difference.
         const isListed = error.message.includes("not UTF-8");
         return result.errors !== undefined || isListed ? [] : `${text}\nOnly Weir refuses: ${error.message}`;
       }

@@ -130,7 +130,7 @@ for (const type of TYPES) {
 
   withClients(`${type}: a reference of a reference is followed, except by the two faults of JavaScript's client`, async () => {
     const topic = await Topic.create("indirect", type);
-    // docs/clients.md describes them.
+    // docs/schema-registry.md warns of them.
     const fault = { AVRO: "undefined type name", PROTOBUF: "premature EOF", JSON: undefined }[type];
     for (const [turn, client] of CLIENT_NAMES.entries()) {
       const expected = client === "javascript" && type === "AVRO" ? fault : "written";

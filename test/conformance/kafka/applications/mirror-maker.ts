@@ -1,5 +1,5 @@
 /**
- * Follows docs/mirror-maker.md between two brokers, with the page's own configuration and commands. Only the addresses are replaced.
+ * Follows docs/migration.md#mirrormaker between two brokers, with the page's own configuration and commands. Only the addresses are replaced.
  * MirrorMaker 2 runs twice: while a group lags, and after a restart until the cut-over. The target must hold what the page says, and
  * MirrorMaker's log must have no error.
  *
@@ -7,7 +7,7 @@
  *
  * It copies from the first to the second, and writes the log to build/conformance/. Needs a JDK and test/support/kafka-peer/setup.sh once.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
 import { createAclsApi, newAclCreation, newCreateAclsRequest } from "../../../../src/protocol/messages/create-acls.ts";
@@ -23,6 +23,7 @@ import { AclResource, Operation } from "../../../../src/security/authorizer.ts";
 import { KafkaConnection } from "../../../support/kafka-connection.ts";
 import { startKafkaPeer } from "../../../support/kafka-peer.ts";
 import { LineProgram } from "../../../support/line-program.ts";
+import { readSection } from "../../../support/manual.ts";
 import { createTopicRaw, deleteRecordsRaw, fetchAll, listOffset, produceValues, readMetadata } from "../../../support/raw-client.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 import { mustRunTool, repositoryRoot, runTool } from "../../../support/tools.ts";
@@ -200,14 +201,15 @@ class MigrationPage {
   readonly #checks: readonly TourBlock[];
 
   constructor(folder: string, source: Broker, target: Broker, extraSettings: readonly string[]) {
-    const page = readFileSync(join(repositoryRoot, "docs", "mirror-maker.md"), "utf8")
+    const page = readSection("migration.md", "## MirrorMaker")
       .replaceAll("kafka-host:9092", `127.0.0.1:${source.port}`)
       .replaceAll("weir-host:9092", `127.0.0.1:${target.port}`);
-    if (page.includes(":9092")) throw new Error("docs/mirror-maker.md has an address that this program does not replace");
+    if (page.includes(":9092")) throw new Error("docs/migration.md#mirrormaker has an address that this program does not replace");
     const settings = [...page.matchAll(/^```properties\n(.*?)^```$/gms)].map(([, text]) => text);
     writeFileSync(join(folder, "mm2.properties"), [...settings, ...extraSettings].join("\n"));
     const [start, ...checks] = readBlocks(page);
-    if (start?.lines.length !== 1 || checks.length === 0) throw new Error("docs/mirror-maker.md must start MirrorMaker and then check it");
+    if (start?.lines.length !== 1 || checks.length === 0)
+      throw new Error("docs/migration.md#mirrormaker must start MirrorMaker and then check it");
     this.#folder = folder;
     this.#startLine = start.lines[0]!;
     this.#checks = checks;

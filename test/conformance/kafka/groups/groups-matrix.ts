@@ -3,7 +3,7 @@
  *
  *   bun test/conformance/kafka/groups/groups-matrix.ts [--client NAME] [--protocol NAME] [--scenario NAME] [--short] [--state FILE [--seconds N]]
  *
- * Prints a line for each row, and at the end the matrix that docs/clients.md summarizes. With --state, rows that FILE has are not run again, and after N seconds no other row begins: a long run can be made of short ones.
+ * Prints a line for each row, and at the end the matrix that docs/differences.md summarizes. With --state, rows that FILE has are not run again, and after N seconds no other row begins: a long run can be made of short ones.
  *
  * "rebalances" are generations of a classic group and epochs of a consumer group, as weir_group_rebalances_total counts them; "duplicates" are records
  * processed again; "dropped", the repetitions of librdkafka that its members left out; "moves", the times that a member began in a

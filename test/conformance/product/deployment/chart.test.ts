@@ -16,6 +16,7 @@ import {
   type Values,
 } from "../../../chaos/deployment/helm.ts";
 import { resolveEnvironment } from "../../../chaos/deployment/pod-environment.ts";
+import { readSection } from "../../../support/manual.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
 import { repositoryRoot, runTool, testIf } from "../../../support/tools.ts";
 import { hasWeir, weirExecutable, weirMissing } from "../../../support/weir-process.ts";
@@ -76,8 +77,8 @@ describe("workloads", () => {
     for (const { spec } of listWorkloads(manifests)) expect(spec.template.metadata.labels).toMatchObject(budget?.spec.selector.matchLabels);
   });
 
-  helmTest("with the values of docs/kerberos.md, each pod has the keytab and the principal of its advertised host", async () => {
-    const text = readFileSync(join(repositoryRoot, "docs", "kerberos.md"), "utf8");
+  helmTest("with the values of docs/security.md#kerberos, each pod has the keytab and the principal of its advertised host", async () => {
+    const text = readSection("security.md", "## Kerberos");
     const manifests = await renderChart(Bun.YAML.parse(/^```yaml\n(.*?)^```$/ms.exec(text)![1]!) as Values);
     const settings = await readSettings(manifests, 0, 1);
     const host = new URL(settings["advertised.listeners"]!).hostname;

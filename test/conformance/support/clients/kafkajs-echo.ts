@@ -15,7 +15,7 @@ await consumer.run({ eachMessage: async ({ partition, message }) => console.log(
 const producer = kafka.producer({ idempotent: true, createPartitioner: Partitioners.DefaultPartitioner });
 await producer.connect();
 for await (const value of console) {
-  // One partition for each send, as docs/clients.md advises.
+  // One partition for each send, as docs/differences.md advises.
   for (let partition = 0; value !== "" && partition < Number(count); partition++) {
     await producer.send({ topic, messages: [{ partition, value }] }).then(
       () => console.log(`acked ${partition} ${value}`),

@@ -7,10 +7,11 @@ import type { Browser } from "playwright-core";
 import { STANDARD_AUTHORIZER } from "../../../../src/config/security/authorizer-settings.ts";
 import { browserMissing, canBrowse, launchBrowser, Tab } from "../../../support/browser.ts";
 import { LocalBrokers } from "../../../support/local-brokers.ts";
+import { readSection } from "../../../support/manual.ts";
 import { hasNginx, nginxMissing, startNginx } from "../../../support/nginx.ts";
 import { getFreePorts } from "../../../support/ports.ts";
 import { TemporaryFolder } from "../../../support/temporary.ts";
-import { repositoryRoot, testIf } from "../../../support/tools.ts";
+import { testIf } from "../../../support/tools.ts";
 import { createTopic } from "../../../support/topics.ts";
 
 const canRun = canBrowse && hasNginx;
@@ -18,7 +19,7 @@ const check = (name: string, body: () => Promise<void>) => testIf(canRun, hasNgi
 const PASSWORD = "the password of vera";
 const SUBJECT = "shop/50% order.avsc";
 
-const manual = readFileSync(join(repositoryRoot, "docs/proxy-and-sso.md"), "utf8");
+const manual = readSection("security.md", "## Behind a proxy");
 const PASSES_ON = /^location \/weir\/ \{[^}]+\}/m.exec(manual)![0];
 const REMOVES = PASSES_ON.replace("http://weir;", "http://weir/;");
 

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { DOCUMENTED_RULES } from "./documented-rules.ts";
 
 test("the table of the documentation lists the rules that are tested", () => {
-  const page = readFileSync(new URL("../../../../docs/schema-json.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../../src/schema/json/README.md", import.meta.url), "utf8");
   const rows = page
     .split("\n### The rules\n")[1]!
     .split("\n#")[0]!

@@ -1,4 +1,4 @@
-/** The rules of docs/schema-json.md. Each has a refused pair, and the two accepted pairs that its two remedies lead to. */
+/** The rules of src/schema/json/README.md. Each has a refused pair, and the two accepted pairs that its two remedies lead to. */
 import { closed, DRAFT_2020, INTEGER, type Keywords, NULL, NUMBER, open, STRING, when } from "./support.ts";
 
 export interface RuleCase {

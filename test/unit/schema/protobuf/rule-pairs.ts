@@ -21,7 +21,7 @@ function retyped(from: string, to: string, rule = "FIELD_SCALAR_KIND_CHANGED"): 
   return [typed(from), typed(to), rule, "M.a", remedy, typed(to).replace("a = 1;", "a = 9;")];
 }
 
-/** For the direction backward. The topics are the rows of the table in docs/schema-protobuf.md. */
+/** For the direction backward. The topics are the rows of the table in src/schema/protobuf/README.md. */
 export const RULES: Record<string, { accepted: readonly (readonly [older: Source, newer: Source])[]; refused: readonly Refusal[] }> = {
   Package: {
     accepted: [[p3("", "package a;"), p3("", 'package a; option java_package = "b"; import "google/type/date.proto";')]],

@@ -20,7 +20,7 @@ def write(lines):
 
 
 class RebalanceRepeats:
-    """A rebalance makes librdkafka pause the partitions that the member keeps. If consume() returns at that moment, its records come again (docs/clients.md).
+    """A rebalance makes librdkafka pause the partitions that the member keeps. If consume() returns at that moment, its records come again (docs/differences.md).
 
     Only those are left out, and only once. They are printed as "D" lines, which the checker counts. Any other repetition is processed.
     """
@@ -71,7 +71,7 @@ def run_confluent(topic, number, settings):
         messages = consumer.consume(int(settings.get("poll", 50)), 0.2)
         for error in filter(None, (each.error() for each in messages)):
             print(f"poll: {error}", file=sys.stderr)
-            # librdkafka does not ask for the offsets again, and would never read these partitions (docs/clients.md).
+            # librdkafka does not ask for the offsets again, and would never read these partitions (docs/differences.md).
             if error.code() == KafkaError.NOT_COORDINATOR and "Failed to fetch committed offsets" in error.str():
                 consumer.unsubscribe()
                 consumer.subscribe([topic], on_assign=repeats.on_rebalance, on_revoke=repeats.on_rebalance)
