@@ -2,7 +2,7 @@
  * Two regions of three brokers each, with a round trip of 70 ms between them. Needs Go. The exit code is 1 for a finding.
  *
  *   bun test/chaos/regions.ts lost [--rounds 20] [--rate 2000]
- *     East is killed under load, and the commands of docs/second-region.md fail over and back. In every second round east sends no resets.
+ *     East is killed under load, and the commands of docs/restore.md#a-second-region fail over and back. In every second round east sends no resets.
  *   bun test/chaos/regions.ts delay [--rounds 3] [--seconds 15] [--rate 20000]
  *     Records of 1 kB are written in east and read in west.
  *   bun test/chaos/regions.ts idle [--rounds 3] [--seconds 15] [--partitions 1000]

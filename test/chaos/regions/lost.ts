@@ -1,4 +1,4 @@
-/** One round: east is lost under load, west takes over, and the clients return. Each step is one of docs/second-region.md. */
+/** One round: east is lost under load, west takes over, and the clients return. Each step is one of docs/restore.md#a-second-region. */
 import type { TopicResult } from "../../../src/protocol/links/link-call.ts";
 import { askUntil } from "../../support/local-brokers.ts";
 import { checkOnce, checkShownLags, describeSome, findEarliestMs, findMissing } from "./checks.ts";

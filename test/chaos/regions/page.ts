@@ -1,4 +1,4 @@
-/** Types the commands of docs/second-region.md. Only the addresses are replaced. A command's comment says in which region it runs. */
+/** Types the commands of docs/restore.md#a-second-region. Only the addresses are replaced. A command's comment says in which region it runs. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot, runTool } from "../../support/tools.ts";
@@ -13,7 +13,7 @@ export class Page {
 
   constructor(...regions: readonly Region[]) {
     this.#regions = regions;
-    const text = readFileSync(join(repositoryRoot, "docs", "second-region.md"), "utf8");
+    const text = readFileSync(join(repositoryRoot, "docs", "restore.md"), "utf8").split("\n## A second region\n")[1] ?? "";
     for (const [, command = "", place = ""] of text.matchAll(/^weir (.*?) *(?:# at (\w+).*)?$/gm)) this.#places.set(command, place);
   }
 

@@ -20,7 +20,9 @@ two
 testIf(hasWeir && whyNoTour === undefined, whyNoTour ?? weirMissing)(
   "a cluster is restored from its bucket and from a backup with the commands of the page",
   async () => {
-    expect(await typePage(`${await Bun.file(join(repositoryRoot, "docs", "restore.md")).text()}\n${READ_RESTORED}`)).toEqual([]);
+    // `chaos/regions.ts` types the last section, which needs two clusters.
+    const [page] = (await Bun.file(join(repositoryRoot, "docs", "restore.md")).text()).split("\n## A second region\n");
+    expect(await typePage(`${page}\n${READ_RESTORED}`)).toEqual([]);
   },
   300_000,
 );
