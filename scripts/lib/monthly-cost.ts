@@ -59,8 +59,8 @@ const STRAY_SHARE = 0.005;
 
 /** docs/cost.md: a broker with 1,000 partitions at 1 MB/s. Time drives these requests, so a broker with less load is taken to make as many. */
 export const QUIET_BROKER = { writesPerGb: 232, readsPerGb: 6373, gbPerSecond: 0.001, sentPerUploadedByte: 2 };
-/** "Measured inputs" in ../README.md: catch-up from the WAL. */
-export const FETCH_CPU_SECONDS_PER_GB = { weir: 0.55, kafka: 0.28 };
+/** "Measured inputs" in ../README.md: a cold read for Weir, and a catch-up for Kafka. */
+export const FETCH_CPU_SECONDS_PER_GB = { weir: 6.4, kafka: 0.28 };
 /** "Measured inputs" in ../README.md: three replicas, with batches of 1 MB. */
 export const KAFKA_CPU_SECONDS_PER_GB = 8.7;
 const KAFKA_REPLICAS = 3;
@@ -76,10 +76,10 @@ export interface WalKind {
 }
 
 export const WAL_KINDS = {
-  "device alone": { cpuSecondsPerGb: 4.6, putsPerGb: 29, getsPerGb: 56, deviceGib: 4, remoteSide: "none" },
-  "mirror with `peer:`": { cpuSecondsPerGb: 8.2, putsPerGb: 30, getsPerGb: 75, deviceGib: 16, remoteSide: "peer" },
-  "`s3:`": { cpuSecondsPerGb: 6.8, putsPerGb: 354, getsPerGb: 80, deviceGib: 0, remoteSide: "bucket" },
-  "mirror with `s3:`": { cpuSecondsPerGb: 6, putsPerGb: 385, getsPerGb: 72, deviceGib: 4, remoteSide: "bucket" },
+  "device alone": { cpuSecondsPerGb: 9.6, putsPerGb: 29, getsPerGb: 56, deviceGib: 4, remoteSide: "none" },
+  "mirror with `peer:`": { cpuSecondsPerGb: 20.3, putsPerGb: 30, getsPerGb: 75, deviceGib: 16, remoteSide: "peer" },
+  "`s3:`": { cpuSecondsPerGb: 12.6, putsPerGb: 354, getsPerGb: 80, deviceGib: 0, remoteSide: "bucket" },
+  "mirror with `s3:`": { cpuSecondsPerGb: 12.6, putsPerGb: 385, getsPerGb: 72, deviceGib: 4, remoteSide: "bucket" },
 } as const satisfies Record<string, WalKind>;
 
 /** Not measured. It takes the CPU time of a mirror with `s3:`, and asks of the cluster's bucket what a device alone does. */

@@ -14,10 +14,10 @@ export function targetExists(target: string): boolean {
   return existsSync(path) && (anchor === undefined || listAnchors(path).includes(anchor));
 }
 
-/** The anchors of a page's headings, as GitHub makes them. */
+/** The anchors of a page's headings, as GitHub makes them, and those that are written as `<a id="NAME">`. */
 function listAnchors(path: string): readonly string[] {
-  return [...readProse(path).matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
-    heading
+  return [...readProse(path).matchAll(/^#+ (.+)$|<a id="([^"]+)">/gm)].map(([, heading, id = ""]) =>
+    (heading ?? id)
       .toLowerCase()
       .replace(/[^\p{L}\p{N} _-]/gu, "")
       .replaceAll(" ", "-"),

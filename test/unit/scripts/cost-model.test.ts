@@ -36,7 +36,7 @@ describe("usage", () => {
   });
 
   test("3,000 MB/s with two readers are 6,000 MB/s of work, or 40 brokers, and peer: writes and sends each byte once more", () => {
-    expect<object>(getWeirUsage(peer, 3000, inputs)).toEqual(
+    expect<object>(getWeirUsage(peer, 3000, { ...inputs, "machine-cores": 16 })).toEqual(
       about({
         ...{ machines: 40, volumeGb: 40 * 17.179869, volumeMbPerSecond: 6000, bucketGb: 100 * 10_800 },
         ...{ putsPerSecond: 3 * 30, getsPerSecond: 40 * 6.373, crossingMbPerSecond: 2000 + 4000 + 3000 },
@@ -55,15 +55,15 @@ describe("usage", () => {
   });
 
   test("two brokers on a machine double its requests and its WAL files, and halve the machines that the capacity needs", () => {
-    const two = { ...inputs, "brokers-per-machine": 2 };
+    const two = { ...inputs, "machine-cores": 16, "brokers-per-machine": 2 };
     expect(getWeirUsage(s3, 1, two)).toMatchObject(about({ machines: 3, putsPerSecond: 6 * 20.232, getsPerSecond: 6 * 6.373 }));
     expect(getWeirUsage(EXPRESS_MIRROR, 30, two).zoneBuckets?.putsPerSecond).toBe(1200);
     expect(getWeirUsage(peer, 3000, two)).toMatchObject(about({ machines: 20, volumeGb: 40 * 17.179869, volumeMbPerSecond: 6000 }));
   });
 
   test("few cores or a slow network need more machines", () => {
-    // (6.8 + 2 * 0.55) cores / 0.6, and (2 reads + 2 uploads + 1 WAL) * 1,000 MB/s / 60 MB/s.
-    expect(getWeirUsage(s3, 1000, { ...inputs, "machine-cores": 1 }).machines).toBe(14);
+    // (12.6 + 2 * 6.4) cores / 0.6, and (2 reads + 2 uploads + 1 WAL) * 1,000 MB/s / 60 MB/s.
+    expect(getWeirUsage(s3, 1000, { ...inputs, "machine-cores": 1 }).machines).toBe(43);
     // (8.7 + 2 * 0.28) cores / 0.6.
     expect(getKafkaUsage(false, 1000, { ...inputs, "machine-cores": 1 }).machines).toBe(16);
     expect(getWeirUsage(s3, 1000, { ...inputs, "machine-network": 100 }).machines).toBe(84);
@@ -251,10 +251,26 @@ test("the constants are the figures of scripts/README.md and docs/cost.md", () =
     const cells = kinds.map((kind) => kind[key]);
     expect(page).toContain(row(title, cells));
   }
-  const fetched = /catch-up from the WAL costs (\S+) CPU s\/GB, and (\S+) with Kafka/.exec(page)?.slice(1);
+  const fetched = /A read costs (\S+) CPU s\/GB, and (\S+) with Kafka/.exec(page)?.slice(1);
   expect(fetched?.map(Number)).toEqual([FETCH_CPU_SECONDS_PER_GB.weir, FETCH_CPU_SECONDS_PER_GB.kafka]);
   expect(page).toContain(row("CPU of the brokers, s/GB", [...kinds.map((kind) => kind.cpuSecondsPerGb), KAFKA_CPU_SECONDS_PER_GB]));
   const { writesPerGb, readsPerGb, sentPerUploadedByte } = QUIET_BROKER;
   const cells = /^\| 1,000 \| (\S+) \| (\S+) \| \S+ \| (\S+) \|$/m.exec(readPage("cost.md"))?.slice(1);
   expect(cells?.map((cell) => Number(cell.replace(",", "")))).toEqual([writesPerGb, readsPerGb, sentPerUploadedByte]);
+});
+
+test("Weir's CPU times are those of docs/performance.md", () => {
+  const rows = readPage("performance.md").split("\n");
+  const readCells = (title: string): number[] => (rows.find((row) => row.startsWith(`| ${title} |`)) ?? "").split("|").slice(2, -1).map(Number);
+  const [device, coldRead] = ["batches of 1 MB", "a cold read of 100 partitions"].map((title) => readCells(title).at(-1)!);
+  const [alone, bucket, peer, holder] = [
+    "a broker with a device alone",
+    "a broker with its replica in a zone bucket",
+    "a broker with its replica on a peer",
+    "that peer, for the replica",
+  ].map((title) => readCells(title)[0]!);
+  expect(WAL_KINDS["device alone"].cpuSecondsPerGb).toBe(device!);
+  expect(WAL_KINDS["mirror with `peer:`"].cpuSecondsPerGb).toBeCloseTo(device! + peer! - alone! + holder!);
+  for (const kind of ["`s3:`", "mirror with `s3:`"] as const) expect(WAL_KINDS[kind].cpuSecondsPerGb).toBeCloseTo(device! + bucket! - alone!);
+  expect(FETCH_CPU_SECONDS_PER_GB.weir).toBe(coldRead!);
 });
