@@ -261,7 +261,8 @@ test("the constants are the figures of scripts/README.md and docs/cost.md", () =
 
 test("Weir's CPU times are those of docs/performance.md", () => {
   const rows = readPage("performance.md").split("\n");
-  const readCells = (title: string): number[] => (rows.find((row) => row.startsWith(`| ${title} |`)) ?? "").split("|").slice(2, -1).map(Number);
+  const readCells = (title: string): number[] =>
+    (rows.find((row) => row.startsWith(`| ${title} |`)) ?? "").split("|").slice(2, -1).map(Number);
   const [device, coldRead] = ["batches of 1 MB", "a cold read of 100 partitions"].map((title) => readCells(title).at(-1)!);
   const [alone, bucket, peer, holder] = [
     "a broker with a device alone",
@@ -271,6 +272,7 @@ test("Weir's CPU times are those of docs/performance.md", () => {
   ].map((title) => readCells(title)[0]!);
   expect(WAL_KINDS["device alone"].cpuSecondsPerGb).toBe(device!);
   expect(WAL_KINDS["mirror with `peer:`"].cpuSecondsPerGb).toBeCloseTo(device! + peer! - alone! + holder!);
-  for (const kind of ["`s3:`", "mirror with `s3:`"] as const) expect(WAL_KINDS[kind].cpuSecondsPerGb).toBeCloseTo(device! + bucket! - alone!);
+  for (const kind of ["`s3:`", "mirror with `s3:`"] as const)
+    expect(WAL_KINDS[kind].cpuSecondsPerGb).toBeCloseTo(device! + bucket! - alone!);
   expect(FETCH_CPU_SECONDS_PER_GB.weir).toBe(coldRead!);
 });
