@@ -1,4 +1,4 @@
-# Weir's image, built from source. It needs only Docker. See docs/installation.md#in-a-container.
+# Weir's image, built from source. It needs only Docker. See docs/production.md#in-a-container.
 #
 #   docker build -t weir .
 #   docker build -t weir --platform linux/arm64 .

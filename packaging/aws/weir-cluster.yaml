@@ -1,5 +1,5 @@
 # A Weir cluster on spot instances in three zones of an existing VPC. With Wal=auto, the WAL is on EBS and in another zone.
-# The zone ids add buckets of S3 Express One Zone. Not run on the real service: see docs/aws.md.
+# The zone ids add buckets of S3 Express One Zone. Not run on the real service: see docs/clouds.md#aws.
 AWSTemplateFormatVersion: "2010-09-09"
 Description: A Weir cluster on spot instances in three zones
 
@@ -181,7 +181,7 @@ Conditions:
 Resources:
   # The bucket is the cluster, so it outlives the stack. It is kept after a failed creation too: a broker may have written to it, and
   # CloudFormation cannot roll back if it has to delete a bucket that is not empty.
-  # It has S3's own encryption, which is free. If you change that to SSE-KMS, enable the Bucket Key: see docs/installation.md.
+  # It has S3's own encryption, which is free. If you change that to SSE-KMS, enable the Bucket Key: see docs/clouds.md#sse-kms.
   Bucket:
     Type: AWS::S3::Bucket
     DeletionPolicy: Retain

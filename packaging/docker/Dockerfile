@@ -2,7 +2,7 @@
 #
 #   npm run build && docker build -f packaging/docker/Dockerfile -t weir .
 #
-# See docs/installation.md#in-a-container.
+# See docs/production.md#in-a-container.
 FROM debian:12-slim AS files
 COPY dist/weir /tree/weir
 COPY dist/THIRD-PARTY-LICENSES.txt /tree/usr/share/doc/weir/

@@ -1,4 +1,4 @@
-# Three brokers without disks and an S3 server, to try a cluster out. See docs/installation.md#in-a-container.
+# Three brokers without disks and an S3 server, to try a cluster out. See docs/production.md#in-a-container.
 #
 #   docker compose -f packaging/docker/docker-compose.cluster.yaml up --build
 #   kcat -L -b 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094

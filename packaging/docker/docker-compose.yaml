@@ -1,4 +1,4 @@
-# One broker and an S3 server, to try Weir out. See docs/installation.md#in-a-container.
+# One broker and an S3 server, to try Weir out. See docs/production.md#in-a-container.
 #
 #   docker compose -f packaging/docker/docker-compose.yaml up --build
 #   kcat -L -b 127.0.0.1:9092

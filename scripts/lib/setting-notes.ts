@@ -3,7 +3,7 @@ import type { SettingName } from "../../src/config/settings.ts";
 
 export const FIRST_SETTINGS: readonly (readonly [SettingName, string])[] = [
   ["object.store", "Always. The bucket and prefix that all brokers share."],
-  ["wal", "Always. It decides [latency, cost and durability](cluster.md#choose-a-wal). [wal.md](wal.md) has all its forms."],
+  ["wal", "Always. It decides [latency, cost and durability](wal.md#choose-a-wal)."],
   ["listeners", "Always. By default, only this machine can connect."],
   ["peer.listener", "Always. Brokers need a fixed port that the firewall allows."],
   ["http.listener", "Always. Monitoring and load balancers read `/metrics` and `/readyz` there."],

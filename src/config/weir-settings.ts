@@ -71,7 +71,7 @@ export const WEIR_SETTINGS = [
     "wal.volume.iops",
     "int",
     null,
-    "Operations a second that this broker may use of the WAL's volume, for reads and writes together. Default: measured when the volume throttles. See docs/volumes.md.",
+    "Operations a second that this broker may use of the WAL's volume, for reads and writes together. Default: measured when the volume throttles. See docs/wal.md#the-limits-of-a-volume.",
     { min: 100, max: 10_000_000 },
   ),
   ours(
@@ -264,7 +264,7 @@ export const WEIR_SETTINGS = [
     "brokers",
     "string",
     "1",
-    "Number of brokers that `weir start` runs on this machine, each as a process of its own (see docs/one-machine.md). `auto`: one for every `broker.cores` cores and 1 GiB of memory, but not more than `wal` names devices. More than one implies `cluster.brokers=many`. Their ports count up, so the ranges of two listeners must not overlap. They divide the memory, the cores and the `machine.*` limits. Any other size that is set applies to each broker.",
+    "Number of brokers that `weir start` runs on this machine, each as a process of its own (see docs/scaling.md#several-brokers-on-one-machine). `auto`: one for every `broker.cores` cores and 1 GiB of memory, but not more than `wal` names devices. More than one implies `cluster.brokers=many`. Their ports count up, so the ranges of two listeners must not overlap. They divide the memory, the cores and the `machine.*` limits. Any other size that is set applies to each broker.",
   ),
   ours("broker.cores", "int", "4", "With `brokers=auto`, the CPU cores for each broker. Set 2 to use the whole machine.", {
     min: 1,
@@ -306,7 +306,7 @@ export const WEIR_SETTINGS = [
     "cluster.brokers",
     "string",
     "one",
-    "`many`: brokers with other node ids may join the cluster (see docs/cluster.md). `one`: a second node id is rejected. A WAL in a bucket or with a remote replica implies `many`.",
+    "`many`: brokers with other node ids may join the cluster (see docs/wal.md). `one`: a second node id is rejected. A WAL in a bucket or with a remote replica implies `many`.",
     { values: ["one", "many"] },
   ),
   ours(

@@ -5,7 +5,7 @@
  *
  * The stage is that of `throughput.ts`. A run at full speed gives an upper bound, and the rate is lowered from there until it holds.
  * It holds if p99 of the acknowledgements is at most 100 ms, and all groups have the last record 100 ms after its acknowledgement.
- * Rates are those of the values before compression. "Work" is the load as the balancer counts it (docs/balancing.md).
+ * Rates are those of the values before compression. "Work" is the load as the balancer counts it (docs/scaling.md).
  * "Capacity" is the work for one second of the event loop's thread. Compare it with `broker.capacity`.
  */
 import { writeFileSync } from "node:fs";

@@ -1,5 +1,5 @@
 /**
- * Latency, crossing bytes and cost of each choice of docs/zones.md, in three zones. hosts/README.md describes them. Needs root and Go.
+ * Latency, crossing bytes and cost of each choice of docs/scaling.md, in three zones. hosts/README.md describes them. Needs root and Go.
  *
  *   bun test/chaos/zones.ts [CHOICE...] [--wal device,s3,peer] [--rate 15] (MB a second) [--warm-up 8] [--seconds 10]
  *                           [--override KEY=VALUE]... [--earlier FILE] (the executable of an earlier release, for the choices that end with "-earlier")

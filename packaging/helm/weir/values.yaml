@@ -1,7 +1,7 @@
 # docs/kubernetes.md explains the choices. image.repository and objectStore.url are required.
 
 image:
-  # The image of a release, or one that you have built and pushed. See docs/installation.md#in-a-container.
+  # The image of a release, or one that you have built and pushed. See docs/production.md#in-a-container.
   repository: ""
   # Default: the chart's appVersion.
   tag: ""

@@ -98,7 +98,7 @@ function checkFormat(check: string, { format }: ClusterFacts): Check {
 const WAL: BrokerRule = {
   check: "wal",
   passed: "each WAL survives the loss of a zone",
-  remedy: "use a WAL with auto: on a disk, or with s3: (docs/cluster.md#choose-a-wal); `weir cluster` has the remedy for a degraded one",
+  remedy: "use a WAL with auto: on a disk, or with s3: (docs/wal.md#choose-a-wal); `weir cluster` has the remedy for a degraded one",
   findFault: ({ report }) => findWalFault(report),
 };
 

@@ -1,5 +1,5 @@
 /**
- * `weir cluster checklist`: the items of docs/checklist.md that a running cluster and its backup can show. No other command applies these
+ * `weir cluster checklist`: the items of docs/production.md that a running cluster and its backup can show. No other command applies these
  * rules, because a cluster for tests or for a laptop rightly breaks them.
  */
 import type { Check } from "../doctor/doctor-rows.ts";
@@ -48,7 +48,7 @@ export async function runChecklist({ client, output, print }: BrokerSession, opt
     rows.map(({ check, verdict, detail, remedy }) => [check, verdict, detail, remedy]),
   );
   await print(
-    output === "json" ? renderJson(rows) : `${table}\n${line}\ndocs/checklist.md also has items for \`weir doctor\` and for you.\n`,
+    output === "json" ? renderJson(rows) : `${table}\n${line}\ndocs/production.md also has items for \`weir doctor\` and for you.\n`,
   );
   return exitCode;
 }

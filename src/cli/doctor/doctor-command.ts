@@ -78,7 +78,7 @@ export async function runDoctor(options: StartOptions, output: OutputForm): Prom
   const ownNodeIds = new Set<number>();
   const ownConfigs = listConfigs(config, await readDeviceOwners(config, () => world));
   for (const { message } of listMachineWarnings(config, ownConfigs.length))
-    rows.push(warning("machine", message, "see docs/one-machine.md"));
+    rows.push(warning("machine", message, "see docs/scaling.md#several-brokers-on-one-machine"));
   for (const [broker, own] of ownConfigs) {
     const found = await checkBroker(own, store, world, addon);
     const ofBroker = (row: Check): Check => (broker === undefined ? row : { ...row, broker });

@@ -246,7 +246,7 @@ Examples:
 The commands wait until the partitions have moved. Producers and consumers follow by themselves.`;
 
 const CHECKLIST_NOTES = `
-It changes nothing, and needs DESCRIBE, DESCRIBE_CONFIGS and ALTER on the cluster. docs/checklist.md explains each row.
+It changes nothing, and needs DESCRIBE, DESCRIBE_CONFIGS and ALTER on the cluster. docs/production.md explains each row.
 The exit code is 1 if a check failed or is unknown. Warnings do not change it.`;
 
 function addChecklist(cluster: Command, run: Run): void {

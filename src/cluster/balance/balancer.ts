@@ -1,6 +1,6 @@
 /**
  * Decides when the partition balancer plans a round of moves, and has it carried out. It runs on one broker, the planner. `situation.ts`
- * makes the plan, and docs/balancing.md has the rules.
+ * makes the plan, and docs/scaling.md#balancing has the rules.
  */
 import { type Backoff, longestPauseMs } from "../../base/backoff.ts";
 import type { Clock } from "../../base/clock.ts";

@@ -19,7 +19,7 @@ export interface Joiner {
   readonly hasKeepalive?: boolean;
 }
 
-/** As docs/cluster.md recommends them. */
+/** As docs/production.md recommends them. */
 export const KEEPALIVE = { tcp_keepalive_time: 5, tcp_keepalive_intvl: 2, tcp_keepalive_probes: 3 };
 const LINUX_DEFAULTS = { tcp_keepalive_time: 7200, tcp_keepalive_intvl: 75, tcp_keepalive_probes: 9 };
 const HOUR_MS = 3_600_000;

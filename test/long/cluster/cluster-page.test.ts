@@ -1,18 +1,19 @@
-/** docs/cluster.md on three hosts. The first line of each `sh` block says where it runs. Every command works and prints what the page says. */
+/** The manual's cluster without disks on three hosts. The first line of each `sh` block says where it runs, and it prints what the page says. */
 import { expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import type { Host } from "../../chaos/hosts/host.ts";
 import { CLUSTER_PREFIX, Hosts, whyNoHosts } from "../../chaos/hosts/hosts.ts";
 import { prepareEmptyMachine, whyNoEmptyMachine } from "../../conformance/docs/empty-machine.ts";
 import { findBroken } from "../../conformance/docs/tour.ts";
-import { mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
+import { readSection } from "../../support/manual.ts";
+import { mustRunTool, testIf } from "../../support/tools.ts";
 
 const MACHINES = ["first", "second", "third"];
 const POWER_OFF = "systemctl poweroff --force --force\n";
 const BLOCK_TIMEOUT_MS = 300_000;
 
-const page = readFileSync(join(repositoryRoot, "docs", "cluster.md"), "utf8");
+const portTable = readSection("production.md", "## 1. Machines and buckets");
+const setUp = readSection("production.md", "## Three machines in ten commands");
+const loss = readSection("try-on-your-cloud.md", "### In a cluster without disks");
 
 interface Step {
   /** Indexes into `MACHINES`. */
@@ -32,7 +33,7 @@ function readSteps(text: string): Step[] {
 }
 
 test("three machines need at most ten commands in all", () => {
-  const steps = readSteps(page.slice(0, page.indexOf("## Lose a broker")));
+  const steps = readSteps(setUp);
   const countCommands = (script: string): number => script.replace(/<<END\n.*?^END$/gms, "").match(/\n|;|&&/g)?.length ?? 0;
   expect(steps).not.toBeEmpty();
   expect(steps.reduce((sum, { machines, script }) => sum + machines.length * countCommands(script), 0)).toBeLessThanOrEqual(10);
@@ -40,7 +41,7 @@ test("three machines need at most ten commands in all", () => {
 
 /** Between brokers, only the ports that the page opens to them are reachable. Responses go to ports from 32768 on. */
 async function closeOtherPorts(host: Host, others: readonly Host[]): Promise<void> {
-  const ports = [...page.matchAll(/^\| (\d+) \|[^|]*all other brokers/gm)].map(([, port]) => port);
+  const ports = [...portTable.matchAll(/^\| (\d+) \|[^|]*all other brokers/gm)].map(([, port]) => port);
   const rules = others.flatMap(({ address }) => [
     ...ports.map((port) => `ip rule add priority 10 to ${address} ipproto tcp dport ${port} lookup main`),
     `ip rule add priority 20 to ${address} ipproto tcp dport 1-32767 prohibit`,
@@ -72,7 +73,7 @@ testIf(whyNot === undefined, whyNot ?? "")(
     const withPageAddresses = (output: string): string =>
       machines.reduce((text, host, index) => text.replaceAll(`${host.address}:`, `10.0.${index + 1}.10:`), output);
 
-    for (const { machines: indexes, script, promised } of readSteps(page)) {
+    for (const { machines: indexes, script, promised } of readSteps(setUp + loss)) {
       for (const host of machines.filter((_, index) => indexes.includes(index))) {
         if (script === POWER_OFF) {
           await host.lose();

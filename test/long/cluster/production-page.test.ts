@@ -1,6 +1,6 @@
 /**
- * docs/production.md on three hosts and the clients' machine. The first line of each `sh` block says where it runs. Every block is run, and
- * prints what the page says.
+ * The numbered steps of docs/production.md on three hosts and the clients' machine. The first line of each `sh` block says where it runs.
+ * Every block is run, and prints what the page says.
  *
  * | The page has | The test has |
  * | --- | --- |
@@ -23,7 +23,7 @@ import type { Machine } from "../../chaos/hosts/machine.ts";
 import { addScp, bootInstalledMachine, prepareEmptyMachine, whyNoEmptyMachine } from "../../conformance/docs/empty-machine.ts";
 import { Terminal } from "../../conformance/docs/terminal.ts";
 import { findBroken } from "../../conformance/docs/tour.ts";
-import { readPage } from "../../support/manual.ts";
+import { readPage, readSection } from "../../support/manual.ts";
 import { hasTool, mustRunTool, repositoryRoot, testIf } from "../../support/tools.ts";
 
 const POWER_OFF = "systemctl poweroff --force --force";
@@ -46,6 +46,12 @@ interface Step {
   readonly place: string;
   readonly script: string;
   readonly promised: readonly string[];
+}
+
+/** The numbered steps, with the power cut to which step 8 links. */
+function readPath(): string {
+  const [first, last] = readPage("production.md").split(/^## (?:9\. .*|Clients)$/m);
+  return `${first}${readSection("try-on-your-cloud.md", "### In the production cluster")}${last}`;
 }
 
 function readSteps(page: string): Step[] {
@@ -190,7 +196,7 @@ const whyNot = whyNoHosts() ?? whyNoEmptyMachine() ?? (hasTool("openssl") && COR
 testIf(whyNot === undefined, whyNot ?? "")(
   "four empty machines become a cluster with several brokers on each machine, TLS and a backup that passes the checklist, with the commands of the page",
   async () => {
-    const page = readPage("production.md");
+    const page = readPath();
     const steps = readSteps(page);
     expect(steps.filter(({ script }) => script !== "")).toHaveLength(page.split("```sh").length - 1);
     expect(steps.filter(({ promised }) => promised.length > 0)).toHaveLength(page.split("```text").length - 1);
@@ -215,7 +221,7 @@ testIf(whyNot === undefined, whyNot ?? "")(
     const warning = /It warns that `([^`]+)`/.exec(page)![1]!;
     expect(readFileSync(join(hosts.clients.diskPath, "journal"), "utf8")).toContain(warning);
 
-    const ofDoctor = readPage("checklist.md").split("\n## ")[2]!;
+    const ofDoctor = readSection("production.md", "### Each broker's machine");
     const doctorRows = [...ofDoctor.matchAll(/^\| `([^`]+)` \|/gm)].map(([, row]) => row);
     expect(doctorRows).toContain("lifecycle rules");
     expect(doctorRows.filter((row) => !new RegExp(`^ *[-\\d]+ +${row} +(?:ok|warning|unknown) `, "m").test(reader.transcript))).toEqual([]);

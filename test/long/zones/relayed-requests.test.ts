@@ -1,6 +1,5 @@
 /** Permissions, quotas and Kafka's tools at a relay. Broker 1 in zone a is the owner, and broker 2 is its relay in zone b. */
 import { expect } from "bun:test";
-import { join } from "node:path";
 import { ErrorCodes } from "../../../src/protocol/error-codes.ts";
 import {
   alterClientQuotasApi,
@@ -17,6 +16,7 @@ import { runTools } from "../../conformance/kafka/admin/kafka-tools/session.ts";
 import { hasKafkaTools, noKafkaTools } from "../../conformance/support/clients.ts";
 import { ZonedBrokers } from "../../conformance/support/zoned-brokers.ts";
 import type { KafkaConnection } from "../../support/kafka-connection.ts";
+import { readSection } from "../../support/manual.ts";
 import {
   deleteRecordsRaw,
   fetchAll,
@@ -29,7 +29,7 @@ import {
   produceVersion,
 } from "../../support/raw-client.ts";
 import { encodeBatch } from "../../support/record-batch.ts";
-import { repositoryRoot, testIf } from "../../support/tools.ts";
+import { testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
 
 const [OWNER, RELAY] = [1, 2];
@@ -148,7 +148,7 @@ withTools(
 withTools(
   "way to fail 15: small batches need a parcel for each five, and those of the documented batch.size do not",
   async () => {
-    const documented = /batch\.size=(\d+)/.exec(await Bun.file(join(repositoryRoot, "docs", "zones.md")).text())?.[1];
+    const documented = /batch\.size=(\d+)/.exec(readSection("scaling.md", "### How relaying works"))?.[1];
     await using cluster = await startForTools();
     await cluster.createTopic(TOPIC, [OWNER], "all");
     const countParcels = async (batchSize: number): Promise<number> => {

@@ -1,10 +1,11 @@
-/** docs/zones.md on hosts in three zones. The first line of each `sh` block says where it runs. */
+/** "Traffic between zones" of docs/scaling.md on hosts in three zones. The first line of each `sh` block says where it runs. */
 import { expect } from "bun:test";
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import { Hosts, whyNoHosts, ZONES } from "../../chaos/hosts/hosts.ts";
 import { findBroken } from "../../conformance/docs/tour.ts";
+import { readSection } from "../../support/manual.ts";
 import { sumSamples } from "../../support/metric-samples.ts";
-import { repositoryRoot, testIf } from "../../support/tools.ts";
+import { testIf } from "../../support/tools.ts";
 import { weirExecutable } from "../../support/weir-process.ts";
 
 const whyNot = whyNoHosts();
@@ -12,7 +13,7 @@ const whyNot = whyNoHosts();
 testIf(whyNot === undefined, whyNot ?? "")(
   "the commands of the page relay records between three zones, and print what it says",
   async () => {
-    const page = await Bun.file(join(repositoryRoot, "docs", "zones.md")).text();
+    const page = readSection("scaling.md", "## Traffic between zones");
     await using hosts = await Hosts.create({ wal: "s3", zones: true });
     const brokers = await Promise.all(ZONES.map((zone) => hosts.add(zone)));
     const withAddresses = (text: string): string =>

@@ -8,7 +8,7 @@
  * | URLs, the bucket's port, `DEVICE`, and durations | `listReplacements` |
  * | `apt-get` and `systemctl` | the stand-ins of `empty-machine.ts` |
  * | a power-off, and a start in the cloud's console | a crash of the host, and a boot with its disks |
- * | a link to the set-up of docs/aws.md | `setUp`, with the settings of that page |
+ * | a link to the set-up of docs/clouds.md | `setUp`, with the settings of that page |
  */
 import { expect } from "bun:test";
 import { appendFileSync, copyFileSync, existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
@@ -21,7 +21,7 @@ import { bootInstalledMachine, prepareEmptyMachine, whyNoEmptyMachine } from "..
 import { findBroken } from "../../conformance/docs/tour.ts";
 import { LineProgram } from "../../support/line-program.ts";
 import { canUseLoopDevices, LoopDevice, noLoopDevices } from "../../support/loop-device.ts";
-import { readPage } from "../../support/manual.ts";
+import { readPage, readSection } from "../../support/manual.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { repositoryRoot, testIf } from "../../support/tools.ts";
 
@@ -90,7 +90,7 @@ class Reader {
 
   /** `weir wal setup` needs udev and systemd, so the volume is only formatted. */
   async setUp(host: Host): Promise<void> {
-    const [, indented = ""] = /```properties\n(.*?) *```/s.exec(readPage("aws.md")) ?? [];
+    const [, indented = ""] = /```properties\n(.*?) *```/s.exec(readSection("clouds.md", "### The recommended set-up")) ?? [];
     const settings = indented.replace(/^ +/gm, "").replace("broker.rack=us-east-1a", `broker.rack=${host.zone}`);
     await prepareEmptyMachine(host);
     const script = [
@@ -202,7 +202,8 @@ const whyNot = whyNoHosts() ?? whyNoEmptyMachine() ?? (canUseLoopDevices ? undef
 testIf(whyNot === undefined, whyNot ?? "")(
   "a kill, a blocked bucket, a rolling restart and a restore have the results that the page promises",
   async () => {
-    const page = readPage("try-on-your-cloud.md");
+    // The tests of long/cluster/ run the shorter trials, which follow the numbered steps.
+    const page = readPage("try-on-your-cloud.md").split("\n## The bench\n")[0]!;
     const steps = readSteps(page);
     expect(steps.filter(({ script }) => script !== "")).toHaveLength(page.split("```sh").length - 1);
     rmSync(OUTPUT_FOLDER, { recursive: true, force: true });

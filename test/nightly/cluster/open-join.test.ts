@@ -1,5 +1,5 @@
-// Watches: src/cluster/takeover test/chaos/hosts docs/cluster.md
-/** The settings of docs/cluster.md end the wait for a JoinGroup. `bun test/chaos/hosts/open-join.ts` also measures the wait without them. */
+// Watches: src/cluster/takeover test/chaos/hosts docs/production.md
+/** The settings of docs/production.md end the wait for a JoinGroup. `bun test/chaos/hosts/open-join.ts` also measures the wait without them. */
 import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ const whyNot = whyNoHosts() ?? java.whyNot() ?? librdkafka.whyNot();
 testIf(whyNot === undefined, whyNot ?? "")(
   "with the manual's settings, a consumer whose JoinGroup is open at a lost host finds the new coordinator",
   async () => {
-    const page = readFileSync(join(repositoryRoot, "docs", "cluster.md"), "utf8");
+    const page = readFileSync(join(repositoryRoot, "docs", "production.md"), "utf8");
     const sysctls = Object.entries(KEEPALIVE).map(([name, value]) => `net.ipv4.${name}=${value}`);
     for (const setting of [QUERY, PROBE, ...sysctls]) expect(page).toContain(setting);
     // It throws if a consumer does not read every partition.

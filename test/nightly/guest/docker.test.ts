@@ -77,12 +77,12 @@ test("the README's commands build the image and serve a client, and Ctrl-C drain
 });
 
 test("the installation page's container drains at docker stop, and its volume outlives a stop and a kill", async () => {
-  const commands = findBlock("installation.md", "docker run").replaceAll("\\\n", "");
+  const commands = findBlock("production.md", "docker run").replaceAll("\\\n", "");
   const run = /^docker run .*/m.exec(commands)![0];
   await type(commands);
   await produce("echo stopped");
   expect(await type("curl -fsS 127.0.0.1:8080/api/v1/topics")).toContain("kept");
-  await type(`${/`(docker stop -t \d+)`/.exec(readPage("installation.md"))![1]} weir`);
+  await type(`${/`(docker stop -t \d+)`/.exec(readPage("production.md"))![1]} weir`);
   await expectDrained("weir");
 
   await type("docker start weir");

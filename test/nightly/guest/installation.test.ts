@@ -1,4 +1,4 @@
-// Watches: packaging/systemd packaging/debian docs/installation.md docs/upgrade.md src/cli/service src/cli/doctor/doctor-user.ts src/machine/systemd
+// Watches: packaging/systemd packaging/debian docs/production.md docs/upgrade.md src/cli/service src/cli/doctor/doctor-user.ts src/machine/systemd
 /**
  * The pages on installation and upgrade under the real systemd and udev. The tests are the life of one machine, and each continues where
  * the one before has ended. The machine has the page's address and volume, so only the bucket's URL is replaced.
@@ -11,8 +11,8 @@ import { waitUntil } from "../../chaos/cluster/stage.ts";
 import { FakeS3, refusal } from "../../support/fake-s3.ts";
 import { GUEST_TEST_TIMEOUT_MS, Guest, type GuestDisk, guestMissing, hasGuest, SERVER_ADDRESS } from "../../support/guest/guest.ts";
 import { findLastRelease, makePackage } from "../../support/guest/packages.ts";
-import { findBlock, listBlocks, PATIENT } from "../../support/guest/pages.ts";
-import { readPage } from "../../support/manual.ts";
+import { findBlock, PATIENT } from "../../support/guest/pages.ts";
+import { readPage, readSection } from "../../support/manual.ts";
 import { TemporaryFolder } from "../../support/temporary.ts";
 import { repositoryRoot, testIf } from "../../support/tools.ts";
 import { hasWeir, weirMissing } from "../../support/weir-process.ts";
@@ -86,8 +86,8 @@ test("every command of the installation page succeeds on a new machine", async (
   for (const name of [DEB, "SHA256SUMS"]) await guest.copy(join(folder.path, name), `/srv/${name}`);
   await type(`echo Address=${host}/32 >> /etc/systemd/network/wired.network; networkctl reload; udevadm settle`);
 
-  const blocks = listBlocks("installation.md").filter(({ kind }) => kind === "sh");
-  const steps = blocks.map(({ text }) => text).join("");
+  const blocks = readSection("production.md", "## One broker").matchAll(/^```sh\n(.*?)^```$/gms);
+  const steps = [...blocks].map(([, text]) => text).join("");
   expect(steps).toContain(PAGE_BUCKET);
   expect(steps).toContain(PAGE_WAL);
   expect(readPage("wal.md")).toContain(VOLUME_WAL);
@@ -118,7 +118,7 @@ test("the doctor has the service's variables, and a start outside the sandbox fa
   await type(`install -d -o weir /data/weir; echo audit.log=/data/weir/audit.log >> ${CONFIG}`);
   expect((await guest.run("systemctl restart weir")).exitCode).toBe(1);
   expect(await readJournal("--priority err")).toContain("add ReadWritePaths=/data/weir with `systemctl edit weir`");
-  await type(`${findBlock("installation.md", "ReadWritePaths=")}systemctl restart weir`);
+  await type(`${findBlock("production.md", "ReadWritePaths=")}systemctl restart weir`);
   const warnings = await readJournal("--priority warning..warning");
   expect(warnings).toMatch(/^\d\S+ WARN config\.warning .*WEIR_NO_SUCH_KEY/m);
   expect(warnings).not.toContain(" INFO ");
@@ -192,7 +192,7 @@ test("poweroff drains while the network is there, and the broker starts by itsel
 });
 
 test("a removal drains and keeps the configuration, and a purge keeps the data", async () => {
-  expect(readPage("installation.md")).toMatch(/`apt-get remove weir`.*`apt-get purge weir`/);
+  expect(readPage("production.md")).toMatch(/`apt-get remove weir`.*`apt-get purge weir`/);
   await type(`apt-get remove weir; test -e ${CONFIG}; ! pgrep -x weir`, "y\n");
   expect((await readJournal()).match(/ broker\.(?:started|stopped) .*/g)?.at(-1)).toContain("all records are in the object store tookMs=");
   expect(await type("find /etc/systemd/system -name weir.service")).toBe("");

@@ -4,7 +4,7 @@ import { readPage } from "../manual.ts";
 /** With these options, kcat outlasts the pauses of an emulated machine. */
 export const PATIENT = "-E -m 300 -X socket.timeout.ms=300000 -X api.version.request.timeout.ms=300000";
 
-export function listBlocks(page: string): { readonly kind: string; readonly text: string }[] {
+function listBlocks(page: string): { readonly kind: string; readonly text: string }[] {
   return [...readPage(page).matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(([, kind = "", text = ""]) => ({ kind, text }));
 }
 

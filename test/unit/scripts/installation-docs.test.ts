@@ -1,4 +1,4 @@
-/** The IAM policy in docs/installation.md allows exactly what the code asks of S3: neither less, which would end a start, nor more. */
+/** The IAM policy in docs/production.md allows exactly what the code asks of S3: neither less, which would end a start, nor more. */
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { Glob } from "bun";
@@ -14,7 +14,7 @@ const actions: Readonly<Record<string, string>> = {
   ListObjectsV2Command: "s3:ListBucket",
 };
 
-/** What only `weir doctor` or a directory bucket needs: the document names the permission beside the policy. */
+/** What only `weir doctor` or a directory bucket needs: the page has the permission in its own statement, or beside the policy. */
 const optional: Readonly<Record<string, string>> = {
   GetBucketLifecycleConfigurationCommand: "s3:GetLifecycleConfiguration",
   GetBucketVersioningCommand: "s3:GetBucketVersioning",
@@ -22,22 +22,24 @@ const optional: Readonly<Record<string, string>> = {
 };
 
 interface Policy {
-  readonly Statement: readonly { readonly Action: string | readonly string[] }[];
+  readonly Statement: readonly { readonly Sid: string; readonly Action: string | readonly string[] }[];
 }
 
 test("the policy has the actions of the commands that src/ sends, and no others", async () => {
   const wanted = new Set<string>();
-  const document = await Bun.file(join(root, "docs/installation.md")).text();
+  const document = await Bun.file(join(root, "docs/production.md")).text();
   for await (const path of new Glob("src/**/*.ts").scan(root)) {
     const text = await Bun.file(join(root, path)).text();
     if (!text.includes("@aws-sdk/client-s3")) continue;
     for (const [, command = ""] of text.matchAll(/new (\w+Command)\(/g)) {
       const permission = optional[command];
       if (permission === undefined) wanted.add(actions[command] ?? `unknown: ${command}`);
-      else expect(document).toContain(`\`${permission}\``);
+      else expect(document).toMatch(new RegExp(`["\`]${permission}["\`]`));
     }
   }
   const policy = JSON.parse(/```json\n([\s\S]+?)```/.exec(document)?.[1] ?? "{}") as Policy;
-  const allowed = policy.Statement.flatMap(({ Action }) => Action);
-  expect(new Set(allowed)).toEqual(wanted);
+  const listActions = (isOfDoctor: boolean): string[] =>
+    policy.Statement.filter(({ Sid }) => (Sid === "WeirDoctor") === isOfDoctor).flatMap(({ Action }) => Action);
+  expect(new Set(listActions(false))).toEqual(wanted);
+  expect(Object.values(optional)).toEqual(expect.arrayContaining(listActions(true)));
 });

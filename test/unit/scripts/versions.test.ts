@@ -43,7 +43,7 @@ test("the changelog begins with this version, and each release has the usual sec
 });
 
 test("each release begins with a summary of five lines", () => {
-  const releases = ["CHANGELOG.md", "docs/early-releases.md"].flatMap((path) => read(path).split(/^## /m).slice(1));
+  const releases = read("CHANGELOG.md").split(/^## /m).slice(1);
   const summaries = releases.map((release) => {
     const [heading = "", ...lines] = release.split(/^### /m)[0]!.split("\n");
     const summary = lines.filter((line) => line !== "");

@@ -3,7 +3,7 @@
 {{- $values := .Values -}}
 {{- $settings := $values.settings | default dict -}}
 {{- if not $values.image.repository -}}
-{{- fail "image.repository is required. Name the image of a release, or one that you have built and pushed (docs/installation.md#in-a-container)." -}}
+{{- fail "image.repository is required. Name the image of a release, or one that you have built and pushed (docs/production.md#in-a-container)." -}}
 {{- end -}}
 {{- if not $values.objectStore.url -}}
 {{- fail "objectStore.url is required, such as s3://BUCKET/PREFIX?region=eu-central-1." -}}

@@ -56,17 +56,17 @@ test("brokers reach each other on the ports of Kafka and of peers, in the templa
   const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
   for (const port of [9092, 9192]) {
     expect(port).toBeWithin(FromPort, ToPort + 1);
-    expect(read("docs/cluster.md")).toMatch(new RegExp(`^\\| ${port} \\|[^|]*all other brokers`, "m"));
-    expect(read("docs/aws.md")).toMatch(new RegExp(`${port} to [^,]*all other brokers`));
+    expect(read("docs/production.md")).toMatch(new RegExp(`^\\| ${port} \\|[^|]*all other brokers`, "m"));
     expect(read("packaging/aws/README.md")).toContain(`--port ${port} --source-group`);
   }
 });
 
-test("the role has the policy of the installation page", () => {
-  const page = readFileSync(join(repositoryRoot, "docs", "installation.md"), "utf8");
+test("the role has the policy that the manual gives a broker", () => {
+  const page = readFileSync(join(repositoryRoot, "docs", "production.md"), "utf8");
   const documented: Manifest[] = JSON.parse(/^```json\n(.*?)^```$/ms.exec(page)?.[1] ?? "").Statement;
   const granted: Manifest[] = Resources.Role.Properties.Policies[0].PolicyDocument.Statement;
-  for (const { Sid, Action } of documented) expect(granted.find((statement) => statement.Sid === Sid)?.Action).toEqual(Action);
+  for (const { Sid, Action } of documented.filter(({ Sid }) => Sid !== "WeirDoctor"))
+    expect(granted.find((statement) => statement.Sid === Sid)?.Action).toEqual(Action);
 });
 
 test("no parameter can put shell syntax into the user data, or open the cluster to every address", () => {

@@ -74,7 +74,7 @@ describe("the template", () => {
   });
 
   test("the command of the page runs a broker for every two vCPUs", () => {
-    const [, brokers, types = ""] = /BrokersPerInstance=(\d+) InstanceTypes=(\S+)/.exec(readPage("aws.md")) ?? [];
+    const [, brokers, types = ""] = /BrokersPerInstance=(\d+) InstanceTypes=(\S+)/.exec(readPage("clouds.md")) ?? [];
     expect(Number(brokers)).toBeGreaterThan(1);
     for (const type of types.split(",")) expect(getMachine(type).cores).toBe(2 * Number(brokers));
   });

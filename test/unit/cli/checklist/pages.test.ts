@@ -10,13 +10,13 @@ import { readPage } from "../../../support/manual.ts";
 import { repositoryRoot } from "../../../support/tools.ts";
 import { makeBackup, makeCluster } from "./ready-cluster.ts";
 
-const [checklist, path] = [readPage("checklist.md"), readPage("production.md")];
+const path = readPage("production.md");
 
 const findSection = (page: string, heading: string): string => page.split(`# ${heading}\n`)[1]!.split(/^##+ /m)[0]!;
 const listFirstCells = (section: string): string[] => [...section.matchAll(/^\| \[?`([^`]+)`/gm)].map(([, name]) => name!);
 
 test("the checklist has the rows of the command, in their order and with their limits", () => {
-  const section = findSection(checklist, "The cluster");
+  const section = findSection(path, "The cluster");
   expect(listFirstCells(section)).toEqual(judgeChecklist(makeCluster(), makeBackup()).map(({ check }) => check));
   expect(section).toContain(`at least ${LEAST_OPEN_FILES.toLocaleString("en-US")} files`);
   expect(section).toContain(`within ${RENEWAL_DAYS} days`);
@@ -40,18 +40,9 @@ test("each of the first alerts exists, and links to the section that its rule na
   expect(text).toContain(`up{job="${/job_name: (\w+)/.exec(path)?.[1]}"}`);
 });
 
-test("the brokers' policy of the path allows what that of the installation page does", () => {
-  const listActions = (page: string): string[] => /^```json\n(.*?)^```$/ms.exec(page)![1]!.match(/(?<=")s3:\w+/g)!;
-  const ofDoctor = ["s3:GetLifecycleConfiguration", "s3:GetBucketVersioning"];
-  expect(listActions(path)).toEqual([...listActions(readPage("installation.md")), ...ofDoctor]);
+test.each(["production.md", "how-weir-works.md"])("%s shows only the WALs with file:, s3: and auto:", (name) => {
+  const page = readPage(name);
+  const forms = [...page.matchAll(/\bwal=([^\s`]+)/g)].map(([, form]) => form!);
+  expect(forms.filter((form) => !/^(?:file:.*|s3:|mirror:.*,auto:)$/.test(form))).toEqual([]);
+  expect(page.match(/`(?:peer|express|bucket|block|memory):[^`]*`/g)).toBeNull();
 });
-
-test.each(["production.md", "checklist.md", "how-weir-works.md", "installation.md", "cluster.md"])(
-  "%s shows only the WALs with file:, s3: and auto:",
-  (name) => {
-    const page = readPage(name);
-    const forms = [...page.matchAll(/\bwal=([^\s`]+)/g)].map(([, form]) => form!);
-    expect(forms.filter((form) => !/^(?:file:.*|s3:|mirror:.*,auto:)$/.test(form))).toEqual([]);
-    expect(page.match(/`(?:peer|express|bucket|block|memory):[^`]*`/g)).toBeNull();
-  },
-);
